@@ -5,7 +5,7 @@ import { ROOT } from './architecture/sources.ts'
 
 /** The files that only one feature needs. */
 const FEATURES = {
-  admin: /\/packages\/(node\/dist\/offline\/|quorumlite\/dist\/(admin\.js|load\/))/,
+  admin: /\/packages\/(node\/dist\/recovery\/|quorumlite\/dist\/(admin\.js|load\/))/,
   archive: /\/packages\/(archive\/|quorumlite\/dist\/archive)/,
   changes: /\/packages\/feed\//,
   duckdb: /duckdb\/(dist|node-api)\//,

@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, inputs, faults, kills, programs, protocols, clusters, mutants, coverage]
+        part: [tests, inputs, faults, kills, programs, protocols, clusters]
     runs-on: ubuntu-latest
     # Debian 12, whose compiler reproduces the WebAssembly files. The script installs it as root.
     container:

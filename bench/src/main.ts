@@ -33,22 +33,16 @@ import { largeFaults } from './suites/large-faults.ts'
 import { leases } from './suites/leases.ts'
 import { many } from './suites/many.ts'
 import { memory } from './suites/memory.ts'
-import { metrics } from './suites/metrics.ts'
 import { mixed } from './suites/mixed.ts'
-import { move } from './suites/move.ts'
 import { peers } from './suites/peers.ts'
-import { raft } from './suites/raft.ts'
 import { reads } from './suites/reads.ts'
-import { recover } from './suites/recover.ts'
 import { rejoin } from './suites/rejoin.ts'
 import { replace } from './suites/replace.ts'
 import { restart } from './suites/restart.ts'
-import { rotation } from './suites/rotation.ts'
 import { rolling } from './suites/rolling.ts'
 import { space } from './suites/space.ts'
 import { sqlite } from './suites/sqlite.ts'
 import { sync } from './suites/sync.ts'
-import { testing } from './suites/testing.ts'
 import { vectors } from './suites/vectors.ts'
 import { writes } from './suites/writes.ts'
 
@@ -63,11 +57,9 @@ const SUITES: readonly Suite[] = [
   replace,
   freeze,
   mixed,
-  metrics,
   sqlite,
   vectors,
   peers,
-  raft,
   disk,
   space,
   large,
@@ -75,13 +67,9 @@ const SUITES: readonly Suite[] = [
   checkpoint,
   memory,
   restart,
-  move,
-  recover,
   backup,
   archive,
   archiveAge,
-  rotation,
-  testing,
   databases,
   fork,
   many,

@@ -30,7 +30,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly (string | readonly string[]
   node: [
     '.',
     'host',
-    'offline',
+    'recovery',
     'lifecycle',
     'keys',
     'formation',

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { read } from '../architecture/sources.ts'
-import { ERROR_CODES } from '../../packages/wire/src/error-codes.ts'
+import { ERROR_CODES, type ErrorCode } from '../../packages/wire/src/error-codes.ts'
 
 const INTRODUCTION = `<!-- Generated from packages/wire/src/error-codes.ts: npx vitest run test/docs/errors.test.ts -u -->
 
@@ -13,17 +13,40 @@ error may be more specific. [guarantees.md](../explanations/guarantees.md#exactl
 
 A device that works offline has [codes of its own](sync.md#errors).
 
-| code | retryable | hint |
+## What a service has to handle
+
+The driver follows the leader and repeats calls by itself, so most services need only these. Log any other error with its \`message\` and \`hint\`, and fail the request.
+
+| code | what has happened | what to do |
 |---|---|---|
+| \`CONSTRAINT_UNIQUE\`, and the other [constraints](#constraints-named-as-sqlites-extended-result-codes) | The data violates the schema. The statement has changed nothing. | Tell your user, as with any database. \`details\` names the table and the columns. |
+| \`TRANSACTION_LOST\`, \`TRANSACTION_CONFLICT\` | A failover or another transaction has ended yours. Nothing of it was committed. | Run the transaction again. \`transaction()\` does so after a conflict, and with its option \`retries\` after a failover. |
+| \`NOT_EXECUTED\`, and any other error with \`retryable\` | The cluster was busy or without a leader for the whole time limit. The call had no effect. | Answer with status 503, or try again later. |
+| \`OUTCOME_UNKNOWN\` | The cluster stopped answering while a write was under way. It may be committed. | Do not repeat it blindly: [ask for its outcome](../explanations/guarantees.md#exactly-once). |
+| \`RESULT_NOT_KEPT\` | A write is committed, but a failover has lost its large result. | Do not repeat it. Read the rows with a query. |
+| \`DATABASE_NOT_FOUND\`, \`DATABASE_EXISTS\` | With a database for each tenant: the name is unknown, or taken. | Create the database, or choose another name. |
 `
 
+/** The sections of error-codes.ts: the comment above each, and its codes. */
+function readSections(): [title: string, codes: ErrorCode[]][] {
+  const [, ...sections] = read('packages/wire/src/error-codes.ts').split(/^ {2}\/\/ /m)
+  return sections.map((text) => [
+    text.slice(0, text.indexOf('.\n')),
+    [...text.matchAll(/^ {2}([A-Z_]+): /gm)].map(([, code]) => code as ErrorCode),
+  ])
+}
+
 test('docs/reference/errors.md lists every error code', async () => {
-  const rows = Object.entries(ERROR_CODES)
-    .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(
-      ([code, { retryable, hint }]) => `| \`${code}\` | ${retryable ? 'yes' : 'no'} | ${hint} |\n`,
-    )
-  await expect(INTRODUCTION + rows.join('')).toMatchFileSnapshot('../../docs/reference/errors.md')
+  const sections = readSections()
+  expect(sections.flatMap(([, codes]) => codes)).toEqual(Object.keys(ERROR_CODES))
+  const tables = sections.map(([title, codes]) => {
+    const rows = codes.map((code) => {
+      const { retryable, hint } = ERROR_CODES[code]
+      return `| \`${code}\` | ${retryable ? 'yes' : 'no'} | ${hint} |\n`
+    })
+    return `\n## ${title}\n\n| code | retryable | hint |\n|---|---|---|\n${rows.join('')}`
+  })
+  await expect(INTRODUCTION + tables.join('')).toMatchFileSnapshot('../../docs/reference/errors.md')
 })
 
 test('docs/reference/sync.md explains every code of a device', () => {

@@ -20,8 +20,7 @@ import { mapAhead } from './waiting.ts'
  * Writes a plain copy of an encrypted archive to a new or empty directory. The copy is an archive
  * that needs no keys, and from which Litestream can restore. An archiver may run meanwhile.
  *
- * @throws QuorumliteError INVALID_ARGUMENT if the directory is not empty; ARCHIVE_KEY_UNKNOWN,
- * ARCHIVE_NOT_ENCRYPTED, NOT_IN_ARCHIVE; ARCHIVE_DAMAGED after all intact objects were copied
+ * @throws QuorumliteError INVALID_ARGUMENT if the directory is not empty; ARCHIVE_WRONG_KEYS, NOT_IN_ARCHIVE; ARCHIVE_DAMAGED after all intact objects were copied
  * @example
  * await decryptArchive('s3://backups/shop', 'plain', { keys: { file: 'archive.keys' } })
  */

@@ -53,7 +53,7 @@ export async function withTimeline(
  * several clusters that have had this name, one after the other.
  *
  * @throws QuorumliteError ARCHIVE_NOT_SHARED if the home has no archive at `url`;
- * ARCHIVE_KEYS_MISSING, ARCHIVE_KEY_UNKNOWN or ARCHIVE_NOT_ENCRYPTED if `keys` does not fit that
+ * ARCHIVE_WRONG_KEYS if `keys` does not fit that
  * archive; ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE
  */
 export async function joinFleetArchive(

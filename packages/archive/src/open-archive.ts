@@ -25,7 +25,7 @@ import { openStore } from './stores/open-store.ts'
  * and that `keys` fits it.
  *
  * @throws QuorumliteError INVALID_ARGUMENT, ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE;
- * ARCHIVE_KEYS_MISSING, ARCHIVE_KEY_UNKNOWN, ARCHIVE_NOT_ENCRYPTED
+ * ARCHIVE_WRONG_KEYS
  * @example
  * const archive = await openArchive('s3://backups/shop')
  * await archive.restoreFile('main', 'before.db', { at: new Date('2026-11-02T14:05:00Z') })

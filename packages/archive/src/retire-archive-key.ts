@@ -26,7 +26,7 @@ const PASSES_MAX = 5
  * is left, it moves the key from the key file to `FILE.retired-ID`. It needs no cluster, archivers
  * and restores may run meanwhile, and it can be repeated after any failure.
  *
- * Give the newest key to all archivers first: one that lacks it stops with ARCHIVE_KEY_UNKNOWN,
+ * Give the newest key to all archivers first: one that lacks it stops with ARCHIVE_WRONG_KEYS,
  * until its key file has that key.
  *
  * @throws QuorumliteError INVALID_ARGUMENT if the file lacks the key, or has no newer one;

@@ -9,7 +9,7 @@ import type { BeginOptions, OperationOptions } from './api/options.ts'
 import {
   type AdminRequest,
   type BackgroundReads,
-  type DatabaseSurvey,
+  type JobListing,
   RemoteClient,
 } from './remote-client.ts'
 import { type ClientContext, RemoteDatabase } from './remote-database.ts'
@@ -44,13 +44,10 @@ export function sharedClientOf(client: Client): Client {
   return (context && RemoteClient.ownerOf(context)) ?? client
 }
 
-/** As `RemoteClient.surveyDatabases`. */
-export function surveyDatabases(
-  client: Client,
-  survey: DatabaseSurvey,
-): Promise<readonly DatabaseInfo[]> {
-  if (client instanceof RemoteClient) return client.surveyDatabases(survey)
-  return client.databases({ ...(survey.signal && { signal: survey.signal }) })
+/** As `RemoteClient.listForJob`. */
+export function listForJob(client: Client, job: JobListing): Promise<readonly DatabaseInfo[]> {
+  if (client instanceof RemoteClient) return client.listForJob(job)
+  return client.databases({ ...(job.signal && { signal: job.signal }) })
 }
 
 /** Requests to one given node, or to the leader. For @quorumlite/cluster. */

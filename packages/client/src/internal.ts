@@ -16,7 +16,7 @@ export {
   beginsConcurrent,
   checkDatabase,
   type DatabaseOrigin,
-  surveyDatabases,
+  listForJob,
   forwarding,
   nodeRequestsOf,
   originOf,
@@ -25,7 +25,7 @@ export {
 export { fleetStateOf, reachesFleet, requireAllDatabases } from './fleet-membership.ts'
 export { MIRRORS } from './reads/attachments.ts'
 export {
-  type DatabaseSurvey,
+  type JobListing,
   RemoteClient,
   type RemoteClientOptions,
   toDatabaseInfo,

@@ -180,7 +180,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
    * fleet first waits for the selected copies that are being made, and does not fail if only some
    * clusters are down. It adds those to `unreachable`, and does not ask them again.
    */
-  surveyDatabases({ signal }: DatabaseSurvey): Promise<readonly DatabaseInfo[]> {
+  listForJob({ signal }: JobListing): Promise<readonly DatabaseInfo[]> {
     return this.databases({ ...(signal && { signal }) })
   }
 
@@ -374,7 +374,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
   }
 }
 
-export interface DatabaseSurvey {
+export interface JobListing {
   readonly isSelected: (name: string) => boolean
   /** The error of each cluster that has not answered, by its name. */
   readonly unreachable: Map<string, QuorumliteError>

@@ -196,7 +196,7 @@ export class RemoteDatabase implements Database {
     return results[0]?.changes === 1
   }
 
-  /** @throws QuorumliteError INVALID_NAME */
+  /** @throws QuorumliteError INVALID_ARGUMENT */
   constructor(name: string, context: ClientContext) {
     checkDatabaseName(name)
     this.name = name

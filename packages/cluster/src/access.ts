@@ -88,8 +88,8 @@ export interface ClusterAccess {
    * Sets the role of a principal for one database, or for all databases if `database` is `*`.
    * Creates the principal if it does not exist. Dropping a database deletes its grants.
    *
-   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_NAME, INVALID_ARGUMENT,
-   *   TOO_MANY_ACCESS_RECORDS
+   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_ARGUMENT,
+   *   LIMIT_REACHED
    * @example
    * await cluster.access.grant('reports', 'read', '*')
    */
@@ -102,7 +102,7 @@ export interface ClusterAccess {
   /**
    * Removes the grant that a principal has for one database, or its grant for `*`.
    *
-   * @throws QuorumliteError PRINCIPAL_NOT_FOUND, GRANT_NOT_FOUND, INVALID_NAME
+   * @throws QuorumliteError NOT_FOUND, INVALID_ARGUMENT
    * @example
    * await cluster.access.revokeGrant('shop-api', 'shop')
    */
@@ -110,7 +110,7 @@ export interface ClusterAccess {
   /**
    * Removes a principal with its grants, and revokes its tokens.
    *
-   * @throws QuorumliteError PRINCIPAL_NOT_FOUND, INVALID_NAME
+   * @throws QuorumliteError NOT_FOUND, INVALID_ARGUMENT
    * @example
    * await cluster.access.removePrincipal('shop-api')
    */
@@ -128,7 +128,7 @@ export interface ClusterAccess {
    * Generates a token for a principal in this process, and sends only its verifier to the cluster.
    * The token can be used at once, on any node.
    *
-   * @throws QuorumliteError PRINCIPAL_NOT_FOUND, INVALID_NAME, TOO_MANY_ACCESS_RECORDS;
+   * @throws QuorumliteError NOT_FOUND, INVALID_ARGUMENT, LIMIT_REACHED;
    *   INVALID_ARGUMENT for an expiry in the past
    * @example
    * const expiresAt = new Date(Date.now() + 30 * 86_400_000)
@@ -140,7 +140,7 @@ export interface ClusterAccess {
    * cluster secret. Until that node is a member, the token is listed under the principal `(join)`,
    * and can be revoked.
    *
-   * @throws QuorumliteError TOO_MANY_ACCESS_RECORDS; INVALID_ARGUMENT for an expiry in the past
+   * @throws QuorumliteError LIMIT_REACHED; INVALID_ARGUMENT for an expiry in the past
    * @example
    * const { token: joinToken } = await cluster.access.createJoinToken()
    */
@@ -150,7 +150,7 @@ export interface ClusterAccess {
    * with the id of the token.
    *
    * @param id the id of the token, or the token itself. Only the id is sent to the cluster.
-   * @throws QuorumliteError TOKEN_NOT_FOUND, INVALID_ARGUMENT
+   * @throws QuorumliteError NOT_FOUND, INVALID_ARGUMENT
    * @example
    * const { id } = await cluster.access.createToken('shop-api')
    * await cluster.access.revokeToken(id)

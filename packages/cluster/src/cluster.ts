@@ -98,7 +98,7 @@ export interface Cluster {
    * caller with a token can cancel the activities of its own principal, and those in databases for
    * which it has the role `admin`.
    *
-   * @throws QuorumliteError ACTIVITY_NOT_FOUND, INVALID_ARGUMENT, PERMISSION_DENIED
+   * @throws QuorumliteError NOT_FOUND, INVALID_ARGUMENT, PERMISSION_DENIED
    * @example
    * const { activities } = await cluster.activity()
    * for (const { id, kind, ageMs } of activities) {
@@ -153,7 +153,7 @@ export interface Cluster {
    * another member, if one can take it. When the call resolves, the node's machine can be shut
    * down.
    *
-   * @throws QuorumliteError NOT_A_MEMBER, CONFIG_CHANGE_IN_PROGRESS; LOWER_AVAILABILITY if other
+   * @throws QuorumliteError NOT_A_MEMBER, TOO_MANY_REQUESTS; LOWER_AVAILABILITY if other
    *   voters are down, so that the cluster would stop or tolerate fewer failures than before;
    *   TIMEOUT also if the remaining nodes have no majority
    * @example
@@ -181,7 +181,7 @@ export interface Cluster {
    * Each member rewrites its data once, and deletes its log: a stream of commits that lags by more
    * than two seconds fails with POSITION_TOO_OLD. A spare with old data first gets the present state.
    *
-   * @throws PurgeError PURGE_INCOMPLETE, with the members that have not purged and their reasons,
+   * @throws PurgeError PARTIALLY_APPLIED, with the members that have not purged and their reasons,
    *   if one has failed, has been unreachable for ten seconds, or has not finished in time;
    *   QuorumliteError PERMISSION_DENIED, ABORTED,
    *   FLEET_REQUIRED for a client that reaches only one cluster of a fleet, and the

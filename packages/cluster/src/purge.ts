@@ -23,7 +23,7 @@ export interface PurgeOptions {
 }
 
 /**
- * The error PURGE_INCOMPLETE. Its message names the members that have not purged, and why.
+ * The error PARTIALLY_APPLIED. Its message names the members that have not purged, and why.
  *
  * @example
  * try {
@@ -46,7 +46,10 @@ export class PurgeError extends QuorumliteError {
           `node ${nodeId} (${name})${cluster ? ` of ${cluster}` : ''} ${STATES[state]}: ${reason}`,
       )
     const message = `the purge is incomplete${cause ? ` (${cause.message})` : ''}: ${reasons.join('; ')}`
-    super('PURGE_INCOMPLETE', message, cause && { cause })
+    super('PARTIALLY_APPLIED', message, {
+      hint: 'The named members may still have deleted data. Start, repair or remove them, or allow more time, and purge again.',
+      ...(cause && { cause }),
+    })
     this.members = members
   }
 }

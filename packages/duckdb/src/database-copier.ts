@@ -63,8 +63,7 @@ const TRANSACTION_ROWS = 200_000
 /** Errors that are about one database. */
 const DATABASE_CODES = [
   'CHANGES_NOT_ENABLED',
-  'CURSOR_TOO_OLD',
-  'CURSOR_DIVERGED',
+  'CURSOR_INVALID',
   'DATABASE_NOT_FOUND',
   'PERMISSION_DENIED',
 ] as const
@@ -213,7 +212,7 @@ export class DatabaseCopier {
           await enableChanges(db, this.#call)
           continue
         }
-        const isLost = hasCode(error, 'CURSOR_TOO_OLD', 'CURSOR_DIVERGED')
+        const isLost = hasCode(error, 'CURSOR_INVALID')
         if (!isLost || after === 'snapshot' || options.rebuild === false) throw error
         const message = `the database '${database}' is copied again: ${error.message}`
         listener.warn({ kind: 'rebuild', database, message, error })

@@ -75,7 +75,7 @@ export interface ChangeStream extends AsyncIterable<ChangeBatch, undefined>, Asy
    * and the meaning of `now` is fixed.
    *
    * @throws QuorumliteError the errors that the loop would throw, such as CHANGES_NOT_ENABLED or
-   * CURSOR_TOO_OLD
+   * CURSOR_INVALID
    * @example
    * await using stream = changes(db)
    * await stream.ready()
@@ -116,8 +116,8 @@ const RULES: OptionRules<ChangesOptions> = {
  * continues on other nodes after a failover, holds about 2 MiB of changes, and nothing on a node.
  *
  * @throws OptionError, or QuorumliteError INVALID_ARGUMENT for a text that is no cursor
- * @throws QuorumliteError while it is read: CURSOR_TOO_OLD if the next changes are deleted;
- * CURSOR_DIVERGED if the cursor is of another history; CHANGES_NOT_ENABLED, DATABASE_NOT_FOUND,
+ * @throws QuorumliteError while it is read: CURSOR_INVALID if the next changes are deleted, or
+ * the cursor is of another history; CHANGES_NOT_ENABLED, DATABASE_NOT_FOUND,
  * PERMISSION_DENIED, ABORTED, CLOSED
  * @example
  * for await (const batch of changes(db, { after: cursor ?? 'snapshot' })) {

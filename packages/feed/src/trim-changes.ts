@@ -22,10 +22,10 @@ const NEWEST = { history: 0, number: 0, tag: 0, offset: undefined }
 
 /**
  * Deletes changes from the feed now, instead of after `keep`: they have the values of deleted rows.
- * Consumers that have read them continue; the others fail with CURSOR_TOO_OLD. It does nothing if
+ * Consumers that have read them continue; the others fail with CURSOR_INVALID. It does nothing if
  * the feed is off. It needs the role `admin`. See docs/guides/erase-data.md.
  *
- * @throws QuorumliteError CURSOR_DIVERGED if `through` is of another feed; INVALID_ARGUMENT;
+ * @throws QuorumliteError CURSOR_INVALID if `through` is of another feed; INVALID_ARGUMENT;
  * the errors of a write
  * @example
  * for await (const batch of changes(db, { after: cursor, follow: false })) {

@@ -12,7 +12,7 @@ import type {
   WriteOutcome,
 } from '@quorumlite/client'
 import {
-  type DatabaseSurvey,
+  type JobListing,
   type Deadline,
   mayBeCommitted,
   RemoteClient,
@@ -54,7 +54,7 @@ import { replaceCluster } from './changes/replace-cluster.ts'
 import { type Copy, hasCode, ignoring, type Listing, within } from './clusters/cluster-link.ts'
 import { type Clusters, fencedCluster } from './clusters/clusters.ts'
 import { Directory, type DirectoryRow } from './clusters/directory.ts'
-import { type Plan, surveyPlan } from './controller/survey-plan.ts'
+import { type Plan, currentPlan } from './controller/current-plan.ts'
 import { describeFleet, describeMove, requireLoad } from './describe-fleet.ts'
 import type {
   DatabaseLocation,
@@ -200,24 +200,24 @@ export class FleetClient extends RemoteClient implements Fleet {
     if ('database' in options) return super.setSizeLimit(bytes, options)
     using deadline = this.createDeadline(options)
     // The home is the first, because the controller copies its limit to the others.
-    for (const { link } of await this.#shared.clusters.survey('none', deadline))
+    for (const { link } of await this.#shared.clusters.listAll('none', deadline))
       await within(deadline, (it) => link.client.setSizeLimit(bytes, it))
   }
 
   override async databases(options: OperationOptions = {}): Promise<readonly DatabaseInfo[]> {
     const { clusters, router } = this.#shared
     using deadline = this.createDeadline(options)
-    const listings = await clusters.survey('all', deadline)
+    const listings = await clusters.listAll('all', deadline)
     for (const listing of listings) requireServing(clusters, listing)
     return await toDatabases(router, listings, deadline)
   }
 
-  override async surveyDatabases(survey: DatabaseSurvey): Promise<readonly DatabaseInfo[]> {
+  override async listForJob(job: JobListing): Promise<readonly DatabaseInfo[]> {
     const { clusters, router } = this.#shared
-    const { signal, unreachable } = survey
+    const { signal, unreachable } = job
     // A large copy may take minutes, so only each answer has a time limit.
     using deadline = this.createDeadline({ timeoutMs: Infinity, ...(signal && { signal }) })
-    const listings = await listAfterCreations(clusters, survey, this.context.timeoutMs, deadline)
+    const listings = await listAfterCreations(clusters, job, this.context.timeoutMs, deadline)
     using limit = clusters.deadline(this.context.timeoutMs, deadline)
     return await toDatabases(router, listings, limit, unreachable)
   }
@@ -246,7 +246,7 @@ export class FleetClient extends RemoteClient implements Fleet {
       .catch(ignoring('DATABASE_NOT_FOUND'))
     if (now?.copy.placement.identity === copy.placement.identity) return
     await changeAccess(clusters, { kind: 'revokeGrant', value }, deadline).catch(
-      ignoring('GRANT_NOT_FOUND'),
+      ignoring('NOT_FOUND'),
     )
     throw new QuorumliteError('DATABASE_NOT_FOUND', `database '${value.database}' was dropped`)
   }
@@ -404,7 +404,8 @@ export class FleetClient extends RemoteClient implements Fleet {
     while (isGlobal) {
       using limit = clusters.deadline(this.context.timeoutMs, deadline)
       await router.findCopy(name, limit)
-      if ((await clusters.survey({ name }, limit)).every(({ copies }) => copies.some(hasIt))) return
+      if ((await clusters.listAll({ name }, limit)).every(({ copies }) => copies.some(hasIt)))
+        return
       await deadline.sleep(DRAIN_POLL_MS / 10)
     }
   }
@@ -419,9 +420,9 @@ export class FleetClient extends RemoteClient implements Fleet {
     const { clusters } = this.#shared
     using deadline = this.createDeadline(options)
     await clusters.awaitReady(deadline)
-    const listings = await clusters.survey('all', deadline)
+    const listings = await clusters.listAll('all', deadline)
     listings.forEach(requireLoad)
-    return await surveyPlan(clusters, listings, clusters.config!.balance !== 'off', deadline)
+    return await currentPlan(clusters, listings, clusters.config!.balance !== 'off', deadline)
   }
 
   async overview(options: OperationOptions = {}): Promise<FleetOverview> {

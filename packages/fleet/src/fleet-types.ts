@@ -6,7 +6,7 @@ import type {
 } from '@quorumlite/client'
 import type { ClusterAccess, MemberPurge, PurgeOptions } from '@quorumlite/cluster'
 import type { Fill } from './clusters/fill.ts'
-import type { Plan } from './controller/survey-plan.ts'
+import type { Plan } from './controller/current-plan.ts'
 
 /**
  * A client of a fleet: several clusters that share one set of names and tokens. It is a
@@ -23,13 +23,13 @@ import type { Plan } from './controller/survey-plan.ts'
 export interface Fleet extends Client {
   /**
    * The principals and tokens of all clusters. A change that takes a right away returns when every
-   * cluster has it, or throws ACCESS_INCOMPLETE with the names of those that lack it.
+   * cluster has it, or throws PARTIALLY_APPLIED with the names of those that lack it.
    */
   readonly access: ClusterAccess
   /**
    * Creates an empty database in the emptier of two random clusters.
    *
-   * @throws QuorumliteError DATABASE_EXISTS, INVALID_NAME; TIMEOUT or NO_LEADER without the home
+   * @throws QuorumliteError DATABASE_EXISTS, INVALID_ARGUMENT; TIMEOUT or NO_LEADER without the home
    * @example
    * await fleet.createDatabase('tenant-7', { cluster: 'c2' })
    */
@@ -63,7 +63,7 @@ export interface Fleet extends Client {
    * time limit cancels the move, unless it is in its last steps. If `cluster` has the database
    * already, the call cancels its moves to other clusters, as {@link cancelMove} does.
    *
-   * @throws QuorumliteError DISK_LOW or TOO_MANY_DATABASES if the target has no room; MOVE_FAILED,
+   * @throws QuorumliteError DISK_LOW or LIMIT_REACHED if the target has no room; MOVE_FAILED,
    * DATABASE_NOT_FOUND, INVALID_ARGUMENT, PERMISSION_DENIED
    * @example
    * await fleet.move('tenant-7', 'c3', { pin: true, onProgress: console.log })

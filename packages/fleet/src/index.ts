@@ -18,7 +18,7 @@ export {
   type PlannerDatabase,
 } from './controller/plan-moves.ts'
 export { rebuildDirectory } from './controller/rebuild-directory.ts'
-export type { Plan as FleetPlan } from './controller/survey-plan.ts'
+export type { Plan as FleetPlan } from './controller/current-plan.ts'
 export { FleetClient } from './fleet-client.ts'
 export type * from './fleet-types.ts'
 export { misnamedCluster } from './clusters/cluster-link.ts'

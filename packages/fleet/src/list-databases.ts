@@ -1,7 +1,7 @@
 // Lists the databases of all clusters.
 
 import type { DatabaseInfo } from '@quorumlite/client'
-import { type DatabaseSurvey, type Deadline, toDatabaseInfo } from '@quorumlite/client/internal'
+import { type JobListing, type Deadline, toDatabaseInfo } from '@quorumlite/client/internal'
 import { isServing, QuorumliteError } from '@quorumlite/wire'
 import { notConfirmed } from './changes/create-database.ts'
 import { type Copy, ignoring, type Listing } from './clusters/cluster-link.ts'
@@ -15,7 +15,7 @@ export async function toDatabases(
   router: Router,
   listings: readonly Listing[],
   deadline: Deadline,
-  unreachable?: DatabaseSurvey['unreachable'],
+  unreachable?: JobListing['unreachable'],
 ): Promise<DatabaseInfo[]> {
   const found = new Map<string, { listing: Listing; copy: Copy }>()
   const moved = new Set<string>()
@@ -60,7 +60,7 @@ export function requireServing(clusters: Clusters, listing: Listing): Listing {
  */
 export async function listAfterCreations(
   clusters: Clusters,
-  { isSelected, unreachable }: DatabaseSurvey,
+  { isSelected, unreachable }: JobListing,
   answerMs: number,
   deadline: Deadline,
 ): Promise<Listing[]> {

@@ -56,7 +56,7 @@ export interface GatewayContext {
  * Returns the name of the request's database: from the path, else from the user name of Basic
  * authentication (because some clients discard the path), else the default database.
  *
- * @throws QuorumliteError INVALID_NAME
+ * @throws QuorumliteError INVALID_ARGUMENT
  */
 export function databaseOf(c: RequestContext, { database }: GatewayContext): string {
   const name = c.req.param('database') ?? (c.get('user') || database)

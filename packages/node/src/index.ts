@@ -62,10 +62,10 @@ export {
   type SqlAggregate,
   type SqlFunction,
 } from '@quorumlite/sql'
-export type { RecoverOptions, RecoverResult } from './offline/recover.ts'
-export type { RecoveryPlan, Survivor } from './offline/recovery-plan.ts'
+export type { RecoverOptions, RecoverResult } from './recovery/recover.ts'
+export type { RecoveryPlan, Survivor } from './recovery/recovery-plan.ts'
 export type { NodeKeyFiles } from './keys/key-rotation.ts'
 export type { TokenUseFile } from './server/access/token-uses.ts'
-export type { Seed } from './offline/seed-directory.ts'
+export type { Seed } from './recovery/seed-directory.ts'
 export { loadRecoverySteps, recover, seedDirectory, setDataAside } from './stopped-node.ts'
 export { resolveStopOptions, type StopOptions } from './api/stop-options.ts'

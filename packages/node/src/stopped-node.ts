@@ -1,10 +1,10 @@
 // Operations on the data directories of nodes that are not running. Each imports its implementation
 // when it is called, because that loads storage and SQLite into the calling thread.
 
-import type { beginTimeline } from './offline/begin-timeline.ts'
-import type { RecoverOptions, RecoverResult } from './offline/recover.ts'
-import type { describeSurvivor } from './offline/recovery-plan.ts'
-import type { Seed, SeedOptions } from './offline/seed-directory.ts'
+import type { beginTimeline } from './recovery/begin-timeline.ts'
+import type { RecoverOptions, RecoverResult } from './recovery/recover.ts'
+import type { describeSurvivor } from './recovery/recovery-plan.ts'
+import type { Seed, SeedOptions } from './recovery/seed-directory.ts'
 
 /**
  * Continues a cluster whose majority is lost for good. The directory with the best log becomes the
@@ -24,7 +24,7 @@ export async function recover(
   dataDirs: readonly string[],
   options: RecoverOptions,
 ): Promise<RecoverResult> {
-  return (await import('./offline/recover.ts')).recover(dataDirs, options)
+  return (await import('./recovery/recover.ts')).recover(dataDirs, options)
 }
 
 /**
@@ -36,7 +36,7 @@ export async function recover(
  * const formerData = await setDataAside('data/node-2')
  */
 export async function setDataAside(dataDir: string): Promise<string | undefined> {
-  return (await import('./offline/recover.ts')).setDataAside(dataDir)
+  return (await import('./recovery/recover.ts')).setDataAside(dataDir)
 }
 
 /**
@@ -51,7 +51,7 @@ export async function seedDirectory(
   seed: Seed,
   options: SeedOptions,
 ): Promise<string> {
-  return (await import('./offline/seed-directory.ts')).seedDirectory(dataDir, seed, options)
+  return (await import('./recovery/seed-directory.ts')).seedDirectory(dataDir, seed, options)
 }
 
 /**
@@ -63,7 +63,7 @@ export async function loadRecoverySteps(): Promise<{
   readonly beginTimeline: typeof beginTimeline
 }> {
   return {
-    describeSurvivor: (await import('./offline/recovery-plan.ts')).describeSurvivor,
-    beginTimeline: (await import('./offline/begin-timeline.ts')).beginTimeline,
+    describeSurvivor: (await import('./recovery/recovery-plan.ts')).describeSurvivor,
+    beginTimeline: (await import('./recovery/begin-timeline.ts')).beginTimeline,
   }
 }

@@ -110,7 +110,7 @@ export interface Quorumlite extends AsyncDisposable {
    * that the database exists. A name always gives the same handle, which takes no memory while it is
    * unused, unless it has changed a PRAGMA setting or has a connection of `local`.
    *
-   * @throws QuorumliteError INVALID_NAME
+   * @throws QuorumliteError INVALID_ARGUMENT
    * @example
    * const rows = await ql.database('tenant-17').query('select * from account')
    */

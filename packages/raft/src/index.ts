@@ -19,13 +19,13 @@ export {
   changeConfiguration,
   changeSimply,
   type ConfChangeResult,
+  EMPTY_CONF_STATE,
   enterJoint,
   isJoint,
   leaveJoint,
   members,
   normalizeConfState,
 } from './membership/membership.ts'
-export { MemoryStorage } from './log/memory-storage.ts'
 export * from './message.ts'
 export * from './outcomes.ts'
 export type { ProgressState } from './membership/progress.ts'

@@ -50,11 +50,7 @@ export class SqliteError extends Error {
   }
 }
 
-export type ParameterErrorCode =
-  | 'PARAMETER_COUNT'
-  | 'PARAMETER_TYPE'
-  | 'INTEGER_OUT_OF_RANGE'
-  | 'MALFORMED'
+export type ParameterErrorCode = 'INVALID_PARAMETER' | 'INTEGER_OUT_OF_RANGE' | 'MALFORMED'
 
 /** The parameters do not fit the statement, or an integer does not fit the requested type. */
 export class ParameterError extends Error {

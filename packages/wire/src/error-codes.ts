@@ -40,13 +40,9 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'It was ended with `quorumlite cancel`, and has changed nothing. Ask the operator before you repeat it.',
   },
-  ACTIVITY_NOT_FOUND: {
+  PARTIALLY_APPLIED: {
     retryable: false,
-    hint: 'It may have ended already. `quorumlite activity` lists what you may see.',
-  },
-  PURGE_INCOMPLETE: {
-    retryable: false,
-    hint: 'The named members may still have deleted data. Start, repair or remove them, or allow more time, and purge again.',
+    hint: 'The members or clusters that the message names have not made the change yet. Start or repair them, and repeat the call.',
   },
   ENGINE_FAILED: {
     retryable: false,
@@ -108,21 +104,9 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'Use a token of another principal, or ask an administrator for the role: `quorumlite principals grant`.',
   },
-  PRINCIPAL_NOT_FOUND: {
+  NOT_FOUND: {
     retryable: false,
-    hint: 'Correct the name. A principal is created by its first grant.',
-  },
-  GRANT_NOT_FOUND: {
-    retryable: false,
-    hint: 'List the grants with `quorumlite principals`. One for all databases is revoked with "*".',
-  },
-  TOKEN_NOT_FOUND: {
-    retryable: false,
-    hint: 'Correct the id, unless the token was revoked before. `quorumlite tokens` lists the tokens.',
-  },
-  TOO_MANY_ACCESS_RECORDS: {
-    retryable: false,
-    hint: 'Remove principals and revoke tokens that are no longer needed.',
+    hint: 'Correct the name or the id of the principal, grant, token or activity, unless it was removed before.',
   },
 
   // Statements and their values.
@@ -134,21 +118,13 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'This statement would affect other requests and is not allowed on a shared connection.',
   },
-  PARAMETER_COUNT: {
+  INVALID_PARAMETER: {
     retryable: false,
-    hint: 'Give exactly one value for each parameter of the statement.',
-  },
-  PARAMETER_TYPE: {
-    retryable: false,
-    hint: 'Parameters are null, numbers, bigints, booleans, strings, Uint8Arrays or Float32Arrays: convert the value first.',
+    hint: 'Give exactly one value for each parameter of the statement: null, a number, a bigint, a boolean, a string, a Uint8Array or a Float32Array.',
   },
   INTEGER_OUT_OF_RANGE: {
     retryable: false,
     hint: "Ask for integers as 'bigint' or 'mixed'; SQLite's integers have 64 bits.",
-  },
-  INVALID_NAME: {
-    retryable: false,
-    hint: 'A database name is 1 to 64 letters, digits, dots, dashes and underscores, and begins with none of ".-".',
   },
   INVALID_ARGUMENT: { retryable: false, hint: 'Correct the argument that the message names.' },
   RESULT_TOO_LARGE: {
@@ -188,15 +164,15 @@ export const ERROR_CODES = {
   // Databases.
   DATABASE_NOT_FOUND: {
     retryable: false,
-    hint: 'Correct the name, or create the database with `createDatabase` or `quorumlite databases create`. In a fleet, a client from `connect` reaches only one cluster.',
+    hint: 'Correct the name, or create the database with `createDatabase` or `quorumlite databases create`.',
   },
   DATABASE_EXISTS: {
     retryable: false,
     hint: 'Choose another name, or create it with ifNotExists.',
   },
-  TOO_MANY_DATABASES: {
+  LIMIT_REACHED: {
     retryable: false,
-    hint: 'Drop some, or spread them over a fleet of clusters: see docs/guides/fleet.md.',
+    hint: 'The cluster has as many databases, members, or principals, grants and tokens as it can have. Remove those that are no longer needed. More databases can be spread over a fleet of clusters: see docs/guides/fleet.md.',
   },
   DATABASE_MOVED: {
     retryable: false,
@@ -221,10 +197,6 @@ export const ERROR_CODES = {
   FLEET_REQUIRED: {
     retryable: false,
     hint: 'This concerns all clusters of the fleet. Do it through `ql.client`, or through a client from `connect` that has connected since the fleet exists.',
-  },
-  ACCESS_INCOMPLETE: {
-    retryable: false,
-    hint: 'The change is stored, and the named clusters get it as soon as they and the home run. Until then they apply the former rights. A repeated revocation fails with TOKEN_NOT_FOUND or GRANT_NOT_FOUND once all have it.',
   },
   DATABASE_FULL: {
     retryable: false,
@@ -297,31 +269,23 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'Turn the change feed of the database on: `enableChanges(db)`, or `quorumlite changes enable`.',
   },
-  CURSOR_TOO_OLD: {
+  CURSOR_INVALID: {
     retryable: false,
-    hint: "Start again with a snapshot (`after: 'snapshot'`, `--after snapshot`). Raise `keep` of the feed, so that consumers may lag for longer.",
-  },
-  CURSOR_DIVERGED: {
-    retryable: false,
-    hint: "The cursor is of another database, or of this one before it was loaded, restored, created again or had its feed disabled. Start again with a snapshot (`after: 'snapshot'`, `--after snapshot`).",
+    hint: "The changes after the cursor are deleted, or it is of another database, or of this one before it was loaded, restored, created again or had its feed disabled. Start again with a snapshot (`after: 'snapshot'`, `--after snapshot`).",
   },
   DUCKDB_FAILED: {
     retryable: false,
     hint: 'Remove the cause that the message names, and sync again. DuckDB has kept its earlier state, so nothing is lost or applied twice.',
   },
-  WEBHOOK_FAILED: {
+  DELIVERY_DELAYED: {
     retryable: true,
-    hint: 'Check the receiver: it has to answer with a status from 200 to 299 in time. The message is sent again until it does.',
+    hint: 'Nothing is lost, and the delivery is tried again. If this lasts, remove the cause that the message names.',
   },
 
   // The outbox.
   MESSAGE_PARKED: {
     retryable: false,
     hint: 'Later messages are delivered. Remove the cause, and set `error` of this row in quorumlite_outbox to null to try again. Or delete the row.',
-  },
-  MESSAGES_DELAYED: {
-    retryable: true,
-    hint: 'Nothing is lost, and the delivery is tried again. If this lasts, remove the cause that the message names, or delete the oldest row without `error` from quorumlite_outbox.',
   },
 
   // Nodes and their disks.
@@ -380,17 +344,9 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'Bring the object back, for example from an earlier version in the bucket, or restore a state that the message names.',
   },
-  ARCHIVE_KEYS_MISSING: {
+  ARCHIVE_WRONG_KEYS: {
     retryable: false,
-    hint: 'Name the key file of the archive: the option `keys`, `--keys`, or `--archive-keys` beside `--archive`.',
-  },
-  ARCHIVE_KEY_UNKNOWN: {
-    retryable: false,
-    hint: 'Use the current key file of this archive; `quorumlite archive keys list FILE` shows the ids of its keys. An archiver continues when its file has the key.',
-  },
-  ARCHIVE_NOT_ENCRYPTED: {
-    retryable: false,
-    hint: 'An archive is encrypted from its start: use a new URL for that, and read this one without keys. If this one was encrypted before, somebody has replaced it: do not restore from it.',
+    hint: 'Give the current key file of this archive, or none if it is not encrypted.',
   },
   ARCHIVE_AMBIGUOUS: {
     retryable: false,
@@ -403,17 +359,12 @@ export const ERROR_CODES = {
 
   // Membership.
   NOT_A_MEMBER: { retryable: false, hint: 'No member of the cluster has this node id.' },
-  TOO_MANY_MEMBERS: { retryable: false, hint: 'Remove members that are no longer needed.' },
   LOWER_AVAILABILITY: {
     retryable: false,
     hint: 'Start the nodes that are down, or remove them first. To make the change anyway, repeat it with force.',
   },
-  CONFIG_CHANGE_IN_PROGRESS: {
-    retryable: true,
-    hint: 'Wait until the current membership change is finished.',
-  },
 
-  /** A bug in quorumlite, or a code of a newer version. */
+  // Bugs, and codes of a newer release.
   INTERNAL: { retryable: false, hint: 'Report this error with its stack. It is a bug.' },
 } as const
 

@@ -9,6 +9,23 @@ import { FAILURE_MESSAGE_CHARS_MAX } from './limits.ts'
 export type { Failure }
 
 /**
+ * The codes of release 0.4 that each of these has replaced. Its nodes send them, and logs have them.
+ * The first one is still sent, because the drivers of that release know no other.
+ */
+const FORMER_CODES: Readonly<Partial<Record<ErrorCode, readonly string[]>>> = {
+  CURSOR_INVALID: ['CURSOR_DIVERGED', 'CURSOR_TOO_OLD'],
+  INVALID_ARGUMENT: ['INVALID_ARGUMENT', 'INVALID_NAME'],
+  INVALID_PARAMETER: ['PARAMETER_COUNT', 'PARAMETER_TYPE'],
+  LIMIT_REACHED: ['TOO_MANY_DATABASES', 'TOO_MANY_ACCESS_RECORDS', 'TOO_MANY_MEMBERS'],
+  NOT_FOUND: ['GRANT_NOT_FOUND', 'PRINCIPAL_NOT_FOUND', 'TOKEN_NOT_FOUND', 'ACTIVITY_NOT_FOUND'],
+  PARTIALLY_APPLIED: ['PURGE_INCOMPLETE'],
+  TOO_MANY_REQUESTS: ['TOO_MANY_REQUESTS', 'CONFIG_CHANGE_IN_PROGRESS'],
+}
+const MERGED_CODES = new Map(
+  Object.entries(FORMER_CODES).flatMap(([code, former]) => former.map((it) => [it, code])),
+)
+
+/**
  * Converts any error to a failure. Errors of other classes get the code INTERNAL and keep only
  * their message.
  */
@@ -19,7 +36,7 @@ export function errorToFailure(error: unknown): Failure {
       : new QuorumliteError('INTERNAL', error instanceof Error ? error.message : String(error))
   const { details } = known
   return {
-    code: known.code,
+    code: FORMER_CODES[known.code]?.[0] ?? known.code,
     message: shortened(known.message),
     hint: known.hint,
     retryable: known.retryable,
@@ -54,14 +71,15 @@ export function failureToError(failure: Failure): QuorumliteError {
     ...(failure.leaderId !== 0 && { leaderId: failure.leaderId }),
     ...(failure.leaderAddresses.length > 0 && { leaderAddresses: failure.leaderAddresses }),
   }
-  const known = isErrorCode(failure.code)
+  const code = MERGED_CODES.get(failure.code) ?? failure.code
+  const known = isErrorCode(code)
   // The notes about two limits are added here and not where the failures arise. The state machine
   // records those failures, so their texts must be the same on nodes of every release.
   const message = failure.message
     .replace(/(?<=\(limit accessRecordsMax)\)$/, ', fixed)')
     .replace(/^the cluster has \d+ databases$/, '$& (limit databasesMax, fixed)')
   return new QuorumliteError(
-    known ? failure.code : 'INTERNAL',
+    known ? code : 'INTERNAL',
     known ? message : `${failure.code}: ${message}`,
     { hint: failure.hint, retryable: failure.retryable, details },
   )

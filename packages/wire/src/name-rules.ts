@@ -29,23 +29,32 @@ export function looksLikeKey(text: string): boolean {
   return /(?<!\S)ql[a-z]_[\w-]{40,}(?!\S)/.test(text)
 }
 
-/** Throws INVALID_NAME unless `name` is a valid name for a database. */
+const NAME_RULE = {
+  hint: 'A database name is 1 to 64 letters, digits, dots, dashes and underscores, and begins with none of ".-".',
+}
+
+/** Throws INVALID_ARGUMENT unless `name` is a valid name for a database. */
 export function checkDatabaseName(name: string): void {
   if (isValidDatabaseName(name)) return
-  if (looksLikeKey(name)) throw new QuorumliteError('INVALID_NAME', 'a secret is no database name')
+  if (looksLikeKey(name))
+    throw new QuorumliteError('INVALID_ARGUMENT', 'a secret is no database name', NAME_RULE)
   const shown =
     typeof name !== 'string'
       ? String(name)
       : name.length > DATABASE_NAME_CHARS_MAX
         ? `${name.slice(0, DATABASE_NAME_CHARS_MAX)}...`
         : name
-  throw new QuorumliteError('INVALID_NAME', `'${shown}' is not a valid database name`)
+  throw new QuorumliteError(
+    'INVALID_ARGUMENT',
+    `'${shown}' is not a valid database name`,
+    NAME_RULE,
+  )
 }
 
-/** Principals are named like databases. Throws INVALID_NAME. */
+/** Principals are named like databases. Throws INVALID_ARGUMENT. */
 export function checkPrincipalName(name: string): void {
   if (isValidDatabaseName(name)) return
-  throw new QuorumliteError('INVALID_NAME', 'the name of the principal is not valid', {
+  throw new QuorumliteError('INVALID_ARGUMENT', 'the name of the principal is not valid', {
     hint: `Use 1 to ${DATABASE_NAME_CHARS_MAX} letters, digits, dots, dashes and underscores, and begin with none of ".-".`,
   })
 }

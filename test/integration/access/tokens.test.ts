@@ -128,12 +128,12 @@ test('mistakes have their own errors, and change nothing', async () => {
   const { cluster, access, run, codeOf, tokenFor } = await startTenants({ nodes: 1 })
   const { token } = await tokenFor('app', 'read', '*')
   expect(await codeOf(access.grant('new', 'read', 'missing'))).toBe('DATABASE_NOT_FOUND')
-  expect(await codeOf(access.grant('(secret)', 'read', '*'))).toBe('INVALID_NAME')
-  expect(await codeOf(access.grant('new', 'read', undefined as never))).toBe('INVALID_NAME')
+  expect(await codeOf(access.grant('(secret)', 'read', '*'))).toBe('INVALID_ARGUMENT')
+  expect(await codeOf(access.grant('new', 'read', undefined as never))).toBe('INVALID_ARGUMENT')
   expect(await codeOf(access.grant('new', 'root' as never, '*'))).toBe('INVALID_ARGUMENT')
-  expect(await codeOf(access.revokeGrant('app', 'shop'))).toBe('GRANT_NOT_FOUND')
-  expect(await codeOf(access.createToken('new'))).toBe('PRINCIPAL_NOT_FOUND')
-  expect(await codeOf(access.revokeToken('0123456789abcdef'))).toBe('TOKEN_NOT_FOUND')
+  expect(await codeOf(access.revokeGrant('app', 'shop'))).toBe('NOT_FOUND')
+  expect(await codeOf(access.createToken('new'))).toBe('NOT_FOUND')
+  expect(await codeOf(access.revokeToken('0123456789abcdef'))).toBe('NOT_FOUND')
   for (const ms of [0, 1, Number.NaN])
     expect(await codeOf(access.createToken('app', { expiresAt: new Date(ms) }))).toBe(
       'INVALID_ARGUMENT',

@@ -94,7 +94,7 @@ test('lists a transaction and what waits for it, and cancelling it lets those ru
   expect(await codeOf(tx.commit())).toBe('CANCELLED')
   expect(await values()).toEqual([1])
   expect(await work()).toEqual([])
-  expect(await cancel(holder!.id)).toBe('ACTIVITY_NOT_FOUND')
+  expect(await cancel(holder!.id)).toBe('NOT_FOUND')
   expect(await cancel('1; drop')).toBe('INVALID_ARGUMENT')
 })
 
@@ -241,10 +241,10 @@ test('a principal sees and cancels its own work, and that of databases which it 
   const { activities } = await run(clusterOf(other).activity())
   expect(new Set(activities.map(({ principal }) => principal))).toEqual(new Set(['other']))
 
-  expect(await cancel(first!.id, other)).toBe('ACTIVITY_NOT_FOUND')
+  expect(await cancel(first!.id, other)).toBe('NOT_FOUND')
   expect(await cancel(first!.id, monitor)).toBe('PERMISSION_DENIED')
-  expect(await cancel(bank!.id, owner)).toBe('ACTIVITY_NOT_FOUND')
-  expect(await cancel(first!.client, owner)).toBe('ACTIVITY_NOT_FOUND')
+  expect(await cancel(bank!.id, owner)).toBe('NOT_FOUND')
+  expect(await cancel(first!.client, owner)).toBe('NOT_FOUND')
   expect(await cancel(first!.id, owner)).toBe('cancelled')
   expect(await cancel(second!.id, app)).toBe('cancelled')
   expect(
@@ -287,7 +287,7 @@ test('names a node that does not answer, and an id does not outlive its node', a
   await cluster.startNode(2)
   await begin()
   expect(await work()).toHaveLength(1)
-  expect(await cancel(before!.id)).toBe('ACTIVITY_NOT_FOUND')
+  expect(await cancel(before!.id)).toBe('NOT_FOUND')
 })
 
 test('the list is bounded, has no literal of a long text, and survives malformed statements', async () => {

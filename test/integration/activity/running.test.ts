@@ -83,7 +83,7 @@ test('a running write is listed and cancelled on the command line, and the write
   expect(await values()).toEqual([1, 3])
   expect(await command('cancel', id)).toMatchObject({
     code: 1,
-    err: expect.stringContaining('ACTIVITY_NOT_FOUND'),
+    err: expect.stringContaining('NOT_FOUND'),
   })
 })
 

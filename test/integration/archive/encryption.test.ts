@@ -247,9 +247,9 @@ test('an archiver does not continue from a forged catalog, and is not misled by 
 })
 
 test.each([
-  ['ARCHIVE_KEYS_MISSING', keys, undefined],
-  ['ARCHIVE_KEY_UNKNOWN', keys, newArchiveKey()],
-  ['ARCHIVE_NOT_ENCRYPTED', undefined, keys],
+  ['ARCHIVE_WRONG_KEYS', keys, undefined],
+  ['ARCHIVE_WRONG_KEYS', keys, newArchiveKey()],
+  ['ARCHIVE_WRONG_KEYS', undefined, keys],
 ])('%s stops every reader and writer before it changes anything', async (code, own, given) => {
   const world = await ArchivedCluster.start()
   const { cluster, s3 } = world
@@ -298,7 +298,7 @@ test('a writer that lacks the newest key waits for it, and repairs nothing', asy
   const { sha256 } = await world.write('main')
   await world.backup({ keys: both })
   const [before, copy] = [s3.keys(/\//), s3.copy()]
-  const unknown = { code: 'ARCHIVE_KEY_UNKNOWN' }
+  const unknown = { code: 'ARCHIVE_WRONG_KEYS' }
   await expect(checkArchive(copy.url, { ...copy.options, keys })).rejects.toMatchObject(unknown)
   await expect(world.restore(await world.open(copy, keys), 'main')).rejects.toMatchObject(unknown)
   const archiver = await world.startArchiver({ keys })

@@ -54,7 +54,7 @@ test('a key stays in the file unless no object needs it', async () => {
   const archive = await world.open(s3, { file })
   expect(await archive.verify()).toMatchObject({ keys: [newId] })
   expect(await world.restore(archive, 'main')).toMatchObject({ sha256 })
-  await expect(world.open(s3, oldKeys)).rejects.toMatchObject({ code: 'ARCHIVE_KEY_UNKNOWN' })
+  await expect(world.open(s3, oldKeys)).rejects.toMatchObject({ code: 'ARCHIVE_WRONG_KEYS' })
 })
 
 test('an upload that outlasts the retirement of its key does not appear', async () => {
@@ -99,7 +99,7 @@ test('the commands rotate the key of a running node, which stops while its file 
   const newId = await archiveCommand('keys', 'add', file)
   await archiveCommand('keys', 'retire', file, oldId, url)
   const { position } = await client.execute("insert into t values ('after the retirement')")
-  await expect.poll(async () => (await status())?.error).toContain('ARCHIVE_KEY_UNKNOWN')
+  await expect.poll(async () => (await status())?.error).toContain('ARCHIVE_WRONG_KEYS')
   distribute()
   await expect.poll(async () => (await status())?.to?.index).toBeGreaterThanOrEqual(position.index)
 
@@ -107,7 +107,7 @@ test('the commands rotate the key of a running node, which stops while its file 
   expect(await archiveCommand('verify', url, '--keys', file)).toMatch(
     new RegExp(`in use: ${newId}$`),
   )
-  await expect(archiveCommand('list', url)).rejects.toThrow(/ARCHIVE_KEYS_MISSING/)
+  await expect(archiveCommand('list', url)).rejects.toThrow(/ARCHIVE_WRONG_KEYS/)
   const query = ['sql', 'select a from t', '--archive']
   expect(await runCommand(...query, url, '--archive-keys', file)).toContain('after the retirement')
   await archiveCommand('decrypt', url, at('plain'), '--keys', file)

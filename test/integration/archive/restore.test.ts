@@ -75,7 +75,7 @@ test('a cursor of the change feed goes on only in a restored cluster that has al
   const [kept, lost] = await read(ql.db, early)
   const archive = await openArchive(at('feed'))
   await archive.restoreInto(ql.client, 'main', { replace: true })
-  await expect(read(ql.db, early)).rejects.toMatchObject({ code: 'CURSOR_DIVERGED' })
+  await expect(read(ql.db, early)).rejects.toMatchObject({ code: 'CURSOR_INVALID' })
   await archive.restoreInto(ql.client, 'main', { as: 'other' })
   await expect(read(ql.database('other'), early)).rejects.toMatchObject({
     code: 'CHANGES_NOT_ENABLED',
@@ -84,7 +84,7 @@ test('a cursor of the change feed goes on only in a restored cluster that has al
   await using restored = await start('refollowed')
   await restored.db.execute('insert into t values (2)')
   expect(await read(restored.db, early)).toEqual([kept, ...(await read(restored.db))])
-  await expect(read(restored.db, lost)).rejects.toMatchObject({ code: 'CURSOR_DIVERGED' })
+  await expect(read(restored.db, lost)).rejects.toMatchObject({ code: 'CURSOR_INVALID' })
 })
 
 test('forks share their pages again after a restore', async () => {

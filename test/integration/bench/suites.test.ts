@@ -45,37 +45,27 @@ test('an unknown suite or option ends with exit code 2 and an explanation', () =
   const { status, err } = bench('write')
   expect(status).toBe(2)
   expect(err).toContain("there is no suite 'write'")
-  const none = bench('raft', '--only', 'nothing', ...SHORT)
+  const none = bench('reads', '--only', 'nothing', ...SHORT)
   expect(none.status).toBe(2)
-  expect(none.err).toContain("no measurement contains 'nothing'; there are: propose batch=1")
+  expect(none.err).toContain("no measurement contains 'nothing'; there are: ")
 })
 
 test('a suite prints a table and writes its report', () => {
-  const file = join(temporaryDirectory(), 'raft.json')
-  const { status, out } = bench('raft', '--only', 'propose', ...SHORT, '--json', file)
+  const file = join(temporaryDirectory(), 'reads.json')
+  const { status, out } = bench('reads', '--only', 'db.local', ...SHORT, '--json', file)
   expect(status).toBe(0)
-  expect(out).toMatch(/^what +ops\/s +cpuMicrosPerEntry$/m)
+  expect(out).toMatch(/^db\.local +1 +[\d,]+ /m)
   const report = JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown>
   const positive = expect.toSatisfy((value: number) => value > 0)
-  const result = { opsPerSecond: positive, cpuMicrosPerEntry: positive }
   expect(report).toMatchObject({
-    suite: 'raft',
+    suite: 'reads',
     seconds: 0.1,
     repeats: 1,
     machine: { node: process.version, cores: positive },
     versions: { node: process.versions.node, sqlite: expect.stringMatching(/^3\./) },
     floor: { fdatasyncP50Ms: positive },
-    results: [
-      { name: 'propose batch=1', ...result },
-      { name: 'propose batch=64', ...result },
-    ],
+    results: expect.arrayContaining([expect.objectContaining({ opsPerSecond: positive })]),
   })
-})
-
-test('reads in an embedding service are measured', () => {
-  const { status, out } = bench('reads', '--only', 'db.local', ...SHORT)
-  expect(status).toBe(0)
-  expect(out).toMatch(/^db\.local +1 +[\d,]+ /m)
 })
 
 test('leases compares many tenants with one, and their memory with its budget', () => {

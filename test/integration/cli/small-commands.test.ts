@@ -48,7 +48,7 @@ test('changes trim deletes the changes after a cursor', async () => {
   expect(await run('changes', 'trim')).toMatchObject({ code: 0 })
   await using stream = changes(db, { after, follow: false })
   await expect(stream[Symbol.asyncIterator]().next()).rejects.toMatchObject({
-    code: 'CURSOR_TOO_OLD',
+    code: 'CURSOR_INVALID',
   })
 })
 

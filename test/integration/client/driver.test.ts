@@ -78,7 +78,7 @@ describe('writes', () => {
     ['select total_changes()', 'STATEMENT_REFUSED'],
     ['insert into nowhere values (1)', 'SQL_ERROR'],
     ['selec 1', 'SQL_ERROR'],
-    ['insert into item (name) values (?)', 'PARAMETER_COUNT'],
+    ['insert into item (name) values (?)', 'INVALID_PARAMETER'],
   ])('refuse %s with %s', async (text, code) => {
     expect(await codeOf(client.execute(text))).toBe(code)
     expect(await codeOf(client.execute('update item set name = name'))).toBe('no error')
@@ -192,6 +192,6 @@ describe('databases', () => {
     ])
     await run(client.dropDatabase('other'))
     expect(await codeOf(other.query('select 1'))).toBe('DATABASE_NOT_FOUND')
-    expect(await codeOf(client.createDatabase('../etc'))).toBe('INVALID_NAME')
+    expect(await codeOf(client.createDatabase('../etc'))).toBe('INVALID_ARGUMENT')
   })
 })

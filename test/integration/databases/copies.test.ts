@@ -47,7 +47,7 @@ test('a copy has all acknowledged writes, and is independent of its source', asy
   const unknown = client.copyDatabase('copy', 'more')
   await expect(cluster.run(unknown)).rejects.toMatchObject({ code: 'DATABASE_NOT_FOUND' })
   const invalid = client.copyDatabase('main', 'no/such')
-  await expect(cluster.run(invalid)).rejects.toMatchObject({ code: 'INVALID_NAME' })
+  await expect(cluster.run(invalid)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
   await cluster.run(client.close())
   await cluster.close()
   expect(cluster.failures).toEqual([])

@@ -49,11 +49,11 @@ describe('trimChanges', () => {
     for (const v of [1, 2, 3]) await write(`insert into t values (${v})`)
     const [first, , last] = await read({ after: cursor })
     await run(trimChanges(db, { through: first!.cursor }))
-    await expect(read({ after: cursor })).rejects.toMatchObject({ code: 'CURSOR_TOO_OLD' })
+    await expect(read({ after: cursor })).rejects.toMatchObject({ code: 'CURSOR_INVALID' })
     expect(valuesOf(await read({ after: first!.cursor }))).toEqual([2, 3])
     // The second call finds nothing to delete.
     for (let i = 0; i < 2; i++) await run(trimChanges(db))
-    await expect(read({ after: first!.cursor })).rejects.toMatchObject({ code: 'CURSOR_TOO_OLD' })
+    await expect(read({ after: first!.cursor })).rejects.toMatchObject({ code: 'CURSOR_INVALID' })
     expect(valuesOf(await read({ after: last!.cursor }))).toEqual([])
     await write('insert into t values (4)')
     expect(valuesOf(await read({ after: last!.cursor }))).toEqual([4])
@@ -65,7 +65,7 @@ describe('trimChanges', () => {
     await run(trimChanges(db))
     await run(enableChanges(db))
     const foreign = run(trimChanges(db, { through: cursor }))
-    await expect(foreign).rejects.toMatchObject({ code: 'CURSOR_DIVERGED' })
+    await expect(foreign).rejects.toMatchObject({ code: 'CURSOR_INVALID' })
   })
 })
 
@@ -112,7 +112,7 @@ describe('a cursor', () => {
     expect(valuesOf(await read({ after }))).toEqual([2])
     await cluster.clock.advance(5000)
     await write('insert into t values (3)')
-    expect(await codeOf(readAll(db, { after }))).toBe('CURSOR_TOO_OLD')
+    expect(await codeOf(readAll(db, { after }))).toBe('CURSOR_INVALID')
   })
 
   const exported = async (db: Database): Promise<Buffer> => {
@@ -124,7 +124,7 @@ describe('a cursor', () => {
     [
       'a load',
       async (root, db) => root.importDatabase('shop', await exported(db)),
-      'CURSOR_DIVERGED',
+      'CURSOR_INVALID',
     ],
     ['a drop', (root) => root.dropDatabase('shop'), 'DATABASE_NOT_FOUND'],
     ['the end of the feed', (_, db) => disableChanges(db), 'CHANGES_NOT_ENABLED'],
@@ -138,7 +138,7 @@ describe('a cursor', () => {
     await run(root.createDatabase('shop', { ifNotExists: true }))
     await run(enableChanges(db))
     await run(db.execute('create table later (v)'))
-    expect(await codeOf(readAll(db, { after: cursor }))).toBe('CURSOR_DIVERGED')
+    expect(await codeOf(readAll(db, { after: cursor }))).toBe('CURSOR_INVALID')
   })
 
   test('of a copy of the database is refused, although its number exists', async () => {
@@ -147,7 +147,7 @@ describe('a cursor', () => {
     await run(root.database('copy').execute('insert into t values (1)'))
     const { cursor: after } = (await read({}, root.database('copy')))[0]!
     for (let i = 0; i < 3; i++) {
-      expect(await codeOf(readAll(db, { after }))).toBe('CURSOR_DIVERGED')
+      expect(await codeOf(readAll(db, { after }))).toBe('CURSOR_INVALID')
       await write('insert into t values (2)')
     }
   })
@@ -163,7 +163,7 @@ describe('a cursor', () => {
     for (const i of [0, 1]) cluster.crash(i)
     await recoverMachine(cluster, 2)
     await cluster.startNode(2)
-    expect(await waiting()).toBe('CURSOR_DIVERGED')
+    expect(await waiting()).toBe('CURSOR_INVALID')
     // The feed has not taken the warning of the application.
     expect(await codeOf(db.query('select 1'))).toBe('TIMELINE_CHANGED')
   })
@@ -351,7 +351,7 @@ describe('a snapshot', () => {
     const { db, cursor, write, codeOf } = await setUp()
     await write('insert into t values (1)')
     const progress = Buffer.from('[null,[],["t",[[5,0,0]],["i1"]]]').toString('base64url')
-    expect(await codeOf(readAll(db, { after: `${cursor}_${progress}` }))).toBe('CURSOR_DIVERGED')
+    expect(await codeOf(readAll(db, { after: `${cursor}_${progress}` }))).toBe('CURSOR_INVALID')
   })
 
   test('has short cursors, also if keys are long', async () => {

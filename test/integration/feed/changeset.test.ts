@@ -164,7 +164,7 @@ test('a conflict changes nothing, and a snapshot repairs the copy', () =>
     await db.execute('create table u (v); insert into t values (1, 1), (2, 2)')
     const steps = toChangeset(await copies.read())
     expect(() => applyChangeset(copy, steps)).toThrow(
-      expect.objectContaining({ code: 'CURSOR_DIVERGED' }),
+      expect.objectContaining({ code: 'CURSOR_INVALID' }),
     )
     expect(await sqliteContents(copy)).toEqual(before)
 

@@ -106,7 +106,7 @@ export function webhookConsumer(clock: Clock, random: Random): Consumer {
       after: 'snapshot',
       bodyBytesMax: randomInteger(random, 1024, 40_000),
       fetch: receive,
-      onError: (error) => void (error.code !== 'WEBHOOK_FAILED' && (problem ??= error)),
+      onError: (error) => void (error.code !== 'DELIVERY_DELAYED' && (problem ??= error)),
       timeoutMs: 100,
       signal,
     })

@@ -323,7 +323,7 @@ describe('the life of a copy', () => {
     await db.execute('update t set n = 2')
     await enableChanges(db)
     await expect(syncToDuckDB(db, duckdb, { rebuild: false })).rejects.toMatchObject({
-      code: 'CURSOR_DIVERGED',
+      code: 'CURSOR_INVALID',
     })
     expect(await query('select n from t')).toEqual([[1n]])
     for (const sql of ['select 1', 'drop table t', 'drop table _quorumlite_cursors']) {

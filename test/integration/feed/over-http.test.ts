@@ -88,7 +88,7 @@ describe('server-sent events', () => {
     expect(await (await get('?follow=false')).text()).toMatch(
       /\nid: ([\w-]+)\ndata: {"cursor":"\1".*\n\nevent: end\n/,
     )
-    expect(await outcome('?after=1-1-1')).toEqual([410, 'CURSOR_DIVERGED'])
+    expect(await outcome('?after=1-1-1')).toEqual([410, 'CURSOR_INVALID'])
     expect(await outcome('?after=x')).toEqual([400, 'INVALID_ARGUMENT'])
     const following = await get()
     await disableChanges(db)

@@ -128,7 +128,7 @@ test('a message is repeated with growing pauses, and its error is visible until 
     { name: 'search', error: { message, attempts: 8 } },
   ])
   expect(errors[0]).toMatchObject({
-    code: 'WEBHOOK_FAILED',
+    code: 'DELIVERY_DELAYED',
     message: expect.stringContaining('status 302') as string,
   })
   receiver.answer = () => Promise.resolve(new Response())
@@ -172,9 +172,9 @@ test('a lost cursor ends the delivery, also after a restart, until the webhook i
   await run(disableChanges(db))
   await run(enableChanges(db))
   await insert(1)
-  expect(await run((await start()).failed)).toMatchObject({ code: 'CURSOR_DIVERGED' })
-  expect(errors).toMatchObject([{ code: 'CURSOR_DIVERGED' }])
-  expect(await run(listWebhooks(db))).toMatchObject([{ error: { code: 'CURSOR_DIVERGED' } }])
+  expect(await run((await start()).failed)).toMatchObject({ code: 'CURSOR_INVALID' })
+  expect(errors).toMatchObject([{ code: 'CURSOR_INVALID' }])
+  expect(await run(listWebhooks(db))).toMatchObject([{ error: { code: 'CURSOR_INVALID' } }])
   expect([await run(removeWebhook(db, 'search')), await run(removeWebhook(db, 'search'))]).toEqual([
     true,
     false,
@@ -184,7 +184,7 @@ test('a lost cursor ends the delivery, also after a restart, until the webhook i
   await until(1)
   await run(removeWebhook(db, 'search'))
   await insert(3)
-  expect(await run(delivery.failed)).toMatchObject({ code: 'CURSOR_DIVERGED' })
+  expect(await run(delivery.failed)).toMatchObject({ code: 'CURSOR_INVALID' })
   expect(requests.map((it) => it.values)).toEqual([[2]])
 })
 
@@ -203,7 +203,7 @@ test('it does not go on after a recovery that has lost a delivered commit, and i
   const db = (await cluster.connect()).database('shop')
   await run(db.execute('insert into t values (2)'))
   for (const { failed } of [delivery, await start({}, db)])
-    expect(await run(failed)).toMatchObject({ code: 'CURSOR_DIVERGED' })
+    expect(await run(failed)).toMatchObject({ code: 'CURSOR_INVALID' })
   expect(requests.map((it) => it.values)).toEqual([[1]])
 })
 
@@ -218,10 +218,10 @@ test('in an older copy of its database, it goes on only after a cursor that fits
   await run(root.dropDatabase('shop'))
   await run(root.copyDatabase('earlier', 'shop'))
   await insert(2)
-  expect(await run((await start({}, db)).failed)).toMatchObject({ code: 'CURSOR_DIVERGED' })
+  expect(await run((await start({}, db)).failed)).toMatchObject({ code: 'CURSOR_INVALID' })
   await run(removeWebhook(db, 'search'))
   const refused = start({ after: requests[0]!.id }, db)
-  await expect(refused).rejects.toMatchObject({ code: 'CURSOR_DIVERGED' })
+  await expect(refused).rejects.toMatchObject({ code: 'CURSOR_INVALID' })
   await start({ after: cursor }, db)
   await until(2)
   expect(requests.map((it) => it.values)).toEqual([[1], [2]])

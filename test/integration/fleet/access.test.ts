@@ -104,7 +104,7 @@ test('a revocation returns when all clusters have it, or names those that lack i
   world.cluster('c2').crash(0)
   for (let attempt = 0; attempt < 2; attempt++) {
     await expect(run(fleet.access.revokeToken(id))).rejects.toMatchObject({
-      code: 'ACCESS_INCOMPLETE',
+      code: 'PARTIALLY_APPLIED',
       message: expect.stringMatching(/still valid in c2:/),
     })
   }

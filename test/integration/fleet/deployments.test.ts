@@ -119,7 +119,7 @@ test('a cluster without the archive or its keys does not join, and writes nothin
   await world.open('c3', { archive: { url } })
   await world.open('c4', { archive: { url: pathOf('other'), keys } })
   await expect.poll(problems).toMatch(/c2 cannot join, because it has no option archive/)
-  await expect.poll(problems).toMatch(/c3 cannot join.*ARCHIVE_KEYS_MISSING/)
+  await expect.poll(problems).toMatch(/c3 cannot join.*ARCHIVE_WRONG_KEYS/)
   await expect.poll(problems).toMatch(/c4 cannot join.*the home of the fleet has no archive/)
   expect(await readdir(url)).not.toContain('clusters')
   for (const cluster of ['c2', 'c3', 'c4']) {

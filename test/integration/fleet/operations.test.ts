@@ -103,7 +103,7 @@ test('a purge erases a dropped database from all clusters, also from the one tha
       ({ machines }) => findOnDisk(machines[0]!.disk, markers).length > 0,
     )
   expect(found()).toEqual([false, true, true])
-  expect(await codeOf(fleet.purge({ timeoutMs: 5_000 }))).toBe('PURGE_INCOMPLETE')
+  expect(await codeOf(fleet.purge({ timeoutMs: 5_000 }))).toBe('PARTIALLY_APPLIED')
   world.skipAgentTime(61_000)
   const members = await run(clusterOf(fleet).purge())
   expect(members.map(({ cluster, state }) => `${cluster} ${state}`)).toEqual([

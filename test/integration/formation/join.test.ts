@@ -112,5 +112,5 @@ test('a full cluster refuses further nodes', async () => {
     codes.push(await client.codeOf({ kind: 'join', value: join }))
   }
   expect(codes.slice(0, -1).every((code) => code === 'joined')).toBe(true)
-  expect(codes.at(-1)).toBe('TOO_MANY_MEMBERS')
+  expect(codes.at(-1)).toBe('LIMIT_REACHED')
 })

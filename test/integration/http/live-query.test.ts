@@ -137,7 +137,7 @@ test('a large request counts for as long as its stream lasts', async () => {
 test.for([
   [{ sql: 'delete from t' }, 400, 'STATEMENT_REFUSED'],
   [{ sql: 'select * from missing' }, 400, 'SQL_ERROR'],
-  [{ sql: 'select ?', params: [{ $blob: '0' }] }, 400, 'PARAMETER_TYPE'],
+  [{ sql: 'select ?', params: [{ $blob: '0' }] }, 400, 'INVALID_PARAMETER'],
   [{ sql: 'select 1', attach: { a: 'other' } }, 403, 'PERMISSION_DENIED'],
 ] as const)('%j fails before the stream begins', async ([body, status, code]) => {
   const events = await follow(await fixture.tokenFor('write', 'main'), body)

@@ -276,7 +276,7 @@ test('a change of the members that Raft keeps dropping is refused in the end', a
   })
   const moved = { ...state.members.get(raft.id)!, failureDomain: 'moved' }
   await expect(cluster.run(membership.changes.join(moved as never))).rejects.toMatchObject({
-    code: 'CONFIG_CHANGE_IN_PROGRESS',
+    code: 'TOO_MANY_REQUESTS',
     cause: expect.any(ProposalDroppedError),
   })
   expect(propose.mock.calls.length).toBeGreaterThan(1)

@@ -83,7 +83,7 @@ test('a backlog is delivered in few transactions, around messages that fail or h
   const before = await sequence()
   await start()
   expect(await log()).toEqual(values.filter((v) => v !== 300))
-  expect(await outbox(shop)).toEqual(['CONSTRAINT_PRIMARYKEY', 'PARAMETER_TYPE'])
+  expect(await outbox(shop)).toEqual(['CONSTRAINT_PRIMARYKEY', 'INVALID_PARAMETER'])
   expect(errors).toHaveLength(2)
   expect((await sequence()) - before).toBeLessThan(40)
 })
@@ -158,7 +158,7 @@ test('a kind without a handler holds up only its source, until a newer process h
   await run(shop.batch([message(shop, 'constructor', 1), message(shop, 'add', 2)]))
   await send(bank, 3)
   expect(await log()).toEqual([3])
-  expect(new Set(errors.map(({ code }) => code))).toEqual(new Set(['MESSAGES_DELAYED']))
+  expect(new Set(errors.map(({ code }) => code))).toEqual(new Set(['DELIVERY_DELAYED']))
   await start({ add, constructor: add })
   expect(await log()).toEqual([3, 1, 2])
 })
@@ -172,7 +172,7 @@ test('a message waits for a locked target, and is not parked', async () => {
   await cluster.until(() => errors.length > 0, 'a report')
   await run(lock.commit())
   expect(await log()).toEqual([1, 2])
-  expect(errors).toMatchObject([{ code: 'MESSAGES_DELAYED' }])
+  expect(errors).toMatchObject([{ code: 'DELIVERY_DELAYED' }])
 })
 
 test('a copy sends only its own messages, and a restored source repeats none', async () => {
@@ -185,7 +185,7 @@ test('a copy sends only its own messages, and a restored source repeats none', a
   await log()
   await send(root.database('copy'), 2)
   expect(await settled(root, 'select source from log order by v')).toEqual(['shop', 'copy'])
-  expect(await outbox(root.database('copy'))).toEqual(['INVALID_NAME'])
+  expect(await outbox(root.database('copy'))).toEqual(['INVALID_ARGUMENT'])
   await run(root.importDatabase('shop', file.value as Uint8Array))
   await send(shop, 3)
   expect(await log()).toEqual([1, 2, 3])
@@ -214,10 +214,10 @@ test('a tenant can neither pose as another one, nor suppress its messages', asyn
     nowhere: () => ({ database: 'nowhere', statements: [] }),
   })
   expect(await outbox(shop)).toEqual([
-    'INVALID_NAME',
+    'INVALID_ARGUMENT',
     'MALFORMED',
     'HANDLER_FAILED',
-    'PARAMETER_TYPE',
+    'INVALID_PARAMETER',
     'HANDLER_FAILED',
     'DATABASE_NOT_FOUND',
   ])

@@ -173,7 +173,7 @@ test('a member that is down is named, and is purged by the next call after its r
   cluster.crash(2, 'any')
   await dropTenant()
   const error = await failedPurge()
-  expect(error).toMatchObject({ code: 'PURGE_INCOMPLETE' })
+  expect(error).toMatchObject({ code: 'PARTIALLY_APPLIED' })
   expect(error.message).toContain(`node ${nodeId} (machine-2) is unreachable`)
   expect(statesOf(error.members)).toEqual(['purged', 'purged', 'unreachable'])
   expect(found().map((parts) => parts.length)).toEqual([0, 0, 3])

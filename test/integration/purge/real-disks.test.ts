@@ -62,7 +62,7 @@ test('after a purge, no file of three voters and a spare has a dropped database 
   const incomplete = await quorumlite(...command)
   expect(incomplete).toMatchObject({
     code: 1,
-    err: expect.stringContaining('PURGE_INCOMPLETE') as unknown,
+    err: expect.stringContaining('PARTIALLY_APPLIED') as unknown,
   })
   expect(incomplete.out).toMatch(/\(node-1\) has NOT purged \(failed\): .*set-aside-1/)
   expect(incomplete.out.match(/has purged/g)).toHaveLength(3)

@@ -87,7 +87,7 @@ describe('a read with attach', () => {
       'a',
     ])
       expect(await query(bad)).toMatchObject({ code: 'INVALID_ARGUMENT' })
-    expect(await query({ a: 7 })).toMatchObject({ code: 'INVALID_NAME' })
+    expect(await query({ a: 7 })).toMatchObject({ code: 'INVALID_ARGUMENT' })
     expect(await query({ a: 'missing' })).toMatchObject({ code: 'DATABASE_NOT_FOUND' })
     for (const text of ['delete from other.t', 'detach other', "attach '1.1' as b", 'vacuum other'])
       expect(await query(attach, text)).toMatchObject({ code: 'STATEMENT_REFUSED' })

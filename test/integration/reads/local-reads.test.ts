@@ -92,7 +92,7 @@ test('short reads are answered in the host thread, with the same results as from
     large: same('RESULT_TOO_LARGE', false),
     aborted: same('ABORTED', true),
     wrong: same('SQL_ERROR', false),
-    unbound: same('PARAMETER_COUNT', false),
+    unbound: same('INVALID_PARAMETER', false),
     writing: same('STATEMENT_REFUSED', false),
     afterChanges: { value: 'one', id: 1 },
     lives: [[['first']], 'DATABASE_NOT_FOUND', [['second']], 'DATABASE_NOT_FOUND'],

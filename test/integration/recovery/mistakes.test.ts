@@ -1,7 +1,10 @@
 import { clusterOf } from '@quorumlite/cluster'
 import type { QuorumliteError } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import { describeSurvivor, planRecovery } from '../../../packages/node/src/offline/recovery-plan.ts'
+import {
+  describeSurvivor,
+  planRecovery,
+} from '../../../packages/node/src/recovery/recovery-plan.ts'
 import type { Server } from '../../support/listed-cluster.ts'
 import { recoverMachine, setUp, valuesOf, withStorage } from './support.ts'
 

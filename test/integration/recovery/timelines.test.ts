@@ -2,7 +2,10 @@ import type { OutcomeUnknownError, WriteHandle } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { liveQuery } from '@quorumlite/feed'
 import { expect, test } from 'vitest'
-import { describeSurvivor, planRecovery } from '../../../packages/node/src/offline/recovery-plan.ts'
+import {
+  describeSurvivor,
+  planRecovery,
+} from '../../../packages/node/src/recovery/recovery-plan.ts'
 import { ListedCluster, type Server } from '../../support/listed-cluster.ts'
 import { Observer } from '../feed/live/observer.ts'
 import { recoverMachine, setUp, valuesOf, withStorage } from './support.ts'

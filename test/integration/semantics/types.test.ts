@@ -32,7 +32,9 @@ describe('real()', () => {
     }))
 
   test.each(['2', 2n, null])('refuses %s', (value) => {
-    expect(() => real(value as never)).toThrow(expect.objectContaining({ code: 'PARAMETER_TYPE' }))
+    expect(() => real(value as never)).toThrow(
+      expect.objectContaining({ code: 'INVALID_PARAMETER' }),
+    )
   })
 })
 

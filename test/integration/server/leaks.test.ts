@@ -179,7 +179,7 @@ describe('a statement that fails', () => {
     ['SQL_ERROR', 'selec 1', []],
     ['SQL_ERROR', 'select * from nowhere', []],
     ['SQL_ERROR', 'select abs(-9223372036854775808) from event', []],
-    ['PARAMETER_COUNT', 'select ?', []],
+    ['INVALID_PARAMETER', 'select ?', []],
     ['STATEMENT_REFUSED', 'delete from event', []],
     ['INVALID_ARGUMENT', 'select 1; select 2', []],
   ])('with %s leaves nothing behind: %s', async (code, sql, parameters) => {
@@ -198,7 +198,7 @@ describe('a statement that fails', () => {
         `insert into event select 100000 + i, abs(-9223372036854775807 - i) from (${ENDLESS} select i from n limit 10)`,
       ]
       const code = await codeOf(client.execute(failing[round % failing.length]!))
-      expect(code).toMatch(/SQL_ERROR|CONSTRAINT_PRIMARYKEY|PARAMETER_COUNT|STATEMENT_REFUSED/)
+      expect(code).toMatch(/SQL_ERROR|CONSTRAINT_PRIMARYKEY|INVALID_PARAMETER|STATEMENT_REFUSED/)
     })
   })
 })

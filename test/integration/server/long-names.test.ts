@@ -20,7 +20,7 @@ test('a name that is larger than a frame does not stop a leader', async () => {
   await client.openSession()
   for (const operation of operations) {
     const body: ClientRequestBody = { kind: 'write', value: { request: client.key(), operation } }
-    expect(await client.codeOf(body)).toBe('INVALID_NAME')
+    expect(await client.codeOf(body)).toBe('INVALID_ARGUMENT')
   }
   const join = { storageId: '', addresses: [], name: LONG, staysLearner: false, entry: '' }
   expect(await client.codeOf({ kind: 'join', value: join })).toBe('INVALID_ARGUMENT')

@@ -68,12 +68,12 @@ test.each([
 )
 
 test.each<[string, string, unknown, object?]>([
-  ['PARAMETER_COUNT', INSERT, [[1, 1], [2]]],
-  ['PARAMETER_COUNT', INSERT, [[1, 1], { id: 2, v: 2 }]],
-  ['PARAMETER_COUNT', 'insert into t (id) values (:id)', [{ id: 1 }, { id: 2, v: 2 }]],
-  ['PARAMETER_TYPE', 'insert into t (id) values (:id)', [{ id: 1 }, { di: 2 }]],
-  ['PARAMETER_TYPE', INSERT, [[1, new Date()]]],
-  ['PARAMETER_TYPE', INSERT, [1, 2]],
+  ['INVALID_PARAMETER', INSERT, [[1, 1], [2]]],
+  ['INVALID_PARAMETER', INSERT, [[1, 1], { id: 2, v: 2 }]],
+  ['INVALID_PARAMETER', 'insert into t (id) values (:id)', [{ id: 1 }, { id: 2, v: 2 }]],
+  ['INVALID_PARAMETER', 'insert into t (id) values (:id)', [{ id: 1 }, { di: 2 }]],
+  ['INVALID_PARAMETER', INSERT, [[1, new Date()]]],
+  ['INVALID_PARAMETER', INSERT, [1, 2]],
   ['INVALID_ARGUMENT', INSERT, undefined],
   ['INVALID_ARGUMENT', `${INSERT} returning id`, numbered(1)],
   ['INVALID_ARGUMENT', 'drop table t', [[]]],

@@ -7,7 +7,6 @@ import {
   type Entry,
   EntryType,
   type HardState,
-  MemoryStorage,
   type Message,
   RawNode,
   type RaftConfig,
@@ -15,6 +14,7 @@ import {
   type Ready,
   type Snapshot,
 } from '@quorumlite/raft'
+import { MemoryStorage } from './memory-storage.ts'
 
 export type NodeOptions = Partial<Omit<RaftConfig, 'id' | 'storage' | 'applied'>>
 

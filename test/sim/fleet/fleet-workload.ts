@@ -15,7 +15,7 @@ import type { FleetPlan } from './plan.ts'
 /** The errors that calls to a fleet may get while faults are injected. */
 export const FLEET_CODES: ReadonlySet<string> = new Set([
   ...EXPECTED_CODES,
-  'ACCESS_INCOMPLETE',
+  'PARTIALLY_APPLIED',
   'MOVE_FAILED',
   'PLACEMENT_CHANGED',
   'TIMELINE_CHANGED',
@@ -179,7 +179,7 @@ export class FleetWorkload {
     const isCutOff = !this.#plan.isCalm && random.chance(0.3)
     const first = isCutOff ? this.#withoutLastCluster(revoke) : revoke()
     // A repeated revocation finds nothing at the home, and says so only when no cluster has the right.
-    await first.catch(() => succeeds(revoke(), 'TOKEN_NOT_FOUND', 'GRANT_NOT_FOUND'))
+    await first.catch(() => succeeds(revoke(), 'NOT_FOUND', 'NOT_FOUND'))
     if (!this.mayForget) owners.onRevoked(revokesToken ? id : `${principal} ${LEDGER}`)
   }
 
@@ -192,7 +192,7 @@ export class FleetWorkload {
     try {
       await call({ timeoutMs: CUT_OFF_MS })
     } catch (error) {
-      if ((error as QuorumliteError).code === 'ACCESS_INCOMPLETE') note('revocation incomplete')
+      if ((error as QuorumliteError).code === 'PARTIALLY_APPLIED') note('revocation incomplete')
       throw error
     } finally {
       reconnect(last, peerIds, nodes)

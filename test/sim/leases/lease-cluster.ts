@@ -1,6 +1,6 @@
 // The machines and the network of the layer `leases`. Unit tests use it too, with scripted faults.
 
-import { type ConfChange, MemoryStorage, type Message, RaftError } from '@quorumlite/raft'
+import { type ConfChange, type Message, RaftError } from '@quorumlite/raft'
 import { createSeededRandom } from '@quorumlite/runtime'
 import type { VirtualClock } from '@quorumlite/testing'
 import { encodeRaftFrame, type RaftFrame } from '@quorumlite/wire'
@@ -8,6 +8,7 @@ import { Coverage } from '../coverage.ts'
 import { MachineClock } from '../full/cluster/machine-clock.ts'
 import { type ChangeName, encodeChange, History } from './history.ts'
 import { LeaseNode, type LeaseNodeOptions } from './lease-node.ts'
+import { MemoryStorage } from '../core/memory-storage.ts'
 
 export interface LeaseClusterOptions {
   readonly seed: number

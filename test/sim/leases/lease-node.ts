@@ -21,7 +21,6 @@ import {
   type Entry,
   EntryType,
   type HardState,
-  type MemoryStorage,
   type Message,
   RawNode,
   type Snapshot,
@@ -30,6 +29,7 @@ import { type Clock, type Random, sleep, Wakeup } from '@quorumlite/runtime'
 import { NO_PARAMETERS, type RaftFrame } from '@quorumlite/wire'
 import type { MachineClock } from '../full/cluster/machine-clock.ts'
 import { DATABASE, type History, QUERIES, type Query } from './history.ts'
+import type { MemoryStorage } from '../core/memory-storage.ts'
 
 const TICK_MS = 100
 export const GROUP = 1

@@ -67,7 +67,7 @@ export const DRAFT_MUTANTS: readonly Mutant[] = [
       ],
     },
     'a recovery keeps an adopted draft of the log, and drops an open one': {
-      'a draft outlives a recovery': ['node/src/offline/begin-timeline.ts', 'drafts: [],', ''],
+      'a draft outlives a recovery': ['node/src/recovery/begin-timeline.ts', 'drafts: [],', ''],
     },
     'one for which a follower lacks the disk': {
       'a draft begins although a follower lacks the disk': [

@@ -60,7 +60,7 @@ const SIMULATED = mutantsOf('fleet', {
     'if (takesAway && lacking.length > 9)',
   ],
   'a recovered cluster serves without a confirmation': [
-    'node/src/offline/unconfirm.ts',
+    'node/src/recovery/unconfirm.ts',
     'fleet.unconfirmedIndex || appliedIndex',
     'fleet.unconfirmedIndex && appliedIndex',
   ],

@@ -26,7 +26,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = mutantsOf('recovery', {
     'return lead === 0',
   ],
   'a recovery keeps revoked tokens': [
-    'node/src/offline/begin-timeline.ts',
+    'node/src/recovery/begin-timeline.ts',
     'tokens: keepTokens ?',
     'tokens: keepTokens || gap > 0 ?',
   ],

@@ -16,7 +16,7 @@ export interface Records {
 
 /** While there is no cluster, or no cluster on the timeline of the client. */
 const EXPECTED_CODES =
-  /^(TIMEOUT|NO_LEADER|NOT_EXECUTED|OUTCOME_UNKNOWN|UNAVAILABLE|WRONG_TIMELINE|TOKEN_NOT_FOUND|PRINCIPAL_NOT_FOUND)$/
+  /^(TIMEOUT|NO_LEADER|NOT_EXECUTED|OUTCOME_UNKNOWN|UNAVAILABLE|WRONG_TIMELINE|NOT_FOUND|NOT_FOUND)$/
 
 /** A client that stays connected through recoveries, and makes one call at a time. */
 export class Application {

@@ -71,7 +71,7 @@ describe('databases', () => {
       await expect(client.setSizeLimit(bytes)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
     }
     await expect(client.setSizeLimit(2 ** 20, { database: '' })).rejects.toMatchObject({
-      code: 'INVALID_NAME',
+      code: 'INVALID_ARGUMENT',
     })
   })
 
@@ -81,7 +81,7 @@ describe('databases', () => {
     const body = cluster.node(1).received('write')[0]!.body
     expect(body.value).toMatchObject({ operation: { value: { database: 'orders' } } })
     expect(() => client.database('no/such')).toThrow(
-      expect.objectContaining({ code: 'INVALID_NAME' }),
+      expect.objectContaining({ code: 'INVALID_ARGUMENT' }),
     )
   })
 })

@@ -112,7 +112,7 @@ it.each([null, undefined, {}])('%s is rejected as the name of a database', async
     async () => client.createDatabase(name as never),
     async () => client.database(name as never),
   ]) {
-    expect(await cluster.failure(call())).toMatchObject({ code: 'INVALID_NAME' })
+    expect(await cluster.failure(call())).toMatchObject({ code: 'INVALID_ARGUMENT' })
   }
 })
 

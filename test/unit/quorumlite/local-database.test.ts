@@ -163,7 +163,7 @@ describe.each([
     ['DELETE FROM t', 'STATEMENT_REFUSED'],
     ['BEGIN', 'STATEMENT_REFUSED'],
     ['SELECT * FROM missing', 'SQL_ERROR'],
-    ['SELECT ?', 'PARAMETER_COUNT'],
+    ['SELECT ?', 'INVALID_PARAMETER'],
     ['SELECT 9007199254740993', 'INTEGER_OUT_OF_RANGE'],
     ['-- nothing', 'SQL_ERROR'],
   ])('refuses %j with %s', (sql, code) => {
@@ -176,7 +176,7 @@ describe.each([
     expect(codeOf(() => local.prepare('-- nothing').all())).toBe('INVALID_ARGUMENT')
     expect(codeOf(() => local.prepare('-- nothing').iterate().next())).toBe('INVALID_ARGUMENT')
     expect(codeOf(() => local.prepare('SELECT * FROM missing').get())).toBe('SQL_ERROR')
-    expect(codeOf(() => local.prepare('SELECT ?').iterate().next())).toBe('PARAMETER_COUNT')
+    expect(codeOf(() => local.prepare('SELECT ?').iterate().next())).toBe('INVALID_PARAMETER')
     const other = createLocalDatabase({ name: 'x', databases, waitFor: () => Promise.resolve() })
     expect(codeOf(() => other.query('SELECT 1'))).toBe('DATABASE_NOT_FOUND')
   })

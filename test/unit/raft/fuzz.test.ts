@@ -9,7 +9,6 @@ import {
   encodeConfChange,
   type Entry,
   EntryType,
-  MemoryStorage,
   type Message,
   MessageType,
   RaftError,
@@ -20,6 +19,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { bytes, voters } from './support/cluster.ts'
 import { entries, message } from './support/messages.ts'
+import { MemoryStorage } from '../../sim/core/memory-storage.ts'
 
 const id = fc.integer({ min: 1, max: 5 })
 const small = fc.integer({ min: 0, max: 8 })

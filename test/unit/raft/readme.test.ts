@@ -2,8 +2,9 @@
 
 import { readFileSync } from 'node:fs'
 import { runInThisContext } from 'node:vm'
-import { MemoryStorage, MessageType, RawNode } from '@quorumlite/raft'
+import { MessageType, RawNode } from '@quorumlite/raft'
 import { expect, test } from 'vitest'
+import { MemoryStorage } from '../../sim/core/memory-storage.ts'
 
 const readme = readFileSync(new URL('../../../packages/raft/README.md', import.meta.url), 'utf8')
 

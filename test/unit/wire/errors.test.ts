@@ -94,3 +94,12 @@ describe('failures', () => {
     expect(afterTravel(thrown)).toMatchObject({ code: 'INTERNAL', message, retryable: false })
   })
 })
+
+test('a merged code is read from the names of release 0.4, and sent under one of them', () => {
+  const sent = errorToFailure(new QuorumliteError('NOT_FOUND', 'there is no token 7'))
+  expect(sent.code).toBe('GRANT_NOT_FOUND')
+  for (const code of [sent.code, 'TOKEN_NOT_FOUND']) {
+    const received = failureToError({ ...sent, code })
+    expect(received).toMatchObject({ code: 'NOT_FOUND', message: 'there is no token 7' })
+  }
+})

@@ -158,7 +158,7 @@ describe('names of databases', () => {
       try {
         checkDatabaseName(name)
       } catch (error) {
-        expect((error as QuorumliteError).code).toBe('INVALID_NAME')
+        expect((error as QuorumliteError).code).toBe('INVALID_ARGUMENT')
         expect((error as QuorumliteError).message.length).toBeLessThan(100)
         return
       }

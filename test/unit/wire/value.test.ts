@@ -92,7 +92,7 @@ describe('parameters', () => {
   ])('that are not an array or object are refused: %s', (given, described) => {
     const error = failure(() => encodeParameters(given as never))
     expect(error).toMatchObject({
-      code: 'PARAMETER_TYPE',
+      code: 'INVALID_PARAMETER',
       message: `the parameters are ${described}`,
     })
   })
@@ -146,7 +146,7 @@ describe('parameters', () => {
     ['transferred bytes', transferred(), 'a Uint8Array whose buffer was transferred'],
   ])('refuse %s with its position', (_, value, described) => {
     const error = failure(() => encodeParameters([1, value as SqlParameter]))
-    expect(error.code).toBe('PARAMETER_TYPE')
+    expect(error.code).toBe('INVALID_PARAMETER')
     expect(error.message).toBe(`parameter 2 is ${described}`)
   })
 

@@ -18,7 +18,7 @@ import type {
 /**
  * Read access to what an archiver or `backup` has written to a URL. This object needs no cluster,
  * and holds no resources. Each call sees the archive as it is then. All methods can throw
- * ARCHIVE_UNAVAILABLE, ARCHIVE_REFUSED, ARCHIVE_KEY_UNKNOWN, FORMAT_VERSION and ABORTED.
+ * ARCHIVE_UNAVAILABLE, ARCHIVE_REFUSED, ARCHIVE_WRONG_KEYS, FORMAT_VERSION and ABORTED.
  *
  * @example
  * const archive = await openArchive('s3://backups/shop')

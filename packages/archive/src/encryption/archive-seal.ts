@@ -40,7 +40,7 @@ export class ArchiveSeal {
   /**
    * Resolves with the id of the archive, or with undefined while the archive is empty.
    *
-   * @throws QuorumliteError ARCHIVE_KEY_UNKNOWN, ARCHIVE_NOT_ENCRYPTED; ARCHIVE_DAMAGED if the
+   * @throws QuorumliteError ARCHIVE_WRONG_KEYS; ARCHIVE_DAMAGED if the
    *   store has the objects of several archives
    */
   async archiveId(): Promise<string | undefined> {
@@ -72,7 +72,7 @@ export class ArchiveSeal {
    * Returns the key and the seal with which to write. If the archive is empty, or its README.txt is
    * lost, the seal is written first.
    *
-   * @throws QuorumliteError ARCHIVE_KEY_UNKNOWN if the archive has moved on to a key that this
+   * @throws QuorumliteError ARCHIVE_WRONG_KEYS if the archive has moved on to a key that this
    * writer lacks; as `archiveId`
    */
   forWriting(): Promise<WriterState> {

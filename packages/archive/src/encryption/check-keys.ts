@@ -13,7 +13,7 @@ import { readHeader, sampleHeaders, type StoredHeader } from './stored-headers.t
  * Checks that the given keys, or their absence, fit the archive. Writes nothing. Resolves with
  * whether the store has an archive, or at least its README.txt.
  *
- * @throws QuorumliteError ARCHIVE_KEYS_MISSING, ARCHIVE_KEY_UNKNOWN, ARCHIVE_NOT_ENCRYPTED
+ * @throws QuorumliteError ARCHIVE_WRONG_KEYS
  */
 export async function checkKeys(store: ObjectStore): Promise<boolean> {
   if (store instanceof EncryptedStore) return (await store.seal.archiveId()) !== undefined
@@ -53,7 +53,7 @@ export async function claimArchive(store: ObjectStore): Promise<void> {
  * names the key with which the archive was begun, or the key that was newest when a key was last
  * retired. A later key shows only in the objects that it has encrypted.
  *
- * @throws QuorumliteError ARCHIVE_KEY_UNKNOWN
+ * @throws QuorumliteError ARCHIVE_WRONG_KEYS
  */
 export async function checkNewestKeys(store: ObjectStore): Promise<void> {
   if (!(store instanceof EncryptedStore)) return
@@ -66,7 +66,7 @@ export async function checkNewestKeys(store: ObjectStore): Promise<void> {
 }
 
 /**
- * Throws ARCHIVE_KEYS_MISSING if one of the sampled objects is encrypted. Otherwise returns whether
+ * Throws ARCHIVE_WRONG_KEYS if one of the sampled objects is encrypted. Otherwise returns whether
  * there are any objects.
  */
 function refuseSealed(store: ObjectStore, samples: readonly StoredHeader[]): boolean {

@@ -31,7 +31,7 @@ const AUTHENTIC_KEYS_MAX = 250_000
  * Encrypts the objects of another store, and returns only bytes that a holder of the keys has
  * written under that name in this archive. Listings are not authenticated: see `authenticate`.
  *
- * Besides the errors of a store, its calls throw ARCHIVE_KEY_UNKNOWN and ARCHIVE_NOT_ENCRYPTED, and
+ * Besides the errors of a store, its calls throw ARCHIVE_WRONG_KEYS, and
  * INVALID_ARGUMENT if the key file cannot be read.
  */
 export class EncryptedStore implements ObjectStore {

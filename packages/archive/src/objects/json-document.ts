@@ -47,7 +47,7 @@ export function encodeDocument(key: string, content: object): Buffer {
   })
 }
 
-/** @throws ArchiveError ARCHIVE_DAMAGED; QuorumliteError FORMAT_VERSION, ARCHIVE_KEYS_MISSING */
+/** @throws ArchiveError ARCHIVE_DAMAGED; QuorumliteError FORMAT_VERSION, ARCHIVE_WRONG_KEYS */
 export function decodeDocument<Content>(
   key: string,
   bytes: Uint8Array,

@@ -16,7 +16,7 @@ import { collect } from '../waiting.ts'
  * It needs no cluster, and deletes nothing.
  *
  * @throws QuorumliteError ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE, INVALID_ARGUMENT;
- *   ARCHIVE_KEYS_MISSING, ARCHIVE_KEY_UNKNOWN or ARCHIVE_NOT_ENCRYPTED if `keys` does not fit the
+ *   ARCHIVE_WRONG_KEYS if `keys` does not fit the
  *   archive
  */
 export async function checkArchive(url: string, options: CheckOptions = {}): Promise<void> {

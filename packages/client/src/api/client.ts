@@ -57,7 +57,7 @@ export interface Client extends Database, AsyncDisposable {
    * Returns a handle for the database with this name. It sends no request, so it does not check
    * that the database exists.
    *
-   * @throws QuorumliteError INVALID_NAME
+   * @throws QuorumliteError INVALID_ARGUMENT
    * @example
    * const rows = await client.database('tenant-17').query('select * from account')
    */
@@ -65,7 +65,7 @@ export interface Client extends Database, AsyncDisposable {
   /**
    * Creates an empty database.
    *
-   * @throws QuorumliteError DATABASE_EXISTS, INVALID_NAME, TOO_MANY_DATABASES, and the errors of
+   * @throws QuorumliteError DATABASE_EXISTS, INVALID_ARGUMENT, LIMIT_REACHED, and the errors of
    * any write (see {@link Database})
    * @example
    * await client.createDatabase('tenant-17', { ifNotExists: true })
@@ -74,7 +74,7 @@ export interface Client extends Database, AsyncDisposable {
   /**
    * Deletes a database with all its data, and revokes the grants for its name.
    *
-   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_NAME, and the errors of any write (see
+   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_ARGUMENT, and the errors of any write (see
    * {@link Database})
    * @example
    * await client.dropDatabase('tenant-17', { ifExists: true })
@@ -88,7 +88,7 @@ export interface Client extends Database, AsyncDisposable {
    * The copy contains every write that was acknowledged before the call, and may contain concurrent
    * writes.
    *
-   * @throws QuorumliteError DATABASE_NOT_FOUND, DATABASE_EXISTS, INVALID_NAME, TOO_MANY_DATABASES,
+   * @throws QuorumliteError DATABASE_NOT_FOUND, DATABASE_EXISTS, INVALID_ARGUMENT, LIMIT_REACHED,
    * and the errors of any write
    * @example
    * await client.copyDatabase('main', 'before-migration')
@@ -101,7 +101,7 @@ export interface Client extends Database, AsyncDisposable {
    *
    * @param bytes rounded down to pages of 4096 bytes; null removes the limit. Without any limit a
    * database can have 1 TiB.
-   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_ARGUMENT, INVALID_NAME, and the errors
+   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_ARGUMENT, and the errors
    * of any write
    * @example
    * await client.setSizeLimit(64 * 2 ** 20, { database: 'tenant-17' })
@@ -138,7 +138,7 @@ export interface Client extends Database, AsyncDisposable {
   /**
    * Opens an endless stream of notices, which only say that a database has changed.
    *
-   * @throws QuorumliteError INVALID_NAME or OptionError for invalid options. {@link CommitStream}
+   * @throws QuorumliteError INVALID_ARGUMENT or OptionError for invalid options. {@link CommitStream}
    * lists the errors that occur while the stream is read.
    * @example
    * for await (const notice of client.commits({ database: 'shop', pages: false })) {
@@ -152,7 +152,7 @@ export interface Client extends Database, AsyncDisposable {
    *
    * The pages expose a stored format, so a minor release may change these events.
    *
-   * @throws QuorumliteError INVALID_NAME or OptionError for invalid options. {@link CommitStream}
+   * @throws QuorumliteError INVALID_ARGUMENT or OptionError for invalid options. {@link CommitStream}
    * lists the errors that occur while the stream is read.
    * @example
    * for await (const event of client.commits({ database: 'shop' })) {
@@ -169,7 +169,7 @@ export interface Client extends Database, AsyncDisposable {
    *
    * The pages expose a stored format, so a minor release may change this method.
    *
-   * @throws QuorumliteError INVALID_NAME or OptionError for invalid options; StreamError while the
+   * @throws QuorumliteError INVALID_ARGUMENT or OptionError for invalid options; StreamError while the
    * stream is read
    * @example
    * await using stream = client.pages({ database: 'shop' })

@@ -38,7 +38,7 @@ export function encodeQuery(
 /**
  * Encodes the parameters as value cells, which SQLite reads on the leader.
  *
- * @throws QuorumliteError PARAMETER_TYPE, INTEGER_OUT_OF_RANGE, INVALID_ARGUMENT
+ * @throws QuorumliteError INVALID_PARAMETER, INTEGER_OUT_OF_RANGE, INVALID_ARGUMENT
  */
 export function encodeStatement(
   input: StatementInput,

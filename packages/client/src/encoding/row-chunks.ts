@@ -19,7 +19,7 @@ export interface RowChunk {
  * Encodes rows of parameters in chunks. Each row is encoded when it is read, so a source may reuse
  * its arrays.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, PARAMETER_TYPE, PARAMETER_COUNT, INTEGER_OUT_OF_RANGE
+ * @throws QuorumliteError INVALID_ARGUMENT, INVALID_PARAMETER, INTEGER_OUT_OF_RANGE
  */
 export async function* rowChunks(rows: RowSource, rowsMax: number): AsyncGenerator<RowChunk> {
   const encoder = new ChunkEncoder(rowsMax)
@@ -65,7 +65,7 @@ class ChunkEncoder {
     try {
       if (typeof row !== 'object' || row === null) {
         const hint = 'Put a single value into an array.'
-        throw new QuorumliteError('PARAMETER_TYPE', 'a row is an array or an object', { hint })
+        throw new QuorumliteError('INVALID_PARAMETER', 'a row is an array or an object', { hint })
       }
       this.#names ??= Array.isArray(row) ? [] : Object.keys(row)
       this.#rows ??= new ParameterRows(this.#names)
@@ -94,5 +94,5 @@ function valuesOf(row: SqlParameters, names: readonly string[]): readonly SqlPar
     // If the row lacks one of the names, that value is undefined, which the encoder refuses.
     return names.map((name) => (row as Record<string, SqlParameter>)[name]!)
   }
-  throw new QuorumliteError('PARAMETER_COUNT', 'a row has other names than the first one')
+  throw new QuorumliteError('INVALID_PARAMETER', 'a row has other names than the first one')
 }

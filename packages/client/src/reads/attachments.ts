@@ -9,7 +9,7 @@ export const MIRRORS: unique symbol = Symbol('mirrors')
 /**
  * Returns the databases to attach; undefined if there are none.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
+ * @throws QuorumliteError INVALID_ARGUMENT
  */
 export function toAttachments(
   options: AttachOptions & { readonly [MIRRORS]?: ReadonlyMap<string, number> },

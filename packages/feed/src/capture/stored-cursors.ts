@@ -38,7 +38,7 @@ export function readStoredCursors(
  * `expected`, and resolves with whether it did. Undefined stands for no text. It needs the role
  * `write`, and adds nothing to the feed.
  *
- * @throws QuorumliteError CURSOR_DIVERGED if the text was stored before a copy, a restore or a
+ * @throws QuorumliteError CURSOR_INVALID if the text was stored before a copy, a restore or a
  *   recovery, and is not being removed; CHANGES_NOT_ENABLED, INVALID_ARGUMENT, and the errors of a
  *   write
  */

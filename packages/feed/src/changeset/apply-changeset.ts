@@ -27,7 +27,7 @@ interface SchemaRow {
  * A snapshot drops all tables of the copy, so give that a file of its own. If the copy is in
  * defensive mode, which is the default in Node 24 and later, that mode is off during the call.
  *
- * @throws QuorumliteError CURSOR_DIVERGED after a conflict: the copy is not the state before the
+ * @throws QuorumliteError CURSOR_INVALID after a conflict: the copy is not the state before the
  * batch. INVALID_ARGUMENT if its foreign keys are on. STATEMENT_REFUSED if a step `schema` has
  * another statement than CREATE, ALTER or DROP. The errors of `copy`.
  * @example
@@ -104,7 +104,7 @@ function changeSchema(copy: ChangesetTarget, sql: string): void {
 function changeRows(copy: ChangesetTarget, step: Exclude<ChangesetStep, { kind: 'reset' }>): void {
   if (step.kind !== 'changeset') return void copy.exec(step.sql)
   if (copy.applyChangeset(step.changeset)) return
-  throw new QuorumliteError('CURSOR_DIVERGED', 'a changeset conflicts with the rows of the copy', {
+  throw new QuorumliteError('CURSOR_INVALID', 'a changeset conflicts with the rows of the copy', {
     hint: "The copy was written to, or has missed or repeated a batch. Start again with `after: 'snapshot'`.",
   })
 }

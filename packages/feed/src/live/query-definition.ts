@@ -36,7 +36,7 @@ const RUN_OPTIONS = ['readFrom', 'timeoutMs', 'rowsBytesMax', 'integers', 'colum
  */
 const STALENESS_RULE = rule.number(3_000)
 
-/** @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME, PARAMETER_TYPE */
+/** @throws QuorumliteError INVALID_ARGUMENT, INVALID_PARAMETER */
 export function defineQuery(
   db: Database,
   input: StatementInput,

@@ -38,7 +38,7 @@ export interface MessageDeliveryOptions {
    */
   readonly keep?: Duration | undefined
   /**
-   * Called with MESSAGE_PARKED for a message that has failed, with MESSAGES_DELAYED after each
+   * Called with MESSAGE_PARKED for a message that has failed, with DELIVERY_DELAYED after each
    * attempt that will be repeated, and with the error that ends the delivery. Default: they go to
    * `process.emitWarning`, except for repeated delays of one database.
    */
@@ -227,7 +227,13 @@ class Delivery implements MessageDelivery {
         batch.limit = 1
         const subject = name === SCAN ? 'all databases' : `database '${name}'`
         const text = `the messages of ${subject} are delayed: ${(cause as Error).message}`
-        this.#report(new QuorumliteError('MESSAGES_DELAYED', text, { cause }), ++failures === 1)
+        this.#report(
+          new QuorumliteError('DELIVERY_DELAYED', text, {
+            cause,
+            hint: 'Nothing is lost, and the delivery is tried again. If this lasts, remove the cause that the message names, or delete the oldest row without `error` from quorumlite_outbox.',
+          }),
+          ++failures === 1,
+        )
       }
     } while (this.#due.has(name) && !this.#lifetime.reason)
     this.#tasks.delete(name)

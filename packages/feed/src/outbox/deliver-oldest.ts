@@ -149,7 +149,7 @@ class MessageBatch {
     const { id, source, kind, payload } = row
     if (source !== this.#from) {
       const text = `it was sent by the database ${quote(source)}, of which this may be a copy`
-      throw new QuorumliteError('INVALID_NAME', text)
+      throw new QuorumliteError('INVALID_ARGUMENT', text)
     }
     if (typeof id !== 'string' || id.length > ID_LENGTH_MAX)
       throw new QuorumliteError(

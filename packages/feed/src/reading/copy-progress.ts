@@ -100,7 +100,7 @@ function restrictToRange(
   const { withoutRowid, primaryKey } = tableInfo
   if (withoutRowid !== order.length > 0 || order.some((it) => it.column >= primaryKey.length))
     throw new QuorumliteError(
-      'CURSOR_DIVERGED',
+      'CURSOR_INVALID',
       `the cursor does not fit the key of table '${table}'`,
     )
   const { before, after } = withoutRowid ? (exact() as RowChange) : change

@@ -66,7 +66,7 @@ export async function readFeedHeadIn(db: Database, tx: Transaction): Promise<Fee
  * Reads the next rows of the feed after a position, and checks that the position belongs to this
  * feed.
  *
- * @throws QuorumliteError CURSOR_TOO_OLD, CURSOR_DIVERGED, CHANGES_NOT_ENABLED
+ * @throws QuorumliteError CURSOR_INVALID, CHANGES_NOT_ENABLED
  */
 export async function readFeedPage(
   db: Database,
@@ -83,7 +83,9 @@ export async function readFeedPage(
   if (head.history !== feedPosition.history) throw diverged(db, 'another history')
   if (!first && head.number >= next) {
     const message = `the change feed of database '${db.name}' no longer has the changes after this cursor`
-    throw new QuorumliteError('CURSOR_TOO_OLD', message)
+    throw new QuorumliteError('CURSOR_INVALID', message, {
+      hint: "Start again with a snapshot (`after: 'snapshot'`, `--after snapshot`). Raise `keep` of the feed, so that consumers may lag for longer.",
+    })
   }
   // The tag is taken from the next row where possible, because the cursor's own row may have been
   // trimmed.
@@ -126,7 +128,7 @@ function toHead({ history, number, tag, time }: StoredRow, position: LogPosition
 
 function diverged({ name }: Database, what: string): QuorumliteError {
   const message = `the cursor does not fit the change feed of database '${name}': it is of ${what}`
-  return new QuorumliteError('CURSOR_DIVERGED', message)
+  return new QuorumliteError('CURSOR_INVALID', message)
 }
 
 function orNotEnabled<T>({ name }: Database, read: Promise<T>): Promise<T> {

@@ -40,8 +40,7 @@ const PASSING_CODES: ReadonlySet<ErrorCode> = new Set([
  * confirm them.
  */
 const DOUBTED_CODES: ReadonlySet<ErrorCode> = new Set([
-  'CURSOR_DIVERGED',
-  'CURSOR_TOO_OLD',
+  'CURSOR_INVALID',
   'CHANGES_NOT_ENABLED',
   'DATABASE_NOT_FOUND',
 ])

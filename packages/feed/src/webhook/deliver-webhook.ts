@@ -20,7 +20,7 @@ import { parseState, storedNameOf, type WebhookState } from './webhook-state.ts'
 
 export interface WebhookDelivery extends AsyncDisposable {
   /**
-   * Resolves with the error that has ended the delivery: CURSOR_TOO_OLD, CURSOR_DIVERGED,
+   * Resolves with the error that has ended the delivery: CURSOR_INVALID,
    * PERMISSION_DENIED, CLOSED with the client, and others. Failed requests and outages do not end
    * it.
    */
@@ -62,8 +62,7 @@ const READER_OPTIONS = { exactlyOnce: false, reloadRows: true, integers: 'bigint
  * is closed.
  *
  * @throws OptionError
- * @throws QuorumliteError CHANGES_NOT_ENABLED, PERMISSION_DENIED, TIMEOUT; CURSOR_TOO_OLD or
- * CURSOR_DIVERGED for the option `after` of a new webhook
+ * @throws QuorumliteError CHANGES_NOT_ENABLED, PERMISSION_DENIED, TIMEOUT; CURSOR_INVALID for the option `after` of a new webhook
  * @example
  * const url = 'https://search.example.com/changes'
  * await using delivery = await deliverWebhook(db, { name: 'search', url, secret })
@@ -180,7 +179,7 @@ class Delivery implements WebhookDelivery {
     const text = await readState(this.#source, this.#options.name, true)
     if (text === undefined) {
       const message = 'its cursor is gone: it was removed, or the database was replaced'
-      throw new QuorumliteError('CURSOR_DIVERGED', message)
+      throw new QuorumliteError('CURSOR_INVALID', message)
     }
     this.#text = text
     return text !== earlier
@@ -246,9 +245,15 @@ class Delivery implements WebhookDelivery {
     const ownMs = backoffMs(attempts, BACKOFF, systemRandom)
     const delayMs = Math.ceil(Math.max(ownMs, Math.min(retryAfterMs, RETRY_AFTER_MAX_MS)))
     const message = `${this.#subject}, message ${id}, attempt ${attempts}: ${reason}`
-    this.#report(new QuorumliteError('WEBHOOK_FAILED', message, { cause }), attempts === 1)
+    this.#report(
+      new QuorumliteError('DELIVERY_DELAYED', message, {
+        cause,
+        hint: 'Check the receiver: it has to answer with a status from 200 to 299 in time. The message is sent again until it does.',
+      }),
+      attempts === 1,
+    )
     const timeMs = this.#source.clock.wallMs()
-    const error = { code: 'WEBHOOK_FAILED', message: reason, attempts, timeMs } as const
+    const error = { code: 'DELIVERY_DELAYED', message: reason, attempts, timeMs } as const
     if (!(await this.#write({ error, leaseMs: delayMs + IDLE_LEASE_MS }))) return false
     await this.#pause(delayMs)
     return true
@@ -289,7 +294,7 @@ class Delivery implements WebhookDelivery {
       if (!mayPass(cause) || this.#stop.signal.aborted) throw cause
       const message = `${this.#subject} waits until it can store its cursor: ${cause.message}`
       this.#report(
-        new QuorumliteError('WEBHOOK_FAILED', message, { cause, hint: cause.hint }),
+        new QuorumliteError('DELIVERY_DELAYED', message, { cause, hint: cause.hint }),
         true,
       )
       return write(this.#source)

@@ -29,7 +29,7 @@ export interface WebhookOptions {
    */
   readonly bodyBytesMax?: number | undefined
   /**
-   * Called with WEBHOOK_FAILED after each failed attempt and when the cursor cannot be stored, and
+   * Called with DELIVERY_DELAYED after each failed attempt and when the cursor cannot be stored, and
    * with the error that ends the delivery. Default: the first failure of each message, and the
    * final error, go to `process.emitWarning`.
    */

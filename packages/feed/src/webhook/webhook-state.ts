@@ -39,7 +39,7 @@ export interface WebhookState {
 
 export interface WebhookError {
   /**
-   * With WEBHOOK_FAILED, the message is tried again. With any other code, the delivery has ended.
+   * With DELIVERY_DELAYED, the message is tried again. With any other code, the delivery has ended.
    */
   readonly code: ErrorCode
   readonly message: string
@@ -111,7 +111,7 @@ export async function listWebhooks(
 
 /**
  * Forgets how far a webhook has got, so that `deliverWebhook` begins anew. Deliveries that run end
- * with CURSOR_DIVERGED. Resolves with false if there is no such webhook. It needs the role `write`.
+ * with CURSOR_INVALID. Resolves with false if there is no such webhook. It needs the role `write`.
  *
  * @throws OptionError for an invalid name
  * @throws QuorumliteError the errors of a query and of a write, such as PERMISSION_DENIED

@@ -20,7 +20,7 @@ export async function keepMirror(options: MoverOptions, name: string): Promise<n
     const error = await followSource(options, name, isFresh).catch((cause: unknown) => cause)
     if (error !== undefined && !(error instanceof QuorumliteError)) throw error
     isFresh = hasCode(error, 'POSITION_TOO_OLD')
-    const isIdle = error === undefined || hasCode(error, 'DISK_LOW', 'TOO_MANY_DATABASES')
+    const isIdle = error === undefined || hasCode(error, 'DISK_LOW', 'LIMIT_REACHED')
     await options.scope.sleep(isIdle ? IDLE_MS : RETRY_MS)
   }
 }

@@ -72,7 +72,7 @@ export async function refreshGrantees(
 /**
  * Changes a right in all clusters.
  *
- * @throws QuorumliteError ACCESS_INCOMPLETE if it takes a right away, and a cluster lacks it
+ * @throws QuorumliteError PARTIALLY_APPLIED if it takes a right away, and a cluster lacks it
  */
 export async function changeAccess(
   clusters: Clusters,
@@ -81,13 +81,12 @@ export async function changeAccess(
 ): Promise<void> {
   const home = await clusters.home(deadline)
   const { principal, takesAway } = await describeChange(home, change, deadline)
-  // A revocation that is repeated after ACCESS_INCOMPLETE finds nothing to revoke at the home. It
+  // A revocation that is repeated after PARTIALLY_APPLIED finds nothing to revoke at the home. It
   // must not report that before all clusters have lost the right.
   const refusal = await home.change({ kind: 'changeFleetAccess', value: change }, deadline).then(
     () => undefined,
     (error: unknown) => {
-      if (takesAway && hasCode(error, 'TOKEN_NOT_FOUND', 'GRANT_NOT_FOUND', 'PRINCIPAL_NOT_FOUND'))
-        return error
+      if (takesAway && hasCode(error, 'NOT_FOUND')) return error
       throw error
     },
   )
@@ -110,7 +109,10 @@ export async function changeAccess(
   if (principal !== JOIN_PRINCIPAL) await Promise.all(clusters.members.slice(1).map(copyTo))
   if (takesAway && lacking.length > 0) {
     const message = `the right is still valid in ${lacking.toSorted().join(', ')}: ${(cause as Error).message}`
-    throw new QuorumliteError('ACCESS_INCOMPLETE', message, { cause })
+    throw new QuorumliteError('PARTIALLY_APPLIED', message, {
+      cause,
+      hint: 'The change is stored, and the named clusters get it as soon as they and the home run. Until then they apply the former rights. A repeated revocation fails with NOT_FOUND once all have it.',
+    })
   }
   if (refusal) throw refusal
 }

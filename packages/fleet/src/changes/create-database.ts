@@ -173,7 +173,7 @@ export async function settleRow(
   // last move, so the other clusters are asked as well.
   const isDropped =
     (listing && (!listing.canFence || new Drops([listing]).covers(row))) ||
-    new Drops(await clusters.survey({ name, identity }, deadline)).covers(row)
+    new Drops(await clusters.listAll({ name, identity }, deadline)).covers(row)
   if (!isDropped) return 'missing'
   // The home keeps a record, too, because a restore of the other cluster would lose its own.
   const value = { identity, generation: row.generation }

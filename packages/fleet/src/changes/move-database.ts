@@ -22,7 +22,7 @@ const CANCEL_MS = 5_000
  * Creates the hidden copy that the target then fills, or returns that of the same move. It
  * resolves with undefined if that move has gone on before it could get the pin.
  *
- * @throws QuorumliteError DISK_LOW, TOO_MANY_DATABASES if the target has no room
+ * @throws QuorumliteError DISK_LOW, LIMIT_REACHED if the target has no room
  */
 export async function beginMove(
   clusters: Clusters,
@@ -80,7 +80,7 @@ export async function holdDatabase(
       continue
     }
     if (isQuiet) return
-    const targets = (await clusters.survey({ name }, deadline)).flatMap(({ link: to, copies }) =>
+    const targets = (await clusters.listAll({ name }, deadline)).flatMap(({ link: to, copies }) =>
       copies.filter(isMoving).map((arriving) => ({ to, arriving })),
     )
     isQuiet = targets.length === 0

@@ -13,29 +13,29 @@ export async function purgeFleet(
   deadline: Deadline,
   answerMs: number,
 ): Promise<MemberPurge[]> {
-  const survey = async (): Promise<Listing[]> => {
+  const listAll = async (): Promise<Listing[]> => {
     using limit = clusters.deadline(answerMs, deadline)
-    return await clusters.survey('all', limit)
+    return await clusters.listAll('all', limit)
   }
   const changesOf = (all: Listing[]): string =>
     all.map((it) => it.copies.map(({ id }) => id)).join(';')
   const round = async (): Promise<{ members: MemberPurge[]; copies: string }> => {
-    const listings = await awaitHiddenCopies(survey, options, deadline)
+    const listings = await awaitHiddenCopies(listAll, options, deadline)
     return { members: await purgeAll(listings, options, deadline), copies: changesOf(listings) }
   }
   const first = await round()
   // A move that has begun meanwhile may have taken old pages to a cluster that had purged already.
   // Later moves find none, so a second round is enough.
-  return first.copies === changesOf(await survey()) ? first.members : (await round()).members
+  return first.copies === changesOf(await listAll()) ? first.members : (await round()).members
 }
 
 /** Waits for the moves and copies that are in progress, for what they leave, and for the mirrors. */
 async function awaitHiddenCopies(
-  survey: () => Promise<Listing[]>,
+  listAll: () => Promise<Listing[]>,
   { onProgress }: PurgeOptions,
   deadline: Deadline,
 ): Promise<Listing[]> {
-  let listings = await survey()
+  let listings = await listAll()
   const first = listings.flatMap(({ copies }) => copies)
   const sources = new Map(first.filter(isServing).map((it) => [it.name, it]))
   const generations = new Map<string, number>()
@@ -51,7 +51,7 @@ async function awaitHiddenCopies(
     const follows = source?.placement.identity === identity && source.id === progress?.database
     return state !== 'mirror' || !follows || progress.sequence < source.sequence
   }
-  for (; ; listings = await survey()) {
+  for (; ; listings = await listAll()) {
     const waiting = listings.flatMap(({ link, copies }) => {
       const copy = copies.find(mayHaveOldData)
       const reason = `the cluster keeps a hidden copy of database '${copy?.name}' for about a minute`

@@ -209,7 +209,7 @@ export class Clusters implements FleetKnowledge {
   }
 
   /** Lists all members, including any that their answers reveal. It fails if one does not answer. */
-  async survey(selection: Selection, deadline: Deadline): Promise<Listing[]> {
+  async listAll(selection: Selection, deadline: Deadline): Promise<Listing[]> {
     for (;;) {
       const { members } = this
       const listings = await Promise.all(members.map((it) => this.list(it, selection, deadline)))

@@ -13,7 +13,7 @@ import { confirmClusters } from './confirm-clusters.ts'
 import { Leftovers } from './leftovers.ts'
 import type { PlannedMove } from './plan-moves.ts'
 import { rebuildDirectory, recordArrivals } from './rebuild-directory.ts'
-import { surveyPlan } from './survey-plan.ts'
+import { currentPlan } from './current-plan.ts'
 import { HistoryWatch } from './watch-histories.ts'
 
 export interface ControllerOptions {
@@ -245,7 +245,7 @@ export class Controller {
     this.#missing = await this.#settleOrphans(rebuilt.orphans, answers, deadline)
     for (const listing of listings) await this.#step((it) => this.#endDrain(listing, it))
     const balances = clusters.config!.balance === 'auto'
-    this.#planned = (await surveyPlan(clusters, listings, balances, deadline)).moves
+    this.#planned = (await currentPlan(clusters, listings, balances, deadline)).moves
     const isDraining = clusters.config!.clusters.some(({ state }) => state === 'draining')
     // An operator who restores a missing database should soon see that the problem is gone.
     if (isDraining || this.#missing.length > 0)

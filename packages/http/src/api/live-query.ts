@@ -143,5 +143,5 @@ function toParameter(value: v.InferOutput<typeof Parameter>): SqlParameter {
   if ('$integer' in value) return BigInt(value.$integer)
   if ('$real' in value) return real(Number(value.$real))
   if (value.$blob.length % 2 === 0) return Buffer.from(value.$blob, 'hex')
-  throw new QuorumliteError('PARAMETER_TYPE', 'a blob has two hexadecimal digits for each byte')
+  throw new QuorumliteError('INVALID_PARAMETER', 'a blob has two hexadecimal digits for each byte')
 }

@@ -35,7 +35,7 @@ const SQLITE_CODES: Readonly<Record<number, string>> = {
 
 /** Our codes for which libSQL's server has another name. */
 const LIBSQL_CODES: Readonly<Record<string, string>> = {
-  PARAMETER_COUNT: 'ARGS_INVALID',
+  INVALID_PARAMETER: 'ARGS_INVALID',
   RESULT_TOO_LARGE: 'RESPONSE_TOO_LARGE',
 }
 

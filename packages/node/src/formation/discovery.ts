@@ -19,7 +19,7 @@ import {
   type NodeDescription,
   type QuorumliteError,
   type TimelineState,
-  toPlacement,
+  toRoleFields,
 } from '@quorumlite/wire'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -114,8 +114,8 @@ export class Discovery {
         : preferExternal(transport.addresses)
     const entry = own?.entry ?? toEntry(name, sharedNameOf(this.#options) ?? addresses)
     const { storageId } = this.#storage
-    const placement = { ...toPlacement(fixedRole), ...(failureDomain && { failureDomain }) }
-    return { peerId, storageId, addresses, name, entry, ...placement }
+    const role = { ...toRoleFields(fixedRole), ...(failureDomain && { failureDomain }) }
+    return { peerId, storageId, addresses, name, entry, ...role }
   }
 
   /**

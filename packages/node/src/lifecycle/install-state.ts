@@ -2,7 +2,7 @@
 // with this step.
 
 import type { ReplicaStorage, SnapshotStaging } from '@quorumlite/storage'
-import { QuorumliteError, toPlacement, type Member } from '@quorumlite/wire'
+import { QuorumliteError, toRoleFields, type Member } from '@quorumlite/wire'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 
 export interface InstallOptions {
@@ -24,7 +24,7 @@ export function setOnlyVoter(
   state.members.put({
     ...unknown,
     ...node,
-    ...toPlacement(undefined),
+    ...toRoleFields(undefined),
     spare: false,
     provisional: false,
   })

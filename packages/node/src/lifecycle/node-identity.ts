@@ -5,7 +5,7 @@ import {
   formatsOf,
   type Member,
   QuorumliteError,
-  toPlacement,
+  toRoleFields,
 } from '@quorumlite/wire'
 import { type ResolvedNodeOptions, FIRST_KEY_GENERATION } from '../api/options.ts'
 import { assertNoOtherCluster } from '../formation/recovered-start.ts'
@@ -132,7 +132,7 @@ export function withRecordedPort(listen: readonly string[], { identity }: NodeSt
 async function foundAlone(formation: FormationOptions): Promise<NodeIdentity> {
   const { discovery, storage, caller, assertMayFound } = formation
   await assertMayFound(true)
-  const self = { ...discovery.self, ...toPlacement(undefined) }
+  const self = { ...discovery.self, ...toRoleFields(undefined) }
   const founding = createFounding([self], discovery.foundingVersion, caller.random)
   const identity = toFounderIdentity(founding, self)
   await storage.writeIdentity(identity)

@@ -124,7 +124,9 @@ export class ActivityHandler {
     const database = entry?.task?.database ?? ''
     if (!entry || !maySee(principal, entry.client.login.principal, database)) {
       const message = `node ${this.#replica.nodeId} has no statement, transaction or client with this id`
-      return new QuorumliteError('ACTIVITY_NOT_FOUND', message)
+      return new QuorumliteError('NOT_FOUND', message, {
+        hint: 'It may have ended already. `quorumlite activity` lists what you may see.',
+      })
     }
     if (mayCancel(principal, entry.client.login.principal, database)) return entry
     const scope = database === '' ? 'all databases' : `database '${database}'`

@@ -163,7 +163,7 @@ export function toLocateQuery({ state }: Replica, name: string): ClientRequestBo
 /**
  * Validates a change of the fleet, and returns it in the form in which it enters the log.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
+ * @throws QuorumliteError INVALID_ARGUMENT
  */
 export function checkedFleetChange(change: FleetChange, wallMs: number): FleetChange {
   const { kind, value } = change

@@ -53,7 +53,7 @@ export function checkRequestKey({ session, sequenceNumber, lowWatermark }: Reque
 /**
  * Validates a request that sets a size limit, and returns it.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
+ * @throws QuorumliteError INVALID_ARGUMENT
  */
 export function checkedSizeLimit(request: SetSizeLimitRequest): SetSizeLimitRequest {
   if (request.database !== '') checkDatabaseName(request.database)
@@ -71,7 +71,7 @@ const CURSOR_NAME = /^[^\0]{1,256}$/
 /**
  * Validates a request that configures or trims the change feed, or stores a cursor, and returns it.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
+ * @throws QuorumliteError INVALID_ARGUMENT
  */
 export function checkedCaptureRequest(request: CaptureRequest): CaptureRequest {
   const { kind, value } = request
@@ -113,7 +113,7 @@ export function requireDatabase({ databases }: StateMachine, name: string): numb
  * Validates the databases that a read attaches, and returns them with their ids. Returns undefined
  * if the read attaches none.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME, DATABASE_NOT_FOUND, DATABASES_APART
+ * @throws QuorumliteError INVALID_ARGUMENT, DATABASE_NOT_FOUND, DATABASES_APART
  */
 export function requireAttached(
   state: StateMachine,

@@ -11,8 +11,7 @@ import type { Archive } from './archive-types.ts'
 /**
  * Opens an archive: `s3://BUCKET/PATH`, `file:///PATH` or a path. See docs/guides/archive.md.
  *
- * @throws QuorumliteError INVALID_ARGUMENT; ARCHIVE_KEYS_MISSING, ARCHIVE_KEY_UNKNOWN or
- * ARCHIVE_NOT_ENCRYPTED if the option `keys` does not fit the archive
+ * @throws QuorumliteError INVALID_ARGUMENT; ARCHIVE_WRONG_KEYS if the option `keys` does not fit the archive
  * @example
  * const archive = await openArchive('s3://backups/shop')
  * await archive.restoreFile('main', 'before.db', { at: '10 minutes ago' })

@@ -56,21 +56,24 @@ export function nodeReference(text: string): NodeReference {
 
 /**
  * Makes a parser from a validation function of the API, so that a wrong value fails before the
- * command connects.
+ * command connects. `shown` is the part of the error that says what a right value is.
  */
-export function checkedBy(check: (text: string) => unknown): Parser<string> {
+export function checkedBy(
+  check: (text: string) => unknown,
+  shown: 'message' | 'hint' = 'message',
+): Parser<string> {
   return (text) => {
     try {
       check(text)
       return text
     } catch (error) {
       if (!(error instanceof QuorumliteError)) throw error
-      throw usage(error.code === 'INVALID_NAME' ? error.hint : error.message)
+      throw usage(error[shown])
     }
   }
 }
 
-export const databaseName: Parser<string> = checkedBy(checkDatabaseName)
+export const databaseName: Parser<string> = checkedBy(checkDatabaseName, 'hint')
 
 /** Parses `ALIAS=DATABASE`, and adds it to the attachments of earlier options. */
 export function attachment(text: string, earlier: Attachment[] = []): Attachment[] {

@@ -5,7 +5,7 @@ import { archiveUrlOf } from '@quorumlite/wire'
 import { runReportingArchiver } from '../archive/reporting-archiver.ts'
 
 /** A cluster that joins the fleet gets its archiver within this time. */
-const SURVEY_MS = 10_000
+const LIST_MS = 10_000
 
 /** Runs an archiver for each cluster of a fleet, also for those that join later. They end together. */
 export async function runFleetArchiver(fleet: Fleet, options: ArchiverOptions): Promise<void> {
@@ -31,7 +31,7 @@ export async function runFleetArchiver(fleet: Fleet, options: ArchiverOptions): 
     const onError = (error: unknown): void => void (members.includes(cluster) && fail(error))
     running.set(cluster, { scope, ended: runReportingArchiver(client, own, 0).catch(onError) })
   }
-  // An outage ends nothing. The next survey tries again.
+  // An outage ends nothing. The next listing tries again.
   const unlessOutage = (error: { readonly retryable?: boolean }): void => {
     if (!error.retryable && !all.signal.aborted) fail(error)
   }
@@ -59,7 +59,7 @@ export async function runFleetArchiver(fleet: Fleet, options: ArchiverOptions): 
         () => undefined,
       )
     }
-    await sleep(clock, SURVEY_MS, all.signal).catch(() => undefined)
+    await sleep(clock, LIST_MS, all.signal).catch(() => undefined)
   }
   await Promise.all([...running.values()].map(({ ended }) => ended))
   if (errors.length > 0) throw errors[0]

@@ -19,8 +19,7 @@ import { openWaSqlite, type WaSqlite } from './wa-sqlite.ts'
  * at least that position. Reads and writers do not wait for each other. A long read blocks the
  * calling thread: use `query()` of the database for it.
  *
- * Every method throws QuorumliteError: SQL_ERROR, STATEMENT_REFUSED (it writes), PARAMETER_COUNT,
- * PARAMETER_TYPE, INTEGER_OUT_OF_RANGE, INTERRUPTED (after `timeLimitMs`), SNAPSHOT_TOO_OLD,
+ * Every method throws QuorumliteError: SQL_ERROR, STATEMENT_REFUSED (it writes), INVALID_PARAMETER, INTEGER_OUT_OF_RANGE, INTERRUPTED (after `timeLimitMs`), SNAPSHOT_TOO_OLD,
  * DATABASE_NOT_FOUND, UNAVAILABLE, CLOSED, ENGINE_FAILED.
  *
  * @example

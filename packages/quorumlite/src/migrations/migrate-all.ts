@@ -1,10 +1,6 @@
 import { isPromise } from 'node:util/types'
 import type { Client, OperationOptions } from '@quorumlite/client'
-import {
-  MIGRATION_TIMEOUT_MS,
-  requireAllDatabases,
-  surveyDatabases,
-} from '@quorumlite/client/internal'
+import { MIGRATION_TIMEOUT_MS, requireAllDatabases, listForJob } from '@quorumlite/client/internal'
 import { checkOptions, DATABASES_RULE, OptionError, QuorumliteError, rule } from '@quorumlite/wire'
 import { applyToCopy, isCopyOfDryRun, type TableRows } from './dry-run.ts'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
@@ -133,7 +129,7 @@ export async function migrateAll(
       // This throws if the cluster is down. Otherwise each database would wait for its own time
       // limit.
       if (outcome && 'error' in outcome && mayBeOutage(outcome.error))
-        await surveyDatabases(client, {
+        await listForJob(client, {
           isSelected: () => false,
           unreachable,
           signal: options.signal,
@@ -189,7 +185,7 @@ async function select(
     if (isPromise(answer)) throw new OptionError('databases', 'must not be an async function')
     return Boolean(answer)
   }
-  const all = await surveyDatabases(client, { isSelected, unreachable, signal })
+  const all = await listForJob(client, { isSelected, unreachable, signal })
   return all
     .filter(({ name }) => isSelected(name))
     .map((it) => ({ ...it, id: `${it.name}/${it.identity ?? it.id}` }))

@@ -32,7 +32,7 @@ const OPTIONS_RULE = rule.object<ReadReplicaOptions>({
  * of a client share one stream of commits.
  *
  * @throws QuorumliteError DATABASE_NOT_FOUND, PERMISSION_DENIED, MEMORY_LOW above `bytesMax`,
- *   TIMEOUT, ABORTED, INVALID_ARGUMENT, INVALID_NAME
+ *   TIMEOUT, ABORTED, INVALID_ARGUMENT
  * @example
  * await using replica = await openReadReplica(client, 'shop')
  * const shop = client.database('shop')

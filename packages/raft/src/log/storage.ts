@@ -3,7 +3,7 @@
 
 import type { ConfState, Entry, HardState, Index, Snapshot, Term } from './entry.ts'
 
-/** Read access to the durable log. `MemoryStorage` is an implementation for tests. */
+/** Read access to the durable log. */
 export interface RaftStorage {
   /** The stored state at the start. Called once, by the constructor of `RawNode`. */
   initialState(): { readonly hardState: HardState; readonly confState: ConfState }

@@ -112,7 +112,7 @@ export function trimChanges(own: OwnStatements, through: TrimChangesRequest): bo
   const [foundTag = through.tag] = own.get(TAG_OF, [number]) ?? []
   if (isGiven && (through.history !== history || number > newest || foundTag !== through.tag)) {
     const message = 'the cursor does not fit the change feed of this database'
-    throw new QuorumliteError('CURSOR_DIVERGED', message)
+    throw new QuorumliteError('CURSOR_INVALID', message)
   }
   const firstKept = through.keepsRow ? number : number + 1
   if (!own.get(CHANGES_BELOW, [firstKept])) return false

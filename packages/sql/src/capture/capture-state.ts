@@ -194,7 +194,7 @@ function storeCursor(
     writeState(own, IDENTITY_PREFIX + name, value === undefined ? undefined : identity)
   else if (readState(own, IDENTITY_PREFIX + name) !== identity) {
     const message = 'its cursor was stored before the database was restored, recovered or copied'
-    throw new QuorumliteError('CURSOR_DIVERGED', message)
+    throw new QuorumliteError('CURSOR_INVALID', message)
   }
   writeState(own, key, value)
   return true

@@ -19,7 +19,7 @@ import type {
 } from '../protocol/messages.ts'
 import { ReaderMemory } from './reader-memory.ts'
 import type { ReadServices } from './snapshot-registry.ts'
-import { placeRead, type ThreadLoad } from './thread-placement.ts'
+import { chooseThread, type ThreadLoad } from './choose-thread.ts'
 
 /** The data that a reader thread is started with. */
 export interface ReaderSetup {
@@ -70,14 +70,14 @@ export interface ReaderThreadsOptions {
   readonly threadsMax: number
   /**
    * Each wider scope, such as a principal or the whole node, may use this many more threads: see
-   * thread-placement.ts.
+   * choose-thread.ts.
    */
   readonly reserve: number
   readonly start: (setup: ReaderSetup) => StartedReader
 }
 
 /**
- * Runs long reads in threads, which are started when they are needed. `placeRead` chooses the
+ * Runs long reads in threads, which are started when they are needed. `chooseThread` chooses the
  * thread. If a thread exits, its reads fail with a retryable error, and a new thread is
  * started for the next ones.
  */
@@ -168,7 +168,7 @@ export class ReaderThreads {
 
   #place(owner: RequestOwner): ReaderThread {
     const { threadsMax, reserve } = this.#options
-    const thread = placeRead([...this.#threads], owner, threadsMax, reserve) ?? this.#start()
+    const thread = chooseThread([...this.#threads], owner, threadsMax, reserve) ?? this.#start()
     if (thread.blockedBy) this.#services.report({ kind: 'readDelayed' })
     this.#freeMemoryFor(thread)
     return thread

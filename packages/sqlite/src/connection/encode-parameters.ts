@@ -64,18 +64,19 @@ export function orderByName<T>(
   const ordered = parameterNames.map((name, index) => {
     if (name === undefined) {
       throw new ParameterError(
-        'PARAMETER_COUNT',
+        'INVALID_PARAMETER',
         `parameter ${index + 1} has no name: pass the parameters by position`,
       )
     }
     const key = given.has(name) ? name : name.slice(1)
-    if (!given.has(key)) throw new ParameterError('PARAMETER_COUNT', `parameter ${name} is missing`)
+    if (!given.has(key))
+      throw new ParameterError('INVALID_PARAMETER', `parameter ${name} is missing`)
     used.add(key)
     return given.get(key) as T
   })
   for (const name of given.keys()) {
     if (used.has(name)) continue
-    throw new ParameterError('PARAMETER_COUNT', `the statement has no parameter ${name}`)
+    throw new ParameterError('INVALID_PARAMETER', `the statement has no parameter ${name}`)
   }
   return ordered
 }
@@ -237,7 +238,7 @@ function writeBlob(
 ): number {
   if (value.length === 0 && isDetached(value)) {
     const why = `parameter ${index + 1} is a ${value[Symbol.toStringTag]} whose buffer was transferred`
-    throw new ParameterError('PARAMETER_TYPE', why)
+    throw new ParameterError('INVALID_PARAMETER', why)
   }
   heap.u8.set(bytesOf(value), ((word + 1) << 2) >>> 0)
   return endCell(heap, word, CELL_BLOB, value.byteLength, index)
@@ -269,7 +270,7 @@ function endCell(heap: Heap, word: number, type: number, bytes: number, index: n
 function unsupported(value: unknown, index: number): ParameterError {
   const type = typeof value === 'object' ? (value?.constructor.name ?? 'object') : typeof value
   return new ParameterError(
-    'PARAMETER_TYPE',
+    'INVALID_PARAMETER',
     `parameter ${index + 1} is of type ${type}: SQLite takes null, number, bigint, string, boolean, Uint8Array and Float32Array`,
   )
 }

@@ -336,7 +336,7 @@ export class WasmStatement implements Statement {
     const split = splitCells(cells)
     const named = new Map(split.map((cell, index) => [names[index] ?? '', cell]))
     if (named.size !== split.length || names.length !== split.length) {
-      throw new ParameterError('PARAMETER_COUNT', 'each parameter needs a unique name')
+      throw new ParameterError('INVALID_PARAMETER', 'each parameter needs a unique name')
     }
     return joinCells(orderByName(named, this.parameterNames))
   }
@@ -433,7 +433,7 @@ export class WasmStatement implements Statement {
   #wrongCount(given: number): ParameterError {
     const expected = this.parameterCount
     return new ParameterError(
-      'PARAMETER_COUNT',
+      'INVALID_PARAMETER',
       `the statement has ${expected} ${expected === 1 ? 'parameter' : 'parameters'}, not ${given}`,
     )
   }

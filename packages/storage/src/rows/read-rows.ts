@@ -23,11 +23,6 @@ export async function getRequiredRow(level: StorageLevel, key: Uint8Array): Prom
   return bytes
 }
 
-export async function firstKey(level: RowStore, range: KeyRange): Promise<Uint8Array | undefined> {
-  const found = await level.keys({ ...range, limit: 1 }).all()
-  return found[0]
-}
-
 export async function* readRange(
   level: StorageLevel,
   range: KeyRange,

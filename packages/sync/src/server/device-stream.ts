@@ -12,11 +12,7 @@ import type { DeviceIdentity } from './sync-tables.ts'
 import type { UserQuota } from './user-quota.ts'
 
 /** After these errors, only a snapshot helps. INVALID_ARGUMENT is that of a text that is no cursor. */
-const ENDED_CURSOR: ReadonlySet<ErrorCode> = new Set([
-  'CURSOR_TOO_OLD',
-  'CURSOR_DIVERGED',
-  'INVALID_ARGUMENT',
-])
+const ENDED_CURSOR: ReadonlySet<ErrorCode> = new Set(['CURSOR_INVALID', 'INVALID_ARGUMENT'])
 /** How long a stream that is ahead of the shared feed waits for it, before it reads again itself. */
 const AHEAD_MS = 1000
 const TURN_POLL_MS = 100

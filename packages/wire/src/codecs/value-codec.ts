@@ -46,7 +46,7 @@ export const NO_PARAMETERS: EncodedParameters = Object.freeze({
 
 /**
  * Encodes parameters. Safe integers are sent as integers, other numbers as doubles. NaN becomes
- * NULL in SQLite. Throws PARAMETER_TYPE, INTEGER_OUT_OF_RANGE or INVALID_ARGUMENT (too many, too
+ * NULL in SQLite. Throws INVALID_PARAMETER, INTEGER_OUT_OF_RANGE or INVALID_ARGUMENT (too many, too
  * large), naming the parameter.
  *
  * @example
@@ -56,7 +56,7 @@ export const NO_PARAMETERS: EncodedParameters = Object.freeze({
 export function encodeParameters(parameters: SqlParameters): EncodedParameters {
   if (typeof parameters !== 'object' || parameters === null) {
     throw new QuorumliteError(
-      'PARAMETER_TYPE',
+      'INVALID_PARAMETER',
       `the parameters are ${parameters === null ? 'null' : `a ${typeof parameters}`}`,
       {
         hint: 'Give them as an array, or as an object by their names.',
@@ -272,14 +272,14 @@ function payloadBytes(value: unknown, naming: Naming, i: number): number {
       if (isUint8Array(value) || isFloat32Array(value)) {
         if (isDetached(value)) {
           throw new QuorumliteError(
-            'PARAMETER_TYPE',
+            'INVALID_PARAMETER',
             `${naming(i)} is a ${value[Symbol.toStringTag]} whose buffer was transferred`,
           )
         }
         return padded(checkLength(value.byteLength, naming, i))
       }
       if (isNumberObject(value)) return 8
-      throw new QuorumliteError('PARAMETER_TYPE', `${naming(i)} is ${describeType(value)}`)
+      throw new QuorumliteError('INVALID_PARAMETER', `${naming(i)} is ${describeType(value)}`)
   }
 }
 

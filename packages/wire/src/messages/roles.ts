@@ -17,7 +17,7 @@ export type FixedRole = Exclude<Role, 'voter'>
 /**
  * The fixed role and the failure domain that a node asks for when it joins.
  */
-export type MemberPlacement = Pick<pb.Member, 'staysLearner' | 'staysSpare' | 'failureDomain'>
+export type RoleFields = Pick<pb.Member, 'staysLearner' | 'staysSpare' | 'failureDomain'>
 
 export interface RoleChange extends pb.RoleChange {
   /** The former role, or `none` if the node has just joined. */
@@ -44,12 +44,12 @@ export function roleOf(
   return spare ? 'spare' : 'standby'
 }
 
-export function fixedRoleOf({ staysLearner, staysSpare }: MemberPlacement): FixedRole | undefined {
+export function fixedRoleOf({ staysLearner, staysSpare }: RoleFields): FixedRole | undefined {
   if (!staysLearner) return undefined
   return staysSpare ? 'spare' : 'standby'
 }
 
-export function toPlacement(fixedRole: FixedRole | undefined): MemberPlacement {
+export function toRoleFields(fixedRole: FixedRole | undefined): RoleFields {
   return { staysLearner: fixedRole !== undefined, staysSpare: fixedRole === 'spare' }
 }
 

@@ -14,7 +14,7 @@ const ALIAS = /^[A-Za-z_]\w{0,63}$/
 /**
  * Checks the number, the aliases and the names of attached databases.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
+ * @throws QuorumliteError INVALID_ARGUMENT
  */
 export function checkAttachments(attachments: readonly Attachment[]): void {
   if (attachments.length > ATTACHED_DATABASES_MAX) {

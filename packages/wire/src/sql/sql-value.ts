@@ -17,14 +17,17 @@ export interface Real {
  * Binds a number as REAL, also a whole one. A plain whole number is bound as INTEGER, which SQLite
  * divides without a remainder.
  *
- * @throws QuorumliteError PARAMETER_TYPE if `value` is not a number
+ * @throws QuorumliteError INVALID_PARAMETER if `value` is not a number
  * @example
  * await db.query('select 7 / ? as half', [2]) // 3
  * await db.query('select 7 / ? as half', [real(2)]) // 3.5
  */
 export function real(value: number): Real {
   if (typeof value === 'number') return Object(value) as Real
-  throw new QuorumliteError('PARAMETER_TYPE', `real() takes a number, not ${describeType(value)}`)
+  throw new QuorumliteError(
+    'INVALID_PARAMETER',
+    `real() takes a number, not ${describeType(value)}`,
+  )
 }
 
 /**

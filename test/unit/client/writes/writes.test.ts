@@ -156,10 +156,10 @@ describe('a write', () => {
     const client = await cluster.connect()
     const bad = [{}] as never
     expect(await cluster.failure(client.execute('insert', bad))).toMatchObject({
-      code: 'PARAMETER_TYPE',
+      code: 'INVALID_PARAMETER',
     })
     const error = await cluster.failure(client.execute('insert', null as never))
-    expect(error).toMatchObject({ code: 'PARAMETER_TYPE' })
+    expect(error).toMatchObject({ code: 'INVALID_PARAMETER' })
     expect(cluster.leader!.received('write')).toEqual([])
   })
 

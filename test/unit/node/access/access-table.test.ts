@@ -42,13 +42,13 @@ test('a full table can be listed, allows lower roles, and accepts tokens again w
   const refusal = table.apply({ kind: 'createToken', value: token(0) }, 2, () => false)
   // Replicas of 0.2.0 record the same.
   expect(refusal).toMatchObject({
-    code: 'TOO_MANY_ACCESS_RECORDS',
+    code: 'LIMIT_REACHED',
     message: 'the cluster has 100000 principals, grants and tokens (limit accessRecordsMax)',
     hint: 'Remove principals and revoke tokens that are no longer needed.',
   })
   expect(failureToError(errorToFailure(refusal)).message).toContain('accessRecordsMax, fixed')
   expect(apply({ kind: 'grant', value: { principal: 'new', database: '*', role: 'read' } })).toBe(
-    'TOO_MANY_ACCESS_RECORDS',
+    'LIMIT_REACHED',
   )
   expect(
     apply({ kind: 'grant', value: { principal, database: '*', role: 'read' } }),

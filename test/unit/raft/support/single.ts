@@ -3,7 +3,6 @@
 import {
   type ConfState,
   type Entry,
-  MemoryStorage,
   type Message,
   type MessageType,
   RawNode,
@@ -12,6 +11,7 @@ import {
 import { entries } from './messages.ts'
 import { voters } from './cluster.ts'
 import type { NodeOptions } from '../../../sim/core/simulated-node.ts'
+import { MemoryStorage } from '../../../sim/core/memory-storage.ts'
 
 export interface SingleOptions extends NodeOptions {
   readonly conf?: ConfState

@@ -1,7 +1,7 @@
 import { encodeStatement } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import type { RequestOwner } from '../../../../packages/sql/src/protocol/request-messages.ts'
-import { placeRead, type ThreadLoad } from '../../../../packages/sql/src/reader/thread-placement.ts'
+import { chooseThread, type ThreadLoad } from '../../../../packages/sql/src/reader/choose-thread.ts'
 import { ReadRouter } from '../../../../packages/sql/src/service/read-router.ts'
 import { sql } from '../support/sql-worker.ts'
 import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
@@ -15,13 +15,13 @@ function thread(owners: RequestOwner[], blockedBy?: RequestOwner): ThreadLoad {
 
 test('a client that waits behind the statement of another one gets a new thread, the other one does not', () => {
   const blocked = thread([A, B], A)
-  expect(placeRead([blocked], B, 1, 1)).toBeUndefined()
-  expect(placeRead([blocked], A, 1, 1)).toBe(blocked)
+  expect(chooseThread([blocked], B, 1, 1)).toBeUndefined()
+  expect(chooseThread([blocked], A, 1, 1)).toBe(blocked)
 })
 
 test('a busy thread is preferred to a blocked one', () => {
   const threads = [thread([A], A), thread([B, B, B])]
-  expect(placeRead(threads, { stream: 3, database: 1 }, 1, 1)).toBe(threads[1])
+  expect(chooseThread(threads, { stream: 3, database: 1 }, 1, 1)).toBe(threads[1])
 })
 
 test('after half a second, a flood of short queries of a principal goes to reader threads', () => {

@@ -84,8 +84,8 @@ describe('a query', () => {
     expect(await worker.rows('SELECT :a || $b', { b: 'B', a: 'A' })).toEqual([['AB']])
     const [few, many] = [worker.query('SELECT ?, ?', [1]), worker.query('SELECT 1', [1])]
     await worker.runPending()
-    expect(worker.refusal(few).code).toBe('PARAMETER_COUNT')
-    expect(worker.refusal(many).code).toBe('PARAMETER_COUNT')
+    expect(worker.refusal(few).code).toBe('INVALID_PARAMETER')
+    expect(worker.refusal(many).code).toBe('INVALID_PARAMETER')
   })
 
   test.each([

@@ -178,9 +178,9 @@ describe('failures', () => {
   })
 
   test.each([
-    ['too few', 'INSERT INTO t VALUES (?, ?)', [1], 'PARAMETER_COUNT'],
-    ['no', 'INSERT INTO t VALUES (?, ?)', [], 'PARAMETER_COUNT'],
-    ['too many', 'INSERT INTO t VALUES (?, ?)', [1, 'a', 'b'], 'PARAMETER_COUNT'],
+    ['too few', 'INSERT INTO t VALUES (?, ?)', [1], 'INVALID_PARAMETER'],
+    ['no', 'INSERT INTO t VALUES (?, ?)', [], 'INVALID_PARAMETER'],
+    ['too many', 'INSERT INTO t VALUES (?, ?)', [1, 'a', 'b'], 'INVALID_PARAMETER'],
   ])('a statement with %s parameters fails', async (_name, text, parameters, code) => {
     expect((await worker.error(text, parameters)).code).toBe(code)
   })

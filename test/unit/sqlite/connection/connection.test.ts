@@ -114,7 +114,7 @@ describe('cached', () => {
     first.step(1)
     const second = connection.cached('SELECT ? UNION ALL SELECT 2')
     expect(second).toBe(first)
-    expect(thrownBy(() => second.all())).toMatchObject({ code: 'PARAMETER_COUNT' })
+    expect(thrownBy(() => second.all())).toMatchObject({ code: 'INVALID_PARAMETER' })
     expect(second.all([7])).toEqual([[7], [2]])
   })
 

@@ -181,7 +181,7 @@ describe('parameters', () => {
     ]) {
       expect(thrownBy(use)).toMatchObject({
         name: 'ParameterError',
-        code: 'PARAMETER_COUNT',
+        code: 'INVALID_PARAMETER',
         message,
       })
     }
@@ -189,9 +189,9 @@ describe('parameters', () => {
 
   test('a statement with parameters cannot run before they are bound', () => {
     using statement = prepare('SELECT ?')
-    expect(thrownBy(() => statement.run())).toMatchObject({ code: 'PARAMETER_COUNT' })
-    expect(thrownBy(() => statement.all())).toMatchObject({ code: 'PARAMETER_COUNT' })
-    expect(thrownBy(() => statement.step(1))).toMatchObject({ code: 'PARAMETER_COUNT' })
+    expect(thrownBy(() => statement.run())).toMatchObject({ code: 'INVALID_PARAMETER' })
+    expect(thrownBy(() => statement.all())).toMatchObject({ code: 'INVALID_PARAMETER' })
+    expect(thrownBy(() => statement.step(1))).toMatchObject({ code: 'INVALID_PARAMETER' })
     statement.bind([4])
     expect(statement.all()).toEqual([[4]])
   })
@@ -205,7 +205,7 @@ describe('parameters', () => {
   ])('a %s fails with its position and type', (type, given) => {
     using statement = prepare('SELECT ?, ?')
     const error = thrownBy(() => statement.run([1, given as SqlParameter]))
-    expect(error).toMatchObject({ code: 'PARAMETER_TYPE' })
+    expect(error).toMatchObject({ code: 'INVALID_PARAMETER' })
     expect(String(error)).toContain(`parameter 2 is of type ${type}`)
   })
 
@@ -213,7 +213,7 @@ describe('parameters', () => {
     const bytes = new Uint8Array(5)
     structuredClone(bytes.buffer, { transfer: [bytes.buffer] })
     using statement = prepare('SELECT ?')
-    expect(thrownBy(() => statement.run([bytes]))).toMatchObject({ code: 'PARAMETER_TYPE' })
+    expect(thrownBy(() => statement.run([bytes]))).toMatchObject({ code: 'INVALID_PARAMETER' })
     expect(statement.all([new Uint8Array(0)])).toHaveLength(1)
   })
 
@@ -234,12 +234,15 @@ describe('parameters', () => {
     [{ a: 1, b: 2, c: 3 }, 'the statement has no parameter c'],
   ])('%o fails with the missing or unknown name', (given, message) => {
     using statement = prepare('SELECT :a, :b')
-    expect(thrownBy(() => statement.run(given))).toMatchObject({ code: 'PARAMETER_COUNT', message })
+    expect(thrownBy(() => statement.run(given))).toMatchObject({
+      code: 'INVALID_PARAMETER',
+      message,
+    })
   })
 
   test('a positional parameter cannot be bound by name', () => {
     using statement = prepare('SELECT ?, :a')
-    expect(thrownBy(() => statement.run({ a: 1 }))).toMatchObject({ code: 'PARAMETER_COUNT' })
+    expect(thrownBy(() => statement.run({ a: 1 }))).toMatchObject({ code: 'INVALID_PARAMETER' })
   })
 })
 
@@ -272,7 +275,7 @@ describe('cells', () => {
 
   test('the count must match, with names and without', () => {
     using statement = prepare('SELECT :a')
-    const wrongCount = { code: 'PARAMETER_COUNT' }
+    const wrongCount = { code: 'INVALID_PARAMETER' }
     expect(thrownBy(() => statement.bindCells(int32Cells(1, 2)))).toMatchObject({
       ...wrongCount,
       message: 'the statement has 1 parameter, not 2',

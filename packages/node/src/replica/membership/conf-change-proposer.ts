@@ -181,5 +181,8 @@ function notSpread(): QuorumliteError {
 
 function refused(cause: unknown): QuorumliteError {
   const message = cause instanceof Error ? cause.message : String(cause)
-  return new QuorumliteError('CONFIG_CHANGE_IN_PROGRESS', message, { cause })
+  return new QuorumliteError('TOO_MANY_REQUESTS', message, {
+    cause,
+    hint: 'Wait until the current membership change is finished.',
+  })
 }

@@ -10,7 +10,7 @@ import {
   type RemoveNodeRequest,
   fixedRoleOf,
   roleOf,
-  toPlacement,
+  toRoleFields,
   type FixedRole,
   type SetPolicyRequest,
   limitExceeded,
@@ -107,7 +107,7 @@ export class MembershipChanges {
       if (voterTarget === 1) throw singleNode()
       if (members.all().length >= MEMBERS_MAX) {
         const message = `the cluster already has ${MEMBERS_MAX} members`
-        throw limitExceeded('TOO_MANY_MEMBERS', 'membersMax', message)
+        throw limitExceeded('LIMIT_REACHED', 'membersMax', message)
       }
       const member = { ...applicant, addresses, nodeId: members.nextNodeId, provisional: true }
       await this.#proposer.put(member, [this.#firstRole(member)], { voterTarget })
@@ -126,7 +126,7 @@ export class MembershipChanges {
     return this.#run(async () => {
       if (fixedRole && !force) await this.#assertAvailableWithout(nodeId)
       const known = state.members.require(nodeId)
-      const member = { ...known, ...toPlacement(fixedRole) }
+      const member = { ...known, ...toRoleFields(fixedRole) }
       if (role === 'auto' || role === roleOf(known, state.confState.voters)) {
         if (fixedRoleOf(known) !== fixedRole) await this.#proposer.put(member)
       } else if (role === 'voter') await this.#promote(member)
@@ -243,7 +243,7 @@ export class MembershipChanges {
       const isKnown = (each: ObservedMember): boolean =>
         each.silentMs === 0 || !network.isConnected(each.nodeId)
       await adminQueue.waitUntil(() => observer.observe().every(isKnown), timing.electionTimeoutMs)
-      if (findSuccessor()) await this.#proposer.put({ ...member, ...toPlacement(fixedRole) })
+      if (findSuccessor()) await this.#proposer.put({ ...member, ...toRoleFields(fixedRole) })
     })
     if (await adminQueue.waitUntil(() => !findSuccessor(), WAIT_TIMEOUT_MS)) return
     const message = `node ${findSuccessor()} is catching up, to take over the vote of node ${nodeId}`

@@ -58,7 +58,7 @@ export type MembershipStep =
 
 type Members = readonly ObservedMember[]
 type Plan = MembershipStep | undefined
-type Placed = Pick<Member, 'failureDomain'>
+type InDomain = Pick<Member, 'failureDomain'>
 
 /**
  * Returns the next change of the members; undefined if none is needed or possible. No step lowers
@@ -93,7 +93,7 @@ export function candidatesFor(members: Members, voters: Members): ObservedMember
  * Chooses up to `count` nodes, spread evenly over their failure domains. Among equally good nodes,
  * the earlier one is chosen.
  */
-export function chooseSpread<T extends Placed>(nodes: readonly T[], count: number): T[] {
+export function chooseSpread<T extends InDomain>(nodes: readonly T[], count: number): T[] {
   const rankOf = (node: T): number => sharing(node, nodes.slice(0, nodes.indexOf(node)))
   const chosen = nodes.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, count)
   return nodes.filter((node) => chosen.includes(node))
@@ -246,6 +246,6 @@ function mostCrowded(members: Members, group: Members): ObservedMember | undefin
  * How many nodes of `group` are in the failure domain of a node. Nodes without one count as one
  * domain.
  */
-function sharing({ failureDomain }: Placed, group: readonly Placed[]): number {
+function sharing({ failureDomain }: InDomain, group: readonly InDomain[]): number {
   return group.filter((other) => other.failureDomain === failureDomain).length
 }

@@ -146,7 +146,7 @@ export class NodePurge {
     const setAside = await this.#options.listSetAside()
     if (setAside.length === 0) return
     const message = `'recover --rejoin' has kept its former data in ${setAside.join(' and ')}: delete that by hand`
-    throw new QuorumliteError('PURGE_INCOMPLETE', message)
+    throw new QuorumliteError('PARTIALLY_APPLIED', message)
   }
 }
 

@@ -102,22 +102,26 @@ export class AccessTable {
     }
     if (kind === 'revokeToken') {
       if (this.#tokens.delete(value.id)) return undefined
-      return new QuorumliteError('TOKEN_NOT_FOUND', `there is no token ${value.id}`)
+      return new QuorumliteError('NOT_FOUND', `there is no token ${value.id}`, {
+        hint: 'Correct the id, unless the token was revoked before. `quorumlite tokens` lists the tokens.',
+      })
     }
     const principal = this.#principals.get(value.principal)
     if (!principal)
-      return new QuorumliteError(
-        'PRINCIPAL_NOT_FOUND',
-        `there is no principal '${value.principal}'`,
-      )
+      return new QuorumliteError('NOT_FOUND', `there is no principal '${value.principal}'`, {
+        hint: 'Correct the name. A principal is created by its first grant.',
+      })
     switch (kind) {
       case 'createToken':
         return this.#addToken(value)
       case 'revokeGrant':
         if (this.#deleteGrant(principal, value.database)) return undefined
         return new QuorumliteError(
-          'GRANT_NOT_FOUND',
+          'NOT_FOUND',
           `principal '${principal.name}' has no grant for '${value.database}'`,
+          {
+            hint: 'List the grants with `quorumlite principals`. One for all databases is revoked with "*".',
+          },
         )
       case 'removePrincipal':
         this.#principals.delete(principal.name)
@@ -222,7 +226,7 @@ export class AccessTable {
     if (count + added <= ACCESS_RECORDS_MAX) return undefined
     // This message becomes part of the replicated state, so it must be the same in each release.
     const message = `the cluster has ${count} principals, grants and tokens (limit accessRecordsMax)`
-    return new QuorumliteError('TOO_MANY_ACCESS_RECORDS', message)
+    return new QuorumliteError('LIMIT_REACHED', message)
   }
 }
 

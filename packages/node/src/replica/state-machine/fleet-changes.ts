@@ -231,7 +231,7 @@ function createCopy(
   // A copy that loses its name has to be kept also in a full cluster. The original is dropped later.
   const isKept = !isTenant && placement.state === 'created' && canFence(state)
   if (databases.size >= DATABASES_MAX && !isKept)
-    return new QuorumliteError('TOO_MANY_DATABASES', `the cluster has ${DATABASES_MAX} databases`)
+    return new QuorumliteError('LIMIT_REACHED', `the cluster has ${DATABASES_MAX} databases`)
   if (sourceName === '') {
     const database = databases.create(name, checksumToHex(checksum), index, false, placement)
     return { kind: 'created', database, page1: page1.slice(), isHidden: true }

@@ -381,7 +381,7 @@ export class StateMachine {
     if (needsFleetClient(this) && !isDirectory) return failed('FLEET_REQUIRED', 'create a database')
     // A cluster that has the maximum of databases must be able to found the fleet that relieves it.
     if (isDirectory && this.clusterVersion >= FENCING_CLUSTER_VERSION) return undefined
-    return this.databases.size < DATABASES_MAX ? undefined : failed('TOO_MANY_DATABASES', '')
+    return this.databases.size < DATABASES_MAX ? undefined : failed('LIMIT_REACHED', '')
   }
 
   #drop(entry: Entry, drop: DropDatabase): ApplyResult {
@@ -527,7 +527,7 @@ const FAILURE_MESSAGES = {
   DATABASE_EXISTS: (name: string) => `database '${name}' exists`,
   FLEET_REQUIRED: (what: string) => `a client of one cluster of a fleet cannot ${what}`,
   INVALID_ARGUMENT: (name: string) => `database '${name}' is the directory of the fleet`,
-  TOO_MANY_DATABASES: () => `the cluster has ${DATABASES_MAX} databases`,
+  LIMIT_REACHED: () => `the cluster has ${DATABASES_MAX} databases`,
 }
 
 function failed(code: keyof typeof FAILURE_MESSAGES, name: string): Uint8Array {

@@ -16,7 +16,7 @@ const TIME_MS_MAX = 8.64e15
  * Validates a change of principals, grants or tokens, and returns it in the form in which it enters
  * the log.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
+ * @throws QuorumliteError INVALID_ARGUMENT
  */
 export function checkedAccessChange(change: AccessChange, wallMs: number): AccessChange {
   const { kind, value } = change

@@ -25,7 +25,7 @@ quotes) for all. ROLE is one of:
     parent
       .command(name)
       .description(description)
-      .argument('<NAME>', 'the principal', checkedBy(checkPrincipalName))
+      .argument('<NAME>', 'the principal', checkedBy(checkPrincipalName, 'hint'))
 
   parent
     .command('list')

@@ -41,7 +41,7 @@ principals --help'.`)
   parent
     .command('create')
     .description('prints a new token once; the cluster stores only a verifier')
-    .argument('<PRINCIPAL>', 'its name', checkedBy(checkPrincipalName))
+    .argument('<PRINCIPAL>', 'its name', checkedBy(checkPrincipalName, 'hint'))
     .action((principal) => create(principal, parent.opts(), io))
   parent
     .command('revoke <ID>')

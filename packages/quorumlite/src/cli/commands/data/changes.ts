@@ -118,7 +118,7 @@ docs/guides/changes.md.`)
         const secret = await readSigningSecrets(signingSecret)
         const headers = Object.fromEntries(header.map(toHeader))
         const onError = ({ code, message }: QuorumliteError): void =>
-          void (code === 'WEBHOOK_FAILED' && io.err(`quorumlite: ${message} (${code})`))
+          void (code === 'DELIVERY_DELAYED' && io.err(`quorumlite: ${message} (${code})`))
         await using db = await connect()
         const options = {
           name,

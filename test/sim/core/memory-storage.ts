@@ -1,24 +1,22 @@
 // Storage in memory, for tests and as an example of a RaftStorage.
 
-import { assert } from '../assert.ts'
 import {
+  assert,
+  CompactedError,
   type ConfState,
+  EMPTY_CONF_STATE,
   type Entry,
   type HardState,
   type Index,
   limitEntries,
+  type RaftStorage,
   type Snapshot,
   type SnapshotMetadata,
-  type Term,
-} from './entry.ts'
-import {
-  CompactedError,
   SnapshotTemporarilyUnavailableError,
   StorageInconsistentError,
+  type Term,
   UnavailableError,
-} from '../errors.ts'
-import { EMPTY_CONF_STATE } from '../membership/membership.ts'
-import type { RaftStorage } from './storage.ts'
+} from '@quorumlite/raft'
 
 const NO_SNAPSHOT: Snapshot = Object.freeze({
   metadata: { index: 0, term: 0, confState: EMPTY_CONF_STATE },

@@ -15,7 +15,7 @@ export interface Plan {
 }
 
 /** Plans the moves for the clusters as they have listed all their copies. */
-export async function surveyPlan(
+export async function currentPlan(
   clusters: Clusters,
   listings: readonly Listing[],
   balances: boolean,

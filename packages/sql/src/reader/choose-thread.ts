@@ -35,7 +35,7 @@ const SCOPES: readonly (readonly [Scope, reserves: number])[] = [
  * Returns the thread for a new read, or undefined if a new thread should be started. `base` is the
  * number of threads that the narrowest scope may use.
  */
-export function placeRead<Thread extends ThreadLoad>(
+export function chooseThread<Thread extends ThreadLoad>(
   threads: readonly Thread[],
   owner: RequestOwner,
   base: number,
