@@ -134,8 +134,8 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     // For `npm run coverage`, which adds what runs in other threads and processes.
     coverage: {
-      include: ['packages/*/src/**/*.ts'],
-      exclude: ['packages/console/**'],
+      include: ['packages/**/src/**/*.ts'],
+      exclude: ['packages/extensions/console/**'],
       reporter: ['json'],
       reportsDirectory: 'coverage/vitest',
       reportOnFailure: true,

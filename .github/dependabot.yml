@@ -6,7 +6,7 @@ updates:
       interval: weekly
     versioning-strategy: increase
     groups:
-      # These share their interfaces, and packages/transport depends on their internals.
+      # These share their interfaces, and packages/core/transport depends on their internals.
       libp2p:
         patterns: [libp2p, '@libp2p/*', '@chainsafe/*', '@multiformats/*', uint8arraylist]
       protobufjs:

@@ -3,8 +3,9 @@
 // They replace the tarballs of other versions in these folders.
 
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { listPackages } from './packages.mjs'
 
 if (process.argv.length !== 3 || process.argv[2].startsWith('-')) {
   console.error('Usage: npm run pack -- FOLDER')
@@ -15,26 +16,27 @@ const root = join(import.meta.dirname, '..')
 // npm runs scripts in the root of the repository.
 const destination = resolve(process.env.INIT_CWD ?? '.', process.argv[2])
 
-const needed = new Set(['quorumlite'])
-for (const folder of needed) {
-  for (const name of Object.keys(manifestOf(folder).dependencies ?? {})) {
-    if (name.startsWith('@quorumlite/')) needed.add(name.slice('@quorumlite/'.length))
-  }
+const packages = listPackages()
+const needed = new Set(packages.filter(({ manifest }) => manifest.name === 'quorumlite'))
+for (const {
+  manifest: { dependencies = {} },
+} of needed) {
+  for (const other of packages) if (other.manifest.name in dependencies) needed.add(other)
 }
-const adapters = readdirSync(join(root, 'packages')).filter((folder) => !needed.has(folder))
+const optional = packages.filter((it) => !needed.has(it))
 
 pack([...needed], destination)
-pack(adapters, join(destination, 'adapters'))
+pack(optional, join(destination, 'adapters'))
 
-function pack(folders, to) {
+function pack(chosen, to) {
   mkdirSync(to, { recursive: true })
-  const workspaces = folders.map((folder) => `--workspace=packages/${folder}`)
+  const workspaces = chosen.map(({ folder }) => `--workspace=${folder}`)
   const args = ['pack', '--loglevel=warn', '--pack-destination', to, ...workspaces]
   execFileSync(process.execPath, [process.env.npm_execpath, ...args], {
     cwd: root,
     stdio: 'inherit',
   })
-  for (const folder of folders) removeOtherVersions(manifestOf(folder), to)
+  for (const { manifest } of chosen) removeOtherVersions(manifest, to)
 }
 
 /** With two versions of a package in `*.tgz`, npm can keep the older one without a warning. */
@@ -44,8 +46,4 @@ function removeOtherVersions({ name, version }, directory) {
     const [, found = version] = tarball.exec(file) ?? []
     if (found !== version) rmSync(join(directory, file))
   }
-}
-
-function manifestOf(folder) {
-  return JSON.parse(readFileSync(join(root, 'packages', folder, 'package.json'), 'utf8'))
 }

@@ -2,8 +2,9 @@
 // written to FOLDER, with provenance. The release workflow runs it, without installed dependencies.
 
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { listPackages } from './packages.mjs'
 
 const [folder, ...flags] = process.argv.slice(2)
 if (!folder || folder.startsWith('-') || flags.some((flag) => flag !== '--dry-run')) {
@@ -11,10 +12,7 @@ if (!folder || folder.startsWith('-') || flags.some((flag) => flag !== '--dry-ru
   process.exit(2)
 }
 
-const packages = join(import.meta.dirname, '../packages')
-const manifests = readdirSync(packages).map((name) =>
-  JSON.parse(readFileSync(join(packages, name, 'package.json'), 'utf8')),
-)
+const manifests = listPackages().map(({ manifest }) => manifest)
 
 // A package is published after those that it needs, so that it can be installed once it is visible.
 const ordered = new Set()

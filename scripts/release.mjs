@@ -18,7 +18,11 @@ if (run('git', 'tag', '--list', tag)) refuse(`The tag ${tag} exists already.`)
 
 run('npx', '--no-install', 'changeset', 'version')
 run('npm', 'install', '--package-lock-only')
-replaceIn('packages/node/src/api/product-version.ts', `'${release.oldVersion}'`, `'${version}'`)
+replaceIn(
+  'packages/core/node/src/api/product-version.ts',
+  `'${release.oldVersion}'`,
+  `'${version}'`,
+)
 // Changesets would write a changelog for each package, mostly of updated dependencies.
 const notes = changesets.map(({ summary }) => `${summary}\n\n`)
 replaceIn('CHANGELOG.md', '\n## ', `\n## ${version}\n\n${notes.join('')}## `)

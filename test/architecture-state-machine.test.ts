@@ -4,7 +4,7 @@ import { filesBelow, read } from './architecture/sources.ts'
 // Every node must compute the same from the same log: nothing here may lead to a clock, to random numbers, to storage or to the
 // network.
 
-const FILES = filesBelow('packages/node/src/replica/state-machine', '.ts')
+const FILES = filesBelow('packages/core/node/src/replica/state-machine', '.ts')
 
 /** What may be imported from each package. `@quorumlite/wire` has codecs, errors and limits only. */
 const ALLOWED: Record<string, RegExp> = {

@@ -3,13 +3,14 @@ import {
   filesBelow,
   type Import,
   importsOf,
+  PACKAGE_FOLDERS,
   packageOf,
   read,
   systemUses,
 } from './architecture/sources.ts'
 import { findDeepImports, findImportCycle, findUpwardImports } from './architecture/structure.ts'
 
-const folderOf = (name: string): string => `packages/${name.replace('@quorumlite/', '')}`
+const folderOf = (name: string): string => PACKAGE_FOLDERS.get(name)!
 const sourcesOf = (name: string): string[] => filesBelow(`${folderOf(name)}/src`, '.ts', '.tsx')
 
 interface Manifest {
@@ -36,7 +37,7 @@ function readTable(): Map<string, string[]> {
   const table = new Map<string, string[]>()
   for (const line of read('docs/explanations/architecture.md').split('\n')) {
     const row =
-      /^\| \[`((?:@quorumlite\/)?[a-z]+)`\]\(\.\.\/\.\.\/packages\/[a-z]+\) \|.*\| (.*) \|$/.exec(
+      /^\| \[`((?:@quorumlite\/)?[a-z]+)`\]\(\.\.\/\.\.\/packages\/[a-z/]+\) \|.*\| (.*) \|$/.exec(
         line,
       )
     if (!row) continue
@@ -57,11 +58,7 @@ const table = readTable()
 
 describe('the table of packages in docs/explanations/architecture.md', () => {
   test('has every package of the repository', () => {
-    const folders = filesBelow('packages', '.json').filter((path) =>
-      /^packages\/[^/]+\/package\.json$/.test(path),
-    )
-    const names = folders.map((path) => (JSON.parse(read(path)) as Manifest).name)
-    expect([...table.keys()].toSorted()).toEqual(names.toSorted())
+    expect([...table.keys()].toSorted()).toEqual([...PACKAGE_FOLDERS.keys()].toSorted())
   })
 
   test('allows imports only of packages above', () => {
@@ -69,6 +66,23 @@ describe('the table of packages in docs/explanations/architecture.md', () => {
     for (const [name, allowed] of table) {
       expect(above, name).toEqual(expect.arrayContaining(allowed))
       above.push(name)
+    }
+  })
+
+  test('lets no package of the core import an extension, and no extension a node', () => {
+    const isIn = (folder: string, name: string): boolean =>
+      folderOf(name).startsWith(`packages/${folder}/`)
+    for (const [name, allowed] of table) {
+      if (isIn('core', name))
+        expect(
+          allowed.filter((it) => !isIn('core', it)),
+          name,
+        ).toEqual([])
+      if (isIn('extensions', name))
+        expect(
+          allowed.filter((it) => /\/(node|sql|storage)$/.test(it)),
+          name,
+        ).toEqual([])
     }
   })
 
@@ -92,7 +106,7 @@ describe.each([...table])('%s', (name, allowed) => {
     // Users do not install these: only what src/vendor or the console imports is copied into the package.
     const vendored = Object.keys(manifestOf(name).devDependencies ?? {})
     const isVendored = (path: string, { from, typeOnly }: Import): boolean =>
-      (typeOnly || /\/src\/vendor\/|^packages\/console\//.test(path)) &&
+      (typeOnly || /\/src\/vendor\/|^packages\/extensions\/console\//.test(path)) &&
       vendored.includes(packageOf(from) ?? '')
     const strangers = sourcesOf(name).flatMap((path) =>
       importsOf(path)
@@ -166,54 +180,60 @@ describe('folders and imports', () => {
 const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
   '@quorumlite/raft': {},
   '@quorumlite/storage': {
-    'packages/storage/src/journal/directory-files.ts': ['node:fs', 'node:fs/promises'],
-    'packages/storage/src/leveldb/leveldb-directory.ts': ['node:fs', 'node:fs/promises'],
-    'packages/storage/src/directory-lock.ts': ['node:fs/promises'],
-    'packages/storage/src/storage-inspection.ts': ['node:fs/promises'],
-    'packages/storage/src/open-storage.ts': ['node:fs/promises', 'randomBytes'],
-    'packages/storage/src/leveldb/table-check-entry.ts': ['node:worker_threads'],
-    'packages/storage/src/leveldb/table-check.ts': [
+    'packages/core/storage/src/journal/directory-files.ts': ['node:fs', 'node:fs/promises'],
+    'packages/core/storage/src/leveldb/leveldb-directory.ts': ['node:fs', 'node:fs/promises'],
+    'packages/core/storage/src/directory-lock.ts': ['node:fs/promises'],
+    'packages/core/storage/src/storage-inspection.ts': ['node:fs/promises'],
+    'packages/core/storage/src/open-storage.ts': ['node:fs/promises', 'randomBytes'],
+    'packages/core/storage/src/leveldb/table-check-entry.ts': ['node:worker_threads'],
+    'packages/core/storage/src/leveldb/table-check.ts': [
       'node:fs',
       'node:fs/promises',
       'node:worker_threads',
     ],
   },
   '@quorumlite/node': {
-    'packages/node/src/host/replica-worker-entry.ts': ['node:worker_threads'],
-    'packages/node/src/host/replica-worker.ts': ['systemClock'],
-    'packages/node/src/host/thread-channel.ts': ['node:worker_threads', 'systemClock'],
-    'packages/node/src/host/local-databases.ts': ['node:worker_threads', 'systemClock'],
-    'packages/node/src/lifecycle/data-directory.ts': ['node:fs', 'node:fs/promises'],
-    'packages/node/src/recovery/recover.ts': ['node:fs/promises', 'systemRandom'],
-    'packages/node/src/recovery/seed-directory.ts': ['node:fs/promises', 'systemRandom'],
-    'packages/node/src/server/access/login-identity.ts': ['node:net'],
-    'packages/node/src/open-node.ts': ['node:os', 'systemClock'],
-    'packages/node/src/monitoring/health-server.ts': ['node:http'],
-    'packages/node/src/lifecycle/platform.ts': [
+    'packages/core/node/src/host/replica-worker-entry.ts': ['node:worker_threads'],
+    'packages/core/node/src/host/replica-worker.ts': ['systemClock'],
+    'packages/core/node/src/host/thread-channel.ts': ['node:worker_threads', 'systemClock'],
+    'packages/core/node/src/host/local-databases.ts': ['node:worker_threads', 'systemClock'],
+    'packages/core/node/src/lifecycle/data-directory.ts': ['node:fs', 'node:fs/promises'],
+    'packages/core/node/src/recovery/recover.ts': ['node:fs/promises', 'systemRandom'],
+    'packages/core/node/src/recovery/seed-directory.ts': ['node:fs/promises', 'systemRandom'],
+    'packages/core/node/src/server/access/login-identity.ts': ['node:net'],
+    'packages/core/node/src/open-node.ts': ['node:os', 'systemClock'],
+    'packages/core/node/src/monitoring/health-server.ts': ['node:http'],
+    'packages/core/node/src/lifecycle/platform.ts': [
       'node:fs/promises',
       'node:perf_hooks',
       'systemClock',
       'systemRandom',
     ],
-    'packages/node/src/host/worker-node.ts': ['node:worker_threads', 'systemClock'],
+    'packages/core/node/src/host/worker-node.ts': ['node:worker_threads', 'systemClock'],
   },
   '@quorumlite/sql': {
-    'packages/sql/src/execution/function-module.ts': ['node:fs/promises'],
-    'packages/sql/src/reader/open-reader.ts': ['systemClock', 'systemRandom'],
-    'packages/sql/src/reader/reader-thread-entry.ts': ['node:worker_threads', 'systemClock'],
-    'packages/sql/src/reader/start-reader-thread.ts': ['node:worker_threads', 'systemClock'],
-    'packages/sql/src/service/sql-worker-entry.ts': [
+    'packages/core/sql/src/execution/function-module.ts': ['node:fs/promises'],
+    'packages/core/sql/src/reader/open-reader.ts': ['systemClock', 'systemRandom'],
+    'packages/core/sql/src/reader/reader-thread-entry.ts': ['node:worker_threads', 'systemClock'],
+    'packages/core/sql/src/reader/start-reader-thread.ts': ['node:worker_threads', 'systemClock'],
+    'packages/core/sql/src/service/sql-worker-entry.ts': [
       'node:worker_threads',
       'systemClock',
       'systemRandom',
     ],
-    'packages/sql/src/service/start-sql-worker.ts': ['node:worker_threads'],
-    'packages/sql/src/writer/threads/directory-scratch-disk.ts': ['node:fs', 'node:fs/promises'],
-    'packages/sql/src/writer/threads/write-thread-entry.ts': ['node:worker_threads', 'systemClock'],
+    'packages/core/sql/src/service/start-sql-worker.ts': ['node:worker_threads'],
+    'packages/core/sql/src/writer/threads/directory-scratch-disk.ts': [
+      'node:fs',
+      'node:fs/promises',
+    ],
+    'packages/core/sql/src/writer/threads/write-thread-entry.ts': [
+      'node:worker_threads',
+      'systemClock',
+    ],
   },
   '@quorumlite/client': {
-    'packages/client/src/connect.ts': ['systemClock', 'systemRandom'],
-    'packages/client/src/sql-session/sql-session.ts': ['systemClock'],
+    'packages/core/client/src/connect.ts': ['systemClock', 'systemRandom'],
+    'packages/core/client/src/sql-session/sql-session.ts': ['systemClock'],
   },
 }
 
@@ -234,12 +254,12 @@ test.each([
   [
     'instanceof Uint8Array',
     'fails for arrays of another context: use isUint8Array',
-    /\/(cli|libp2p)\/|^packages\/console\//,
+    /\/(cli|libp2p)\/|^packages\/extensions\/console\//,
   ],
   [
     "addEventListener('abort'",
     'makes Node warn when many calls share a signal: use onAbort',
-    /^packages\/(runtime|console)\/|\/cli\/shell\/|\/sync\/src\/device\/waiting\.ts$/,
+    /^packages\/\w+\/(runtime|console)\/|\/cli\/shell\/|\/sync\/src\/device\/waiting\.ts$/,
   ],
   ['.sync()', "is missing under Yarn Plug'n'Play: use fsync", undefined],
   ['.datasync()', "is missing under Yarn Plug'n'Play: use fdatasync", undefined],

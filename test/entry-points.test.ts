@@ -5,13 +5,13 @@ import { ROOT } from './architecture/sources.ts'
 
 /** The files that only one feature needs. */
 const FEATURES = {
-  admin: /\/packages\/(node\/dist\/recovery\/|quorumlite\/dist\/(admin\.js|load\/))/,
-  archive: /\/packages\/(archive\/|quorumlite\/dist\/archive)/,
-  changes: /\/packages\/feed\//,
+  admin: /\/(node\/dist\/recovery\/|quorumlite\/dist\/(admin\.js|load\/))/,
+  archive: /\/(archive\/|quorumlite\/dist\/archive)/,
+  changes: /\/packages\/extensions\/feed\//,
   duckdb: /duckdb\/(dist|node-api)\//,
-  fleet: /\/packages\/(fleet\/|quorumlite\/dist\/fleet)/,
-  http: /\/packages\/(http\/|quorumlite\/dist\/(node-)?gateway)/,
-  testing: /\/packages\/(quorumlite\/dist\/)?testing\//,
+  fleet: /\/(fleet\/|quorumlite\/dist\/fleet)/,
+  http: /\/(http\/|quorumlite\/dist\/(node-)?gateway)/,
+  testing: /\/(quorumlite\/dist\/)?testing\//,
 }
 
 /** Runs `code` in a new process, and returns the features whose files its main thread has loaded. */
@@ -24,7 +24,7 @@ async function featuresLoadedBy(code: string): Promise<string[]> {
     session.post('Debugger.enable')`
   const args = ['--input-type=module', '--eval', program]
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT })
-  expect(stdout).toContain('/packages/wire/dist/index.js')
+  expect(stdout).toContain('/packages/core/wire/dist/index.js')
   return Object.entries(FEATURES).flatMap(([name, files]) => (files.test(stdout) ? [name] : []))
 }
 

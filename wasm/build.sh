@@ -1,12 +1,12 @@
 #!/bin/bash
-# Builds packages/sqlite/wasm/quorumlite.wasm and page-reader.wasm, reproducibly. `--check` builds in another directory, compares the
+# Builds packages/core/sqlite/wasm/quorumlite.wasm and page-reader.wasm, reproducibly. `--check` builds in another directory, compares the
 # result with the committed files, and exits with 1 if they differ.
 set -euo pipefail
 cd "$(dirname "$0")"
 
 check=
 if [ "${1:-}" = --check ]; then check=yes; fi
-committed=../packages/sqlite/wasm
+committed=../packages/core/sqlite/wasm
 
 for tool in clang-19 wasm-ld-19 awk npm sha256sum; do
   command -v "$tool" > /dev/null && continue

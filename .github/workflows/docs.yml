@@ -5,7 +5,7 @@ on:
     branches: [main]
   pull_request:
     # The API reference is generated from the docstrings of the packages.
-    paths: ['docs/**', 'packages/*/src/**', typedoc.json, .github/workflows/docs.yml]
+    paths: ['docs/**', 'packages/**/src/**', typedoc.json, .github/workflows/docs.yml]
 
 permissions:
   contents: read

@@ -7,7 +7,7 @@ import { rolldown } from 'rolldown'
 import { listLibraries } from './list-libraries.mjs'
 import { PACKAGES } from './write-bundle.mjs'
 
-const sources = join(PACKAGES, 'console/src')
+const sources = join(PACKAGES, 'extensions/console/src')
 const installed = (module) => fileURLToPath(import.meta.resolve(module))
 
 const ownFiles = ['index.html', 'icon.svg', 'chevron.svg'].map((name) => join(sources, name))
@@ -35,13 +35,13 @@ const bundle = await rolldown({
   input: { console: join(sources, 'main.tsx') },
   cwd: join(PACKAGES, '..'),
   platform: 'browser',
-  tsconfig: join(PACKAGES, 'console/tsconfig.json'),
+  tsconfig: join(PACKAGES, 'extensions/console/tsconfig.json'),
   plugins: [copyFiles, listLibraries(fonts)],
   checks: { pluginTimings: false },
   onLog: (level, log, handle) => handle(level === 'warn' ? 'error' : level, log),
 })
 // An interrupted build must not leave a part of a bundle.
-const folder = join(PACKAGES, 'console/bundle')
+const folder = join(PACKAGES, 'extensions/console/bundle')
 await bundle.write({ dir: `${folder}.partial`, cleanDir: true, comments: false, minify: true })
 await bundle.close()
 rmSync(folder, { recursive: true, force: true })

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { basename, relative, resolve, sep } from 'node:path'
 import { PACKAGES, writeBundle } from './write-bundle.mjs'
 
-const COMPILED = /packages[\\/]\w+[\\/]dist[\\/]/
+const COMPILED = /packages[\\/]core[\\/]\w+[\\/]dist[\\/]/
 /** `npm run coverage` needs source maps. The bundles themselves are the same with them. */
 const needsMaps = Boolean(process.env.QUORUMLITE_COVERAGE)
 
@@ -70,6 +70,6 @@ function readSourceMaps() {
 
 /** The package of a compiled file, and its path below `dist`. */
 function locate(path) {
-  const [folder, , ...rest] = relative(PACKAGES, path).split(sep)
+  const [, folder, , ...rest] = relative(PACKAGES, path).split(sep)
   return { name: `@quorumlite/${folder}`, file: rest.join('/') }
 }

@@ -15,9 +15,9 @@ const env = { ...process.env, QUORUMLITE_COVERAGE: records }
 
 // With that variable, the bundles of the workers get source maps. These must not stay in the
 // packages, where they would be published.
-const bundled = ['--workspace', 'packages/node', '--workspace', 'packages/sql']
+const bundled = ['--workspace', 'packages/core/node', '--workspace', 'packages/core/sql']
 execFileSync('npm', ['run', '--silent', 'bundle', ...bundled], { env, stdio: 'inherit' })
-for (const map of globSync('packages/*/bundle/*/*.map')) {
+for (const map of globSync('packages/*/*/bundle/*/*.map')) {
   renameSync(map, join('coverage/maps', basename(map)))
 }
 

@@ -1,4 +1,4 @@
-// `npm run coverage:unreached`: prints the functions of packages/*/src that no test of the last
+// `npm run coverage:unreached`: prints the functions of the packages that no test of the last
 // `npm run coverage` has called. The console is left out, because it runs in a browser.
 //
 // A function runs in up to three forms: as Vitest has transformed it, compiled in dist/, and in the

@@ -23,6 +23,7 @@ import {
 } from 'node:fs'
 import { homedir, tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { listPackages } from '../../scripts/packages.mjs'
 
 const root = join(import.meta.dirname, '../..')
 const isOrms = process.argv[2] === '--orms'
@@ -104,10 +105,10 @@ function installAddon(name, file) {
 /** The adapters are copied, so that they import the tools of this project. */
 function installQuorumlite() {
   mkdirSync(join(project, 'node_modules/@quorumlite'))
-  for (const name of readdirSync(join(root, 'packages'))) {
-    const from = join(root, 'packages', name)
-    const to = join(project, 'node_modules', name === 'quorumlite' ? '' : '@quorumlite', name)
-    if (name !== 'orms') symlinkSync(from, to)
+  for (const { folder, manifest } of listPackages()) {
+    const from = join(root, folder)
+    const to = join(project, 'node_modules', manifest.name)
+    if (manifest.name !== '@quorumlite/orms') symlinkSync(from, to)
     else
       for (const part of ['package.json', 'dist'])
         cpSync(join(from, part), join(to, part), { recursive: true })

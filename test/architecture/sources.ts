@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import { extname, join, relative } from 'node:path'
+import { dirname, extname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import ts from 'typescript'
 
@@ -35,6 +35,13 @@ export function filesBelow(folder: string, ...extensions: string[]): string[] {
 export function read(path: string): string {
   return readFileSync(join(ROOT, path), 'utf8')
 }
+
+/** The folder of each package, by its name. */
+export const PACKAGE_FOLDERS: ReadonlyMap<string, string> = new Map(
+  filesBelow('packages', '.json')
+    .filter((path) => path.endsWith('/package.json'))
+    .map((path) => [(JSON.parse(read(path)) as { name: string }).name, dirname(path)]),
+)
 
 export interface Import {
   readonly from: string

@@ -2,7 +2,7 @@
 
 import { dirname, join } from 'node:path/posix'
 import { findCycle } from '../checkers/graph.ts'
-import { filesBelow, importsOf, read } from './sources.ts'
+import { filesBelow, importsOf, PACKAGE_FOLDERS, read } from './sources.ts'
 
 /**
  * A folder imports only folders below it in this list. `.` is the folder `src` itself. A file that
@@ -71,12 +71,13 @@ const FOLDER_ORDER: Readonly<Record<string, readonly (string | readonly string[]
   ],
 }
 
-const SOURCES = filesBelow('packages', '.ts', '.tsx').filter((path) =>
-  /^packages\/[^/]+\/src\//.test(path),
-)
+const SOURCES = filesBelow('packages', '.ts', '.tsx').filter((path) => path.includes('/src/'))
+
+const rootOf = (name: string): string =>
+  `${PACKAGE_FOLDERS.get(name) ?? PACKAGE_FOLDERS.get(`@quorumlite/${name}`)}/src/`
 
 function sourcesOf(name: string): string[] {
-  return SOURCES.filter((path) => path.startsWith(`packages/${name}/src/`))
+  return SOURCES.filter((path) => path.startsWith(rootOf(name)))
 }
 
 /** The files of its own package that a file imports, also for types only. */
@@ -104,7 +105,7 @@ export function findUpwardImports(name: string): string[] {
   const order = FOLDER_ORDER[name]
   if (!order) return []
   const rankOf = (path: string): number => {
-    const file = path.slice(`packages/${name}/src/`.length)
+    const file = path.slice(rootOf(name).length)
     const listed = order.includes(file) ? file : dirname(file)
     return order.findIndex((entry) => [entry].flat().includes(listed))
   }
@@ -120,12 +121,10 @@ export function findUpwardImports(name: string): string[] {
 /** Imports of files that the `exports` of their package do not list. */
 export function findDeepImports(): string[] {
   const entries = new Set(
-    filesBelow('packages', '.json')
-      .filter((path) => /^packages\/[^/]+\/package\.json$/.test(path))
-      .flatMap((path) => {
-        const { name, exports } = JSON.parse(read(path)) as { name: string; exports: object }
-        return Object.keys(exports).map((entry) => join(name, entry))
-      }),
+    [...PACKAGE_FOLDERS].flatMap(([name, folder]) => {
+      const { exports } = JSON.parse(read(`${folder}/package.json`)) as { exports: object }
+      return Object.keys(exports).map((entry) => join(name, entry))
+    }),
   )
   return SOURCES.flatMap((path) =>
     importsOf(path)

@@ -2,8 +2,11 @@
 
 import { randomBytes, randomUUID } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { readBytes, type ObjectStore } from '../../packages/archive/src/stores/object-store.ts'
-import { collect, mapAhead } from '../../packages/archive/src/waiting.ts'
+import {
+  readBytes,
+  type ObjectStore,
+} from '../../packages/extensions/archive/src/stores/object-store.ts'
+import { collect, mapAhead } from '../../packages/extensions/archive/src/waiting.ts'
 
 async function* inChunks(bytes: Buffer, failure?: Error): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += 300_007) yield bytes.subarray(at, at + 300_007)

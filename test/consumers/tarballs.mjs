@@ -1,25 +1,22 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { listPackages } from '../../scripts/packages.mjs'
 
 export const ROOT = join(import.meta.dirname, '../..')
 
 /** Packs every package into `directory`. Returns the tarball of each, with its manifest and the list of its files. */
 export function pack(directory) {
-  const args = ['pack', '--json', '--silent', '--pack-destination', directory, '-w', 'packages']
+  const packages = listPackages()
+  const workspaces = packages.map(({ folder }) => `--workspace=${folder}`)
+  const args = ['pack', '--json', '--silent', '--pack-destination', directory, ...workspaces]
   const packed = JSON.parse(execFileSync('npm', args, { cwd: ROOT, encoding: 'utf8' }))
   return packed.map(({ name, filename, files }) => ({
     name,
-    manifest: manifestOf(name),
+    manifest: packages.find(({ manifest }) => manifest.name === name).manifest,
     tarball: join(directory, filename),
     paths: new Set(files.map(({ path }) => path)),
   }))
-}
-
-function manifestOf(name) {
-  const folder = name.replace('@quorumlite/', '')
-  return JSON.parse(readFileSync(join(ROOT, 'packages', folder, 'package.json'), 'utf8'))
 }
 
 /** Checks that all files exist that the manifest and the source maps refer to. */

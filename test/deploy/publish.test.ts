@@ -1,9 +1,9 @@
 // Runs scripts/publish.mjs with a stand-in for npm, which only records what it is asked to publish.
 
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { expect, test } from 'vitest'
-import { read, ROOT } from '../architecture/sources.ts'
+import { PACKAGE_FOLDERS, read, ROOT } from '../architecture/sources.ts'
 import { directoryOfTest, run } from './tools.ts'
 
 interface Manifest {
@@ -17,8 +17,8 @@ if [ "$1" = publish ]; then echo "$*" >> "$LOG"; exit; fi
 [ "$2" = "$PUBLISHED" ] && echo 1.0.0
 `
 
-const manifests = readdirSync(join(ROOT, 'packages')).map(
-  (folder) => JSON.parse(read(`packages/${folder}/package.json`)) as Manifest,
+const manifests = [...PACKAGE_FOLDERS.values()].map(
+  (folder) => JSON.parse(read(`${folder}/package.json`)) as Manifest,
 )
 const { version } = manifests[0]!
 const tarballOf = (name: string): string =>

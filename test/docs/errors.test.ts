@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { read } from '../architecture/sources.ts'
-import { ERROR_CODES, type ErrorCode } from '../../packages/wire/src/error-codes.ts'
+import { ERROR_CODES, type ErrorCode } from '../../packages/core/wire/src/error-codes.ts'
 
-const INTRODUCTION = `<!-- Generated from packages/wire/src/error-codes.ts: npx vitest run test/docs/errors.test.ts -u -->
+const INTRODUCTION = `<!-- Generated from packages/core/wire/src/error-codes.ts: npx vitest run test/docs/errors.test.ts -u -->
 
 # Error codes
 
@@ -29,7 +29,7 @@ The driver follows the leader and repeats calls by itself, so most services need
 
 /** The sections of error-codes.ts: the comment above each, and its codes. */
 function readSections(): [title: string, codes: ErrorCode[]][] {
-  const [, ...sections] = read('packages/wire/src/error-codes.ts').split(/^ {2}\/\/ /m)
+  const [, ...sections] = read('packages/core/wire/src/error-codes.ts').split(/^ {2}\/\/ /m)
   return sections.map((text) => [
     text.slice(0, text.indexOf('.\n')),
     [...text.matchAll(/^ {2}([A-Z_]+): /gm)].map(([, code]) => code as ErrorCode),
@@ -51,7 +51,7 @@ test('docs/reference/errors.md lists every error code', async () => {
 
 test('docs/reference/sync.md explains every code of a device', () => {
   const [, type = ''] = /type SyncErrorCode =([^]*?)\n\n/.exec(
-    read('packages/sync/src/api/sync-error.ts'),
+    read('packages/extensions/sync/src/api/sync-error.ts'),
   )!
   const codes = [...type.matchAll(/'(\w+)'/g)].map(([, code]) => code!)
   const page = read('docs/reference/sync.md')

@@ -6,7 +6,7 @@ import { EXPERIMENTAL_LIMITS, FIXED_LIMITS, type Ratio, STABLE_LIMITS } from '@q
 import { expect, test } from 'vitest'
 import { read } from '../architecture/sources.ts'
 
-const SOURCE = read('packages/wire/src/options/node-limits.ts')
+const SOURCE = read('packages/core/wire/src/options/node-limits.ts')
 const BYTES = { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10 }
 const TIMES = { h: 3_600_000, s: 1000, ms: 1 }
 

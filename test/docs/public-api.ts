@@ -61,7 +61,7 @@ export function readPublicApi(): PublicApi {
   const follow = (symbol: ts.Symbol, entryPoint: string): void => {
     const target = symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol
     for (const node of target.declarations ?? []) {
-      if (!ts.isSourceFile(node) && /^packages\/[^/]+\/dist\//.test(fileOf(node)))
+      if (!ts.isSourceFile(node) && /^packages\/(\w+\/){1,2}dist\//.test(fileOf(node)))
         visit(node, entryPoint)
     }
   }

@@ -1,6 +1,6 @@
 import type { Client, Database } from '@quorumlite/client'
 import { QuorumliteError, type LogPosition, type SqlValue } from '@quorumlite/wire'
-import { resultCodeName } from '../../packages/sqlite/src/result-codes.ts'
+import { resultCodeName } from '../../packages/core/sqlite/src/result-codes.ts'
 import type { InlineCluster } from '../support/inline-cluster.ts'
 import { Refusal, type Answer, type Target } from './run-script.ts'
 

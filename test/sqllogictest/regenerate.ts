@@ -11,7 +11,7 @@ import { NativeTarget, type NativeDatabase } from './native-target.ts'
 import { runScript, type Finding } from './run-script.ts'
 import { parseScript, printScript, type ScriptRecord } from './script.ts'
 
-/** The version in packages/sqlite/wasm. */
+/** The version in packages/core/sqlite/wasm. */
 const SQLITE_VERSION = '3.53.2'
 
 const [directory = '', modulePath = ''] = process.argv.slice(2)

@@ -1,9 +1,12 @@
 import type { Roots, Subtree } from '@quorumlite/pages'
 import type { PageStore } from '@quorumlite/sqlite'
 import type { SimulatedDisk } from '@quorumlite/testing'
-import { decodeMapBlock } from '../../packages/pages/src/page-map-entries.ts'
-import { checkpointKey, directoryKey } from '../../packages/storage/src/rows/keys.ts'
-import { decodeCheckpoint, decodeDirectory } from '../../packages/storage/src/rows/row-codec.ts'
+import { decodeMapBlock } from '../../packages/core/pages/src/page-map-entries.ts'
+import { checkpointKey, directoryKey } from '../../packages/core/storage/src/rows/keys.ts'
+import {
+  decodeCheckpoint,
+  decodeDirectory,
+} from '../../packages/core/storage/src/rows/row-codec.ts'
 
 /** Returns the page store of a database. */
 export function storeOf(stores: readonly PageStore[], database = 1): PageStore {

@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import * as current from '@quorumlite/archive'
 import { open } from 'quorumlite'
 import { expect, test } from 'vitest'
-import { listHistories } from '../../packages/archive/src/objects/histories.ts'
-import { packTimeline } from '../../packages/archive/src/packing.ts'
-import { openStore } from '../../packages/archive/src/stores/open-store.ts'
+import { listHistories } from '../../packages/extensions/archive/src/objects/histories.ts'
+import { packTimeline } from '../../packages/extensions/archive/src/packing.ts'
+import { openStore } from '../../packages/extensions/archive/src/stores/open-store.ts'
 import {
   sample,
   sha256Of,
@@ -15,7 +15,7 @@ import {
   temporaryDirectory,
   type Sample,
 } from '../integration/archive/archived-cluster.ts'
-import { buildPreviousRelease } from './previous-release.ts'
+import { buildPreviousRelease, fileOf } from './previous-release.ts'
 
 const release = buildPreviousRelease()
 
@@ -23,7 +23,7 @@ test.runIf(release)(
   'each release continues the archive of the other, and no state is lost',
   async () => {
     const previous = (await import(
-      join(release!, 'packages/archive/src/index.ts')
+      fileOf(release!, '@quorumlite/archive', 'src/index.ts')
     )) as typeof current
     const directory = temporaryDirectory()
     const [url, path] = [join(directory, 'archive'), join(directory, 'restored')]

@@ -13,9 +13,9 @@ import { brotliCompressSync } from 'node:zlib'
 
 assert(process.argv[2], 'the argument is a built checkout of the release')
 const load = (name) =>
-  import(pathToFileURL(resolve(process.argv[2], `packages/${name}/dist/index.js`)).href)
+  import(pathToFileURL(resolve(process.argv[2], `node_modules/${name}/dist/index.js`)).href)
 const { connect, open } = await load('quorumlite')
-const { changes, enableChanges } = await load('feed')
+const { changes, enableChanges } = await load('@quorumlite/feed')
 
 const dataDir = mkdtempSync(join(tmpdir(), 'quorumlite-directory-'))
 const limits = { checkpointLogBytes: 256 << 10, experimental: { fragmentBytesMax: 16 << 10 } }

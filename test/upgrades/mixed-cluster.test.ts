@@ -18,25 +18,25 @@ import { InsertLoad } from '../support/insert-load.ts'
 import { ProcessCluster } from '../support/process-cluster.ts'
 import { SEED } from '../support/seed.ts'
 import { ROOT } from '../architecture/sources.ts'
-import { buildPreviousRelease } from './previous-release.ts'
+import { buildPreviousRelease, fileOf } from './previous-release.ts'
 
 const ROUNDS = Number(process.env['QUORUMLITE_CRASH_ROUNDS'] ?? 4)
 const ROUND_TIMEOUT_MS = 60_000
 
 /** Without it, no test runs. */
 const release = buildPreviousRelease()
-const PREVIOUS = join(release ?? ROOT, 'packages')
-const previous = (await import(join(PREVIOUS, 'client/src/index.ts'))) as {
+const PREVIOUS = release ?? ROOT
+const previous = (await import(fileOf(PREVIOUS, '@quorumlite/client', 'src/index.ts'))) as {
   connect: typeof connect
 }
 
 const ARGS = ['--checkpoint-mib', '1']
 const NEW = { args: ARGS }
-const OLD = { args: ARGS, main: join(PREVIOUS, 'quorumlite/dist/cli/main.js') }
+const OLD = { args: ARGS, main: fileOf(PREVIOUS, 'quorumlite', 'dist/cli/main.js') }
 type Build = typeof NEW
 
 const { CLUSTER_VERSION: PREVIOUS_VERSION } = (await import(
-  join(PREVIOUS, 'wire/src/version.ts')
+  fileOf(PREVIOUS, '@quorumlite/wire', 'src/version.ts')
 )) as { CLUSTER_VERSION: number }
 const HAS_NEW_VERSION = CLUSTER_VERSION > PREVIOUS_VERSION
 /** The previous release, one cluster version behind: held there if both have the same. */

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { afterAll } from 'vitest'
@@ -41,4 +41,9 @@ function findPreviousRelease(): string {
   const range = `${BASE_RELEASE}..${git('status', '--porcelain') ? 'HEAD' : 'HEAD^'}`
   const manifest = 'packages/quorumlite/package.json'
   return git('log', '-1', '--format=%H', '-G^  "version":', range, '--', manifest) || BASE_RELEASE
+}
+
+/** The path of a file in a package of a checkout, in whichever folder that release has it. */
+export function fileOf(checkout: string, name: string, file: string): string {
+  return join(realpathSync(join(checkout, 'node_modules', name)), file)
 }

@@ -15,22 +15,22 @@ import type {
 import { seedDirectory } from '@quorumlite/node'
 import { AbortScope, systemClock } from '@quorumlite/runtime'
 import { COMMIT_HEADER, PAGE_BYTES } from '@quorumlite/wire'
-import { damaged } from '../../../packages/archive/dist/api/archive-error.js'
-import { hashPage, toChecksum } from '../../../packages/archive/dist/ltx/page-hash.js'
-import { PAGE_RECORD } from '../../../packages/archive/dist/objects/encoded-commit.js'
-import { Layout } from '../../../packages/archive/dist/objects/object-layout.js'
-import { PACKING, packTimeline } from '../../../packages/archive/dist/packing.js'
-import { pruneTimeline } from '../../../packages/archive/dist/retention.js'
+import { damaged } from '../../../packages/extensions/archive/dist/api/archive-error.js'
+import { hashPage, toChecksum } from '../../../packages/extensions/archive/dist/ltx/page-hash.js'
+import { PAGE_RECORD } from '../../../packages/extensions/archive/dist/objects/encoded-commit.js'
+import { Layout } from '../../../packages/extensions/archive/dist/objects/object-layout.js'
+import { PACKING, packTimeline } from '../../../packages/extensions/archive/dist/packing.js'
+import { pruneTimeline } from '../../../packages/extensions/archive/dist/retention.js'
 import type {
   ByteRange,
   ObjectBody,
   ObjectStore,
-} from '../../../packages/archive/dist/stores/object-store.js'
-import { openStore } from '../../../packages/archive/dist/stores/open-store.js'
-import { Condition } from '../../../packages/archive/dist/waiting.js'
-import { Rounds } from '../../../packages/archive/dist/write/catalog-rounds.js'
-import { LogWriter } from '../../../packages/archive/dist/write/segment-log-writer.js'
-import { TIMELINE_GAP } from '../../../packages/node/dist/replica/replica.js'
+} from '../../../packages/extensions/archive/dist/stores/object-store.js'
+import { openStore } from '../../../packages/extensions/archive/dist/stores/open-store.js'
+import { Condition } from '../../../packages/extensions/archive/dist/waiting.js'
+import { Rounds } from '../../../packages/extensions/archive/dist/write/catalog-rounds.js'
+import { LogWriter } from '../../../packages/extensions/archive/dist/write/segment-log-writer.js'
+import { TIMELINE_GAP } from '../../../packages/core/node/dist/replica/replica.js'
 
 export const KEEP_MS: number = 30 * 86_400_000
 const PRUNE_EVERY_MS = 6 * 3_600_000

@@ -5,8 +5,11 @@ import { createReadStream, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { addArchiveKey, backup, openArchive } from '@quorumlite/archive'
 import { clusterOf } from '@quorumlite/cluster'
-import { momentsOf, readSegment } from '../../../packages/archive/dist/objects/segment.js'
-import { openStore } from '../../../packages/archive/dist/stores/open-store.js'
+import {
+  momentsOf,
+  readSegment,
+} from '../../../packages/extensions/archive/dist/objects/segment.js'
+import { openStore } from '../../../packages/extensions/archive/dist/stores/open-store.js'
 import { MAIN } from '../../../packages/quorumlite/dist/cli/demo/node-process.js'
 import { MIB } from '../cluster/large-database.ts'
 import { Minio, versionOf } from '../cluster/minio.ts'

@@ -10,7 +10,7 @@ import {
   type WriteOperation,
 } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import { storeCursor } from '../../../packages/feed/src/capture/stored-cursors.ts'
+import { storeCursor } from '../../../packages/extensions/feed/src/capture/stored-cursors.ts'
 import { recordedOf, statement, write } from '../../support/raw-client.ts'
 import { startTenants } from './tenants.ts'
 

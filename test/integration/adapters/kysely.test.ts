@@ -10,9 +10,9 @@ import {
 } from 'kysely'
 import { jsonArrayFrom } from 'kysely/helpers/sqlite'
 import { describe, expect, test } from 'vitest'
-import { QuorumliteConnection } from '../../../packages/orms/src/kysely/connection.ts'
-import { TableRebuilds } from '../../../packages/orms/src/kysely/table-rebuilds.ts'
-import { toAdapterSettings } from '../../../packages/orms/src/shared/run-statement.ts'
+import { QuorumliteConnection } from '../../../packages/extensions/orms/src/kysely/connection.ts'
+import { TableRebuilds } from '../../../packages/extensions/orms/src/kysely/table-rebuilds.ts'
+import { toAdapterSettings } from '../../../packages/extensions/orms/src/shared/run-statement.ts'
 import { type ClusterContext, useSharedCluster } from '../../support/shared-cluster.ts'
 
 interface Tables {

@@ -2,9 +2,9 @@
 // with the same seed have the same ids and the same first entries, so one stands for a copy of the other.
 
 import { expect, test } from 'vitest'
-import { listHistories } from '../../../packages/archive/src/objects/histories.ts'
-import { packTimeline } from '../../../packages/archive/src/packing.ts'
-import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
+import { listHistories } from '../../../packages/extensions/archive/src/objects/histories.ts'
+import { packTimeline } from '../../../packages/extensions/archive/src/packing.ts'
+import { openStore } from '../../../packages/extensions/archive/src/stores/open-store.ts'
 import { ArchivedCluster, type Sample } from './archived-cluster.ts'
 
 /** The copy is started after all that the original does in these tests. */

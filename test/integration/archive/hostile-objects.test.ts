@@ -10,15 +10,15 @@ import {
   QuorumliteError,
 } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import { decodeLtx } from '../../../packages/archive/src/ltx/ltx-decoder.ts'
+import { decodeLtx } from '../../../packages/extensions/archive/src/ltx/ltx-decoder.ts'
 import {
   encodeCatalog,
   readCatalog,
   type ArchiveCatalog,
-} from '../../../packages/archive/src/objects/catalog.ts'
-import { Layout } from '../../../packages/archive/src/objects/object-layout.ts'
-import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
-import { collect } from '../../../packages/archive/src/waiting.ts'
+} from '../../../packages/extensions/archive/src/objects/catalog.ts'
+import { Layout } from '../../../packages/extensions/archive/src/objects/object-layout.ts'
+import { openStore } from '../../../packages/extensions/archive/src/stores/open-store.ts'
+import { collect } from '../../../packages/extensions/archive/src/waiting.ts'
 import { SeededRandom } from '../../sim/random.ts'
 import type { FakeS3 } from '../../support/fake-s3.ts'
 import { SEED } from '../../support/seed.ts'

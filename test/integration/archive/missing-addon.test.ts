@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { loadLz4 } from '../../../packages/archive/src/ltx/libraries.ts'
+import { loadLz4 } from '../../../packages/extensions/archive/src/ltx/libraries.ts'
 
 vi.mock('lz4-napi', () => {
   throw new Error('Cannot find native binding')

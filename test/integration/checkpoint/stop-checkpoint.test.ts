@@ -2,7 +2,7 @@
 
 import { openStorage } from '@quorumlite/storage'
 import { expect, test } from 'vitest'
-import { resolveStopOptions } from '../../../packages/node/src/api/stop-options.ts'
+import { resolveStopOptions } from '../../../packages/core/node/src/api/stop-options.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 
 async function start(nodes: number): Promise<InlineCluster> {

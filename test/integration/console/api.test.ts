@@ -7,7 +7,7 @@ import { enableChanges } from '@quorumlite/feed'
 import { Validator } from '@seriousme/openapi-schema-validator'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { Resources } from '../../../packages/console/src/api/types.ts'
+import type { Resources } from '../../../packages/extensions/console/src/api/types.ts'
 import { ServedFleet } from '../../support/served-fleet.ts'
 import { type ServedNode, serveNode } from './served-node.ts'
 

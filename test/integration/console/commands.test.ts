@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline'
 import { connect } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { expect, onTestFinished, test } from 'vitest'
-import type { Resources } from '../../../packages/console/src/api/types.ts'
+import type { Resources } from '../../../packages/extensions/console/src/api/types.ts'
 import { MAIN } from '../../../packages/quorumlite/dist/cli/demo/node-process.js'
 
 function temporaryDirectory(): string {

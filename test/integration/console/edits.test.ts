@@ -2,12 +2,23 @@
 
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { Gateway } from '../../../packages/console/src/api/gateway.ts'
-import { SqlClient } from '../../../packages/console/src/api/sql-client.ts'
-import { describeTable, listTables, type Table } from '../../../packages/console/src/sql/schema.ts'
-import { StagedEdits } from '../../../packages/console/src/sql/staged-edits.ts'
-import { type Filter, TableQuery } from '../../../packages/console/src/sql/table-query.ts'
-import { Excerpt, toLiteral, type Value } from '../../../packages/console/src/sql/values.ts'
+import { Gateway } from '../../../packages/extensions/console/src/api/gateway.ts'
+import { SqlClient } from '../../../packages/extensions/console/src/api/sql-client.ts'
+import {
+  describeTable,
+  listTables,
+  type Table,
+} from '../../../packages/extensions/console/src/sql/schema.ts'
+import { StagedEdits } from '../../../packages/extensions/console/src/sql/staged-edits.ts'
+import {
+  type Filter,
+  TableQuery,
+} from '../../../packages/extensions/console/src/sql/table-query.ts'
+import {
+  Excerpt,
+  toLiteral,
+  type Value,
+} from '../../../packages/extensions/console/src/sql/values.ts'
 import { SEED } from '../../support/seed.ts'
 import { type ServedNode, serveNode } from './served-node.ts'
 

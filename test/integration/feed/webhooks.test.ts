@@ -10,7 +10,7 @@ import {
 } from '@quorumlite/feed'
 import type { QuorumliteError } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import { storeCursor } from '../../../packages/feed/src/capture/stored-cursors.ts'
+import { storeCursor } from '../../../packages/extensions/feed/src/capture/stored-cursors.ts'
 import { startTenants } from '../access/tenants.ts'
 import { recoverMachine } from '../recovery/support.ts'
 import { SIGNING_SECRET, sleep, type WebhookBody } from './consumers.ts'

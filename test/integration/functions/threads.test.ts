@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { threadId } from 'node:worker_threads'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { summarize } from '../../../packages/cluster/src/status.ts'
+import { summarize } from '../../../packages/core/cluster/src/status.ts'
 import { open, type Quorumlite } from '../../../packages/quorumlite/src/index.ts'
 
 // Nodes with their real threads.

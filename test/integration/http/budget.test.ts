@@ -9,7 +9,7 @@ import { generateToken } from '@quorumlite/transport'
 import { enableChanges } from 'quorumlite/changes'
 import { createGateway, type GatewayLimits, serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { Budget, type Holding } from '../../../packages/http/src/budget/budget.ts'
+import { Budget, type Holding } from '../../../packages/extensions/http/src/budget/budget.ts'
 import {
   CLOSE,
   type GatewayFixture,

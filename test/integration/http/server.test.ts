@@ -11,7 +11,7 @@ import { type Dialer, openLibp2pTransport } from '@quorumlite/transport'
 import { open } from 'quorumlite'
 import { createGateway, type ServeGatewayOptions, serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { DEFAULT_LIMITS } from '../../../packages/http/src/options.ts'
+import { DEFAULT_LIMITS } from '../../../packages/extensions/http/src/options.ts'
 import { read } from '../../architecture/sources.ts'
 import { quorumlite } from '../../support/command-line.ts'
 import {
@@ -316,7 +316,7 @@ test.each([false, true])(
       '--eval',
       program,
     ])
-    expect(stdout).toContain('/packages/client/')
-    expect(/\/packages\/http\/|\/hono\/|\/valibot\//.test(stdout)).toBe(hasGateway)
+    expect(stdout).toContain('/packages/core/client/')
+    expect(/\/packages\/extensions\/http\/|\/hono\/|\/valibot\//.test(stdout)).toBe(hasGateway)
   },
 )

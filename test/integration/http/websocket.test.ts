@@ -10,7 +10,7 @@ import { generateToken } from '@quorumlite/transport'
 import { createGateway, type GatewaySettings, serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type ClientOptions, WebSocket } from 'ws'
-import { Budget } from '../../../packages/http/src/budget/budget.ts'
+import { Budget } from '../../../packages/extensions/http/src/budget/budget.ts'
 import { ProcessCluster } from '../../support/process-cluster.ts'
 import {
   type GatewayFixture,

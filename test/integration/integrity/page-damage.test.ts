@@ -2,7 +2,7 @@ import type { Client } from '@quorumlite/client'
 import type { NodeEvent, NodeLimits } from '@quorumlite/node'
 import { PAGE_BYTES, QuorumliteError, type IntegrityStatus } from '@quorumlite/wire'
 import { afterEach, describe, expect, test } from 'vitest'
-import { resolveStopOptions } from '../../../packages/node/src/api/stop-options.ts'
+import { resolveStopOptions } from '../../../packages/core/node/src/api/stop-options.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import {
   blockKey,

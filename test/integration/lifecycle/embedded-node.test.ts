@@ -4,7 +4,7 @@ import { openNode } from '@quorumlite/node'
 import { flattenMetric, QuorumliteError } from '@quorumlite/wire'
 import { createTestDatabase } from 'quorumlite/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { InlineNode } from '../../../packages/node/src/host/inline-node.ts'
+import { InlineNode } from '../../../packages/core/node/src/host/inline-node.ts'
 import { temporaryDirectory } from '../../unit/storage/fixtures.ts'
 import { startGateway } from '../http/gateway-fixture.ts'
 

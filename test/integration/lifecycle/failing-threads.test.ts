@@ -6,7 +6,7 @@ import { systemClock, workerEntry } from '@quorumlite/runtime'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { NodeArchiver } from '../../../packages/quorumlite/src/archive/node-archiver.ts'
 import { serveNodeGateway } from '../../../packages/quorumlite/src/gateway/node-gateway.ts'
-import { startThread } from '../../../packages/sql/src/reader/start-reader-thread.ts'
+import { startThread } from '../../../packages/core/sql/src/reader/start-reader-thread.ts'
 import { send, startGateway } from '../http/gateway-fixture.ts'
 
 vi.mock('@quorumlite/runtime', async (importOriginal) => {

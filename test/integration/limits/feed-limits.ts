@@ -1,6 +1,6 @@
 import type { ClientRequestBody } from '@quorumlite/wire'
 import { expect } from 'vitest'
-import type { NodeLimits } from '../../../packages/node/src/api/resolve-limits.ts'
+import type { NodeLimits } from '../../../packages/core/node/src/api/resolve-limits.ts'
 import type { LimitCases, Scene } from './limit-case.ts'
 import { expectProblem, flood, lowered, usageOf, wait } from './scene-steps.ts'
 

@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import type { NodeLimits } from '../../../packages/node/src/api/resolve-limits.ts'
+import type { NodeLimits } from '../../../packages/core/node/src/api/resolve-limits.ts'
 import { query, write, type RawClient } from '../../support/raw-client.ts'
 import { RawRelayClient } from '../../support/raw-relay-client.ts'
 import { COMMITS, PAGES } from './feed-limits.ts'

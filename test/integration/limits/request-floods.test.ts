@@ -4,7 +4,7 @@
 import type { ClientRequestBody } from '@quorumlite/wire'
 import type { Clock, Timer } from '@quorumlite/runtime'
 import { expect, test, vi } from 'vitest'
-import { ResponseStream } from '../../../packages/node/src/server/responder.ts'
+import { ResponseStream } from '../../../packages/core/node/src/server/responder.ts'
 import { query } from '../../support/raw-client.ts'
 import { createStoppableClock, type StoppableClock } from '../../support/stoppable-clock.ts'
 import { startTenants } from '../access/tenants.ts'

@@ -3,7 +3,7 @@
 import type { Client } from '@quorumlite/client'
 import { encodeStatement, type Statement } from '@quorumlite/wire'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { NodeLimits } from '../../../packages/node/src/api/resolve-limits.ts'
+import type { NodeLimits } from '../../../packages/core/node/src/api/resolve-limits.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { RawClient, statement, write } from '../../support/raw-client.ts'
 import { usageOf, wait } from './scene-steps.ts'

@@ -6,7 +6,7 @@ import { expect } from 'vitest'
 import {
   DEFAULT_NODE_LIMITS,
   type NodeLimits,
-} from '../../../packages/node/src/api/resolve-limits.ts'
+} from '../../../packages/core/node/src/api/resolve-limits.ts'
 import { statement, type RawClient } from '../../support/raw-client.ts'
 import type { LimitCase, Scene } from './limit-case.ts'
 

@@ -1,6 +1,6 @@
 import { KEPT_RESULT_BYTES_MAX } from '@quorumlite/wire'
 import { expect } from 'vitest'
-import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/node/src/api/resolve-limits.ts'
+import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/core/node/src/api/resolve-limits.ts'
 import { recordedOf, write } from '../../support/raw-client.ts'
 import type { LimitCases, Scene } from './limit-case.ts'
 import { expectProblem, flood, lowered, usageOf } from './scene-steps.ts'

@@ -2,7 +2,7 @@ import { MANY_VIEWS, fileOf } from '../../../bench/src/hostile/slow-files.ts'
 import { SLOW_STATEMENTS } from '../../../bench/src/hostile/slow-statements.ts'
 import type { LimitCase, LimitCases } from './limit-case.ts'
 import { lowered, tokenOf } from './scene-steps.ts'
-import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/node/src/api/resolve-limits.ts'
+import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/core/node/src/api/resolve-limits.ts'
 
 const SLOW_CALL = SLOW_STATEMENTS['instr']!.replace('select', '')
 const SLOW_WRITE = `insert into t values (${SLOW_CALL})`

@@ -2,7 +2,7 @@ import { clusterOf } from '@quorumlite/cluster'
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 
-// The remaining members must know that a removal is committed (packages/raft/README.md, duty 2).
+// The remaining members must know that a removal is committed (packages/core/raft/README.md, duty 2).
 // Otherwise they may wait for votes of a node that is gone.
 test.each([2, 3])(
   'a cluster of %d continues without a removed node after a power failure during the removal',

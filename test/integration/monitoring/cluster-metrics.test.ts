@@ -2,7 +2,7 @@ import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { toPrometheusText } from '@quorumlite/wire'
 import { afterEach, expect, test } from 'vitest'
-import { toFigures } from '../../../packages/cluster/src/node-figures.ts'
+import { toFigures } from '../../../packages/core/cluster/src/node-figures.ts'
 import { renderView } from '../../../packages/quorumlite/src/cli/top/top-view.ts'
 import { InlineCluster, type InlineClusterOptions } from '../../support/inline-cluster.ts'
 

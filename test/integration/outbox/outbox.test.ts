@@ -8,7 +8,7 @@ import {
 } from '@quorumlite/feed'
 import { QuorumliteError } from '@quorumlite/wire'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { RemoteDatabase } from '../../../packages/client/src/remote-database.ts'
+import { RemoteDatabase } from '../../../packages/core/client/src/remote-database.ts'
 import { startTenants } from '../access/tenants.ts'
 
 async function setUp() {

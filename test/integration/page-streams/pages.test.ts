@@ -1,7 +1,7 @@
 import type { Client, PageStream, PageStreamOptions } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { expect, test, vi } from 'vitest'
-import { PageMap } from '../../../packages/pages/src/page-map.ts'
+import { PageMap } from '../../../packages/core/pages/src/page-map.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { blockKey, rootsOnDisk } from '../../support/page-damage.ts'
 import { PageCopy } from './page-copy.ts'

@@ -1,7 +1,7 @@
 import type { Client } from '@quorumlite/client'
 import type { SimulatedDisk } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { LogReplay } from '../../../packages/node/src/lifecycle/log-replay.ts'
+import { LogReplay } from '../../../packages/core/node/src/lifecycle/log-replay.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { blockKey, rootsOnDisk } from '../../support/page-damage.ts'
 import { recoverMachine, withStorage } from './support.ts'

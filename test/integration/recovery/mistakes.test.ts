@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import {
   describeSurvivor,
   planRecovery,
-} from '../../../packages/node/src/recovery/recovery-plan.ts'
+} from '../../../packages/core/node/src/recovery/recovery-plan.ts'
 import type { Server } from '../../support/listed-cluster.ts'
 import { recoverMachine, setUp, valuesOf, withStorage } from './support.ts'
 

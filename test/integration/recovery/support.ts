@@ -6,7 +6,7 @@ import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import {
   beginTimeline,
   type TimelineOptions,
-} from '../../../packages/node/src/recovery/begin-timeline.ts'
+} from '../../../packages/core/node/src/recovery/begin-timeline.ts'
 import type { InlineCluster } from '../../support/inline-cluster.ts'
 import { ListedCluster, type Server } from '../../support/listed-cluster.ts'
 

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import {
   describeSurvivor,
   planRecovery,
-} from '../../../packages/node/src/recovery/recovery-plan.ts'
+} from '../../../packages/core/node/src/recovery/recovery-plan.ts'
 import { ListedCluster, type Server } from '../../support/listed-cluster.ts'
 import { Observer } from '../feed/live/observer.ts'
 import { recoverMachine, setUp, valuesOf, withStorage } from './support.ts'

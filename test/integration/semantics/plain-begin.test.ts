@@ -7,8 +7,8 @@ import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import {
   READING_HOLD_MS,
   WRITE_CHECK_MS,
-} from '../../../packages/client/src/sql-session/deferred-transaction.ts'
-import { createVirtualClock } from '../../../packages/testing/src/virtual-clock.ts'
+} from '../../../packages/core/client/src/sql-session/deferred-transaction.ts'
+import { createVirtualClock } from '../../../packages/core/testing/src/virtual-clock.ts'
 import { startGateway } from '../http/gateway-fixture.ts'
 
 const fixture = await startGateway()

@@ -10,8 +10,8 @@ import {
   type SyncHandler,
   type SyncHandlerOptions,
 } from '@quorumlite/sync/server'
-import { createSyncedDatabase } from '../../../packages/sync/src/device/create-synced-database.ts'
-import { openDevice } from '../../../packages/sync/src/device/open-device.ts'
+import { createSyncedDatabase } from '../../../packages/extensions/sync/src/device/create-synced-database.ts'
+import { openDevice } from '../../../packages/extensions/sync/src/device/open-device.ts'
 import type { ClusterContext } from '../../support/shared-cluster.ts'
 
 type Setup<M> = Partial<SyncHandlerOptions> & { schema: string; tables: string[]; mutations: M }

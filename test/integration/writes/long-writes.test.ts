@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import type { Activity } from '@quorumlite/cluster'
 import { connect, migrate, open, type Database, type Quorumlite } from 'quorumlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { directoryScratchDisk } from '../../../packages/sql/src/writer/threads/directory-scratch-disk.ts'
+import { directoryScratchDisk } from '../../../packages/core/sql/src/writer/threads/directory-scratch-disk.ts'
 import { FakeTerminal, startShell } from '../../support/fake-terminal.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 

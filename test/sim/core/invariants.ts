@@ -1,5 +1,5 @@
 // Invariants of Raft that are checked at every event: figure 3 of the paper, those of the TLA+ specification, and the rules of
-// packages/raft/README.md. They cover the whole history, not only the current state.
+// packages/core/raft/README.md. They cover the whole history, not only the current state.
 
 import {
   type ConfState,

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import type { LayerName } from '../layers.ts'
 
 /** One change of a source file: `find` has to occur exactly once. */
@@ -24,7 +25,7 @@ export interface Mutant {
   readonly edits: readonly Edit[]
 }
 
-/** `file` is in `packages`, or in `wasm/src` if it is C. */
+/** `file` begins with the name of its package. If it is C, it is in `wasm/src`. */
 type Place = readonly [file: string, find: string, replace: string]
 
 /** By name. A bug is one change, or several if the same rule is implemented in several places. */
@@ -34,7 +35,7 @@ export function mutantsOf(finder: Mutant['finder'], mutants: Bugs): Mutant[] {
   return Object.entries(mutants).map(([name, places]) => {
     const list = isOne(places) ? [places] : places
     const edits = list.map(([file, find, replace]) => ({
-      file: `${isC(file) ? 'wasm/src' : 'packages'}/${file}`,
+      file: `${folderOf(file)}/${file}`,
       find,
       replace,
     }))
@@ -45,6 +46,12 @@ export function mutantsOf(finder: Mutant['finder'], mutants: Bugs): Mutant[] {
 /** Bugs by the names of the tests in `file` that have to find them. */
 export function mutantsOfTests(file: string, tests: Readonly<Record<string, Bugs>>): Mutant[] {
   return Object.entries(tests).flatMap(([name, bugs]) => mutantsOf({ file, name }, bugs))
+}
+
+function folderOf(file: string): string {
+  if (isC(file)) return 'wasm/src'
+  const folders = ['packages/core', 'packages/extensions']
+  return folders.find((folder) => existsSync(`${folder}/${file}`)) ?? 'packages'
 }
 
 export function isC(file: string): boolean {

@@ -8,12 +8,13 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import type { LayerName } from '../layers.ts'
 import { isC, type Mutant, type NamedTest, plant } from './mutant.ts'
 import { runTest, type TestResult } from './run-test.ts'
@@ -81,12 +82,13 @@ export class MutantWorkspace implements Disposable {
       if (name === '@quorumlite' || name === 'quorumlite') continue
       symlinkSync(join(this.#root, 'node_modules', name), join(modules, name))
     }
-    for (const name of readdirSync(join(this.#copy, 'packages'))) {
-      const nested = join(this.#root, 'packages', name, 'node_modules')
-      if (existsSync(nested))
-        symlinkSync(nested, join(this.#copy, 'packages', name, 'node_modules'))
-      const place = name === 'quorumlite' ? name : join('@quorumlite', name)
-      symlinkSync(join(this.#copy, 'packages', name), join(modules, place))
+    const scoped = readdirSync(join(this.#root, 'node_modules/@quorumlite'))
+    for (const name of ['quorumlite', ...scoped.map((it) => `@quorumlite/${it}`)]) {
+      const folder = relative(this.#root, realpathSync(join(this.#root, 'node_modules', name)))
+      if (!folder.startsWith('packages')) continue
+      const nested = join(this.#root, folder, 'node_modules')
+      if (existsSync(nested)) symlinkSync(nested, join(this.#copy, folder, 'node_modules'))
+      symlinkSync(join(this.#copy, folder), join(modules, name))
     }
   }
 
@@ -135,7 +137,7 @@ export class MutantWorkspace implements Disposable {
 
   /** Returns the errors of the compiler, or an empty text. */
   #compile({ edits }: Mutant): string {
-    const folders = new Set(edits.map(({ file }) => file.split('/').slice(0, 2).join('/')))
+    const folders = new Set(edits.map(({ file }) => file.slice(0, file.indexOf('/src/'))))
     const compiler = join(this.#root, 'node_modules/.bin/tsc')
     const { status, stdout } = spawnSync(compiler, ['-b', ...folders], {
       cwd: this.#copy,

@@ -5,8 +5,11 @@ import { Readable } from 'node:stream'
 import { checkArchive } from '@quorumlite/archive'
 import type { QuorumliteError } from '@quorumlite/wire'
 import { describe, expect, test } from 'vitest'
-import { readBytes, type ObjectStore } from '../../../packages/archive/src/stores/object-store.ts'
-import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
+import {
+  readBytes,
+  type ObjectStore,
+} from '../../../packages/extensions/archive/src/stores/object-store.ts'
+import { openStore } from '../../../packages/extensions/archive/src/stores/open-store.ts'
 import { testObjectStore } from '../../conformance/object-store-cases.ts'
 import { FakeS3 } from '../../support/fake-s3.ts'
 import { impatientClock } from '../../support/impatient-clock.ts'

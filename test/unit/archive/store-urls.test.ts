@@ -1,8 +1,8 @@
 import { resolve } from 'node:path'
 import { checkArchiveOptions } from '@quorumlite/archive'
 import { expect, test } from 'vitest'
-import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
-import { locate } from '../../../packages/archive/src/stores/store-location.ts'
+import { openStore } from '../../../packages/extensions/archive/src/stores/open-store.ts'
+import { locate } from '../../../packages/extensions/archive/src/stores/store-location.ts'
 
 test.each([
   ['s3://b/a#x?endpoint=http://h', /'#'/],

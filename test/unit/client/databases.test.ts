@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { UPLOAD_KEPT_BYTES_MAX } from '../../../packages/client/src/limits.ts'
+import { UPLOAD_KEPT_BYTES_MAX } from '../../../packages/core/client/src/limits.ts'
 import { FakeCluster } from './support/fake-cluster.ts'
 
 let cluster: FakeCluster

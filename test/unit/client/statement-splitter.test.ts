@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import {
   splitStatements,
   StatementSplitter,
-} from '../../../packages/client/src/sql-text/statement-splitter.ts'
+} from '../../../packages/core/client/src/sql-text/statement-splitter.ts'
 
 const texts = (script: string): string[] => splitStatements(script).map(({ text }) => text)
 const verb = (statement: string): string | undefined => splitStatements(statement)[0]?.verb

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import {
   assessFaultTolerance,
   type NodeCondition,
-} from '../../../packages/cluster/src/fault-tolerance.ts'
+} from '../../../packages/core/cluster/src/fault-tolerance.ts'
 
 const IDS = [1, 2, 3, 4, 5, 6, 7]
 const DOMAINS = ['a', 'b', 'c', 'd', 'e']

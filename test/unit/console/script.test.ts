@@ -1,14 +1,14 @@
 import { splitStatements } from '@quorumlite/client/internal'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { toCsvLine } from '../../../packages/console/src/sql/csv.ts'
+import { toCsvLine } from '../../../packages/extensions/console/src/sql/csv.ts'
 import {
   hasUnusedOff,
   isDestructive,
   splitScript,
   verbOf,
-} from '../../../packages/console/src/sql/script.ts'
-import { parseEdit } from '../../../packages/console/src/sql/values.ts'
+} from '../../../packages/extensions/console/src/sql/script.ts'
+import { parseEdit } from '../../../packages/extensions/console/src/sql/values.ts'
 import { SEED } from '../../support/seed.ts'
 
 const PARTS = [

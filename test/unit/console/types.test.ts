@@ -1,17 +1,21 @@
 // `npm run types` checks this file.
 
 import { expectTypeOf, test } from 'vitest'
-import type { Resources } from '../../../packages/console/src/api/types.ts'
-import type { Me, PrincipalList, TokenList } from '../../../packages/http/src/api/access.ts'
-import type { ActivityList } from '../../../packages/http/src/api/activity.ts'
-import type { ArchiveList } from '../../../packages/http/src/api/archive.ts'
+import type { Resources } from '../../../packages/extensions/console/src/api/types.ts'
+import type {
+  Me,
+  PrincipalList,
+  TokenList,
+} from '../../../packages/extensions/http/src/api/access.ts'
+import type { ActivityList } from '../../../packages/extensions/http/src/api/activity.ts'
+import type { ArchiveList } from '../../../packages/extensions/http/src/api/archive.ts'
 import type {
   ClusterState,
   FigureList,
   SlowStatementList,
-} from '../../../packages/http/src/api/cluster.ts'
-import type { DatabaseList } from '../../../packages/http/src/api/databases.ts'
-import type { FleetPlan, FleetState } from '../../../packages/http/src/api/fleet.ts'
+} from '../../../packages/extensions/http/src/api/cluster.ts'
+import type { DatabaseList } from '../../../packages/extensions/http/src/api/databases.ts'
+import type { FleetPlan, FleetState } from '../../../packages/extensions/http/src/api/fleet.ts'
 
 interface Schemas {
   fleet: typeof FleetState

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { Budget } from '../../../packages/http/src/budget/budget.ts'
-import { createConsoleRoutes } from '../../../packages/http/src/console/routes.ts'
-import { BodyReader } from '../../../packages/http/src/exchange/body-reader.ts'
-import { answerFetch } from '../../../packages/http/src/exchange/fetch-exchange.ts'
-import { limitsOf } from '../../../packages/http/src/options.ts'
+import { Budget } from '../../../packages/extensions/http/src/budget/budget.ts'
+import { createConsoleRoutes } from '../../../packages/extensions/http/src/console/routes.ts'
+import { BodyReader } from '../../../packages/extensions/http/src/exchange/body-reader.ts'
+import { answerFetch } from '../../../packages/extensions/http/src/exchange/fetch-exchange.ts'
+import { limitsOf } from '../../../packages/extensions/http/src/options.ts'
 import { failSystemCall } from '../../support/fail-system-call.ts'
 
 const limits = limitsOf({})

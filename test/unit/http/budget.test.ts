@@ -1,8 +1,15 @@
 import { expect, test } from 'vitest'
-import { Budget, type Holding, STRANGERS } from '../../../packages/http/src/budget/budget.ts'
-import { lastForwarded, toClientAddress } from '../../../packages/http/src/budget/client-address.ts'
-import { FairQueue } from '../../../packages/http/src/budget/fair-queue.ts'
-import { DEFAULT_LIMITS } from '../../../packages/http/src/options.ts'
+import {
+  Budget,
+  type Holding,
+  STRANGERS,
+} from '../../../packages/extensions/http/src/budget/budget.ts'
+import {
+  lastForwarded,
+  toClientAddress,
+} from '../../../packages/extensions/http/src/budget/client-address.ts'
+import { FairQueue } from '../../../packages/extensions/http/src/budget/fair-queue.ts'
+import { DEFAULT_LIMITS } from '../../../packages/extensions/http/src/options.ts'
 
 function setUp() {
   const budget = new Budget({ ...DEFAULT_LIMITS, memoryBytesMax: 1000, connectionsMax: 4 })

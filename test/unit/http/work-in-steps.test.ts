@@ -4,15 +4,15 @@ import { parseScript, parseSql } from '@quorumlite/client/internal'
 import { tokenize } from '@quorumlite/wire'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { PIPELINE_BODY } from '../../../packages/http/src/libsql/messages.ts'
-import { ROW_SYNTAX } from '../../../packages/http/src/libsql/encode.ts'
-import { encodeRows, PIECE_CHARS } from '../../../packages/http/src/json/encode-rows.ts'
-import { parseJson } from '../../../packages/http/src/json/parse-json.ts'
-import { validate, validateInSteps } from '../../../packages/http/src/json/validate.ts'
+import { PIPELINE_BODY } from '../../../packages/extensions/http/src/libsql/messages.ts'
+import { ROW_SYNTAX } from '../../../packages/extensions/http/src/libsql/encode.ts'
+import { encodeRows, PIECE_CHARS } from '../../../packages/extensions/http/src/json/encode-rows.ts'
+import { parseJson } from '../../../packages/extensions/http/src/json/parse-json.ts'
+import { validate, validateInSteps } from '../../../packages/extensions/http/src/json/validate.ts'
 import {
   parseScriptInSteps,
   parseSqlInSteps,
-} from '../../../packages/http/src/sql/parse-in-steps.ts'
+} from '../../../packages/extensions/http/src/sql/parse-in-steps.ts'
 import { SEED } from '../../support/seed.ts'
 
 const FREE = { hold: () => undefined }

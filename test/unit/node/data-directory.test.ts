@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { nodeKeyFiles } from '../../../packages/node/src/lifecycle/data-directory.ts'
+import { nodeKeyFiles } from '../../../packages/core/node/src/lifecycle/data-directory.ts'
 
 test('a new node key that cannot replace the old one is named, so that it can be moved by hand', async () => {
   const dataDir = join(import.meta.dirname, 'missing')

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import {
   handlePurgeRequest,
   isPurgeComplete,
-} from '../../../packages/node/src/server/purge-handler.ts'
+} from '../../../packages/core/node/src/server/purge-handler.ts'
 
 test('a purge is incomplete while an upload for a dropped database has a scratch file', async () => {
   const replica = {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Teardown } from '../../../packages/node/src/replica/teardown.ts'
+import { Teardown } from '../../../packages/core/node/src/replica/teardown.ts'
 
 test.each([
   ['an earlier stop', (teardown: Teardown) => void teardown.stop()],

@@ -5,10 +5,10 @@ import { systemClock } from '@quorumlite/runtime'
 import type { QuorumliteError } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 // Internal to their packages: users call open() or openNode().
-import { openSharedMemoryDatabases } from '../../../packages/node/src/host/local-databases.ts'
-import type { LocalDatabases } from '../../../packages/node/src/api/node.ts'
-import { connectHostThread } from '../../../packages/sql/src/databases/page-addresses.ts'
-import { createThreadPort } from '../../../packages/runtime/src/thread-port.ts'
+import { openSharedMemoryDatabases } from '../../../packages/core/node/src/host/local-databases.ts'
+import type { LocalDatabases } from '../../../packages/core/node/src/api/node.ts'
+import { connectHostThread } from '../../../packages/core/sql/src/databases/page-addresses.ts'
+import { createThreadPort } from '../../../packages/core/runtime/src/thread-port.ts'
 import {
   createLocalDatabase,
   type LocalDatabase,

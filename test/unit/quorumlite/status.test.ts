@@ -1,6 +1,6 @@
 import { clusterOf, type ClusterStatus, type NodeReport } from '@quorumlite/cluster'
 import { beforeAll, expect, test } from 'vitest'
-import { summarize } from '../../../packages/cluster/src/status.ts'
+import { summarize } from '../../../packages/core/cluster/src/status.ts'
 import { summarizeStatus } from '../../../packages/quorumlite/src/cli/commands/cluster/status-summary.ts'
 import { describeStatus } from '../../../packages/quorumlite/src/cli/commands/cluster/status.ts'
 import { displayWidth } from '../../../packages/quorumlite/src/cli/shell/rendering/display-width.ts'

@@ -1,4 +1,4 @@
-// Checks the example and the tables in packages/raft/README.md.
+// Checks the example and the tables in packages/core/raft/README.md.
 
 import { readFileSync } from 'node:fs'
 import { runInThisContext } from 'node:vm'
@@ -6,7 +6,10 @@ import { MessageType, RawNode } from '@quorumlite/raft'
 import { expect, test } from 'vitest'
 import { MemoryStorage } from '../../sim/core/memory-storage.ts'
 
-const readme = readFileSync(new URL('../../../packages/raft/README.md', import.meta.url), 'utf8')
+const readme = readFileSync(
+  new URL('../../../packages/core/raft/README.md', import.meta.url),
+  'utf8',
+)
 
 test('the example in the README returns the documented result', () => {
   const [, block] = /```ts\n([^]*?)```/.exec(readme)!
@@ -20,7 +23,7 @@ test.each(Object.keys(MessageType))('the README explains the message %s', (name)
 })
 
 const source = (name: string): string =>
-  readFileSync(new URL(`../../../packages/raft/src/${name}.ts`, import.meta.url), 'utf8')
+  readFileSync(new URL(`../../../packages/core/raft/src/${name}.ts`, import.meta.url), 'utf8')
 const matches = (text: string, pattern: RegExp): string[] =>
   [...text.matchAll(pattern)].map((match) => match[1]!)
 const notNamed = (names: readonly string[]): string[] => {

@@ -1,4 +1,4 @@
-// The contents of a Ready and the order in which the caller has to process them (packages/raft/README.md).
+// The contents of a Ready and the order in which the caller has to process them (packages/core/raft/README.md).
 
 import { AssertionError, MessageType } from '@quorumlite/raft'
 import { describe, expect, test } from 'vitest'

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 
-const SOURCE = new URL('../../../packages/raft/src/', import.meta.url)
+const SOURCE = new URL('../../../packages/core/raft/src/', import.meta.url)
 const files = readdirSync(SOURCE, { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.ts'))
   .map((name) => ({ name, text: readFileSync(new URL(name, SOURCE), 'utf8') }))

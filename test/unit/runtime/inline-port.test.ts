@@ -1,6 +1,6 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { describe, expect, test } from 'vitest'
-import { createInlinePorts } from '../../../packages/runtime/src/inline-port.ts'
+import { createInlinePorts } from '../../../packages/core/runtime/src/inline-port.ts'
 
 describe('inline ports', () => {
   test('deliver the messages of one tick as one batch, after the call that posts', async () => {

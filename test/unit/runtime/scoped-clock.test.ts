@@ -1,6 +1,6 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { describe, expect, test } from 'vitest'
-import { createScopedClock } from '../../../packages/runtime/src/scoped-clock.ts'
+import { createScopedClock } from '../../../packages/core/runtime/src/scoped-clock.ts'
 
 describe('a closed clock', () => {
   test('runs no scheduled callback and leaves no timer', async () => {

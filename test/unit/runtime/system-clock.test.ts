@@ -10,7 +10,7 @@ vi.mock('node:timers', () => ({
   clearImmediate,
 }))
 // A copy of the module, since other test files share the original.
-const copy = '../../../packages/runtime/src/clock.ts?mocked'
+const copy = '../../../packages/core/runtime/src/clock.ts?mocked'
 const { systemClock } = (await import(copy)) as typeof import('@quorumlite/runtime')
 vi.doUnmock('node:timers')
 

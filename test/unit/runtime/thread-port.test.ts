@@ -4,13 +4,16 @@ import { isDeepStrictEqual } from 'node:util'
 import { MessageChannel } from 'node:worker_threads'
 import { systemClock } from '@quorumlite/runtime'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { Port } from '../../../packages/runtime/src/port.ts'
+import type { Port } from '../../../packages/core/runtime/src/port.ts'
 import {
   SQL_COMMAND_PACKING,
   SQL_REPORT_PACKING,
-} from '../../../packages/sql/src/protocol/message-codec.ts'
-import type { SqlCommand, SqlReport } from '../../../packages/sql/src/protocol/messages.ts'
-import { createThreadPort, type PortCodecs } from '../../../packages/runtime/src/thread-port.ts'
+} from '../../../packages/core/sql/src/protocol/message-codec.ts'
+import type { SqlCommand, SqlReport } from '../../../packages/core/sql/src/protocol/messages.ts'
+import {
+  createThreadPort,
+  type PortCodecs,
+} from '../../../packages/core/runtime/src/thread-port.ts'
 import { SeededRandom } from '../../sim/random.ts'
 import { SEED } from '../../support/seed.ts'
 

@@ -9,7 +9,7 @@ type AsyncBody = (modules: unknown, console: unknown) => Promise<void>
 const AsyncFunction = (async () => {}).constructor as new (...source: string[]) => AsyncBody
 
 const MODULES = { '@quorumlite/sqlite': sqlite, 'wa-sqlite': waSqlite }
-const path = new URL('../../../packages/sqlite/README.md', import.meta.url)
+const path = new URL('../../../packages/core/sqlite/README.md', import.meta.url)
 const examples = [...readFileSync(path, 'utf8').matchAll(/```js\n(.*?)```/gs)].map(
   ([, code]) => code!,
 )

@@ -16,7 +16,7 @@ import {
 import { type SimulatedDisk, createSimulatedDisk } from '@quorumlite/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
 
-import { openLevelDirectory } from '../../../packages/storage/src/open-storage.ts'
+import { openLevelDirectory } from '../../../packages/core/storage/src/open-storage.ts'
 import {
   checkpointAt,
   collectAll,

@@ -1,7 +1,7 @@
 import { openStorage } from '@quorumlite/storage'
 import { createSimulatedDisk } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { DiskQueue } from '../../../packages/storage/src/disk-queue.ts'
+import { DiskQueue } from '../../../packages/core/storage/src/disk-queue.ts'
 import { checkpointAt, entriesOf, writeCheckpoint } from '../../conformance/storage-fixtures.ts'
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))

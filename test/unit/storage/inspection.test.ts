@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { inspectStorage, openStorage } from '@quorumlite/storage'
 import { ClassicLevel } from 'classic-level'
 import { expect, test } from 'vitest'
-import { fingerprint } from '../../../packages/storage/src/leveldb/leveldb-directory.ts'
+import { fingerprint } from '../../../packages/core/storage/src/leveldb/leveldb-directory.ts'
 import { failSystemCall } from '../../support/fail-system-call.ts'
 import { temporaryDirectory } from './fixtures.ts'
 

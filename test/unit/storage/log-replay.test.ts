@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { LogReplay } from '../../../packages/storage/src/log/log-replay.ts'
-import { EMPTY_SUPERBLOCK } from '../../../packages/storage/src/rows/superblock.ts'
+import { LogReplay } from '../../../packages/core/storage/src/log/log-replay.ts'
+import { EMPTY_SUPERBLOCK } from '../../../packages/core/storage/src/rows/superblock.ts'
 
 type Range = readonly [first: number, last: number]
 

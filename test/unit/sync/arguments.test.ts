@@ -1,6 +1,9 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { decodeArgs, encodeArgs } from '../../../packages/sync/src/protocol/json-values.ts'
+import {
+  decodeArgs,
+  encodeArgs,
+} from '../../../packages/extensions/sync/src/protocol/json-values.ts'
 import { SEED } from '../../support/seed.ts'
 
 const key = fc.constantFrom('a', '', '$', '$$', '$blob', '$integer', '$real', 'constructor')

@@ -3,7 +3,7 @@ import {
   alteredTable,
   visibleObjects,
   withoutHiddenKeys,
-} from '../../../packages/sync/src/server/visible-schema.ts'
+} from '../../../packages/extensions/sync/src/server/visible-schema.ts'
 
 const isSynced = (table: string): boolean => ['a', 'b'].includes(table.toLowerCase())
 

@@ -1,9 +1,9 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { FrameReader } from '@quorumlite/wire'
 import { expect, test, vi } from 'vitest'
-import type { ByteStream } from '../../../packages/transport/src/byte-stream.ts'
-import { createFramedChannel } from '../../../packages/transport/src/framed-channel.ts'
-import { CHANNEL_CLOSE_TIMEOUT_MS } from '../../../packages/transport/src/limits.ts'
+import type { ByteStream } from '../../../packages/core/transport/src/byte-stream.ts'
+import { createFramedChannel } from '../../../packages/core/transport/src/framed-channel.ts'
+import { CHANNEL_CLOSE_TIMEOUT_MS } from '../../../packages/core/transport/src/limits.ts'
 
 const SILENT_STREAM: ByteStream = {
   needsDrain: false,

@@ -2,9 +2,9 @@ import type { LookupAddress } from 'node:dns'
 import type { Resolver } from 'node:dns/promises'
 import { createVirtualClock, type VirtualClock } from '@quorumlite/testing'
 import { beforeEach, expect, test } from 'vitest'
-import { lookupDirectly } from '../../../packages/transport/src/dns/direct-lookup.ts'
-import { NameLookup } from '../../../packages/transport/src/dns/name-lookup.ts'
-import { PoolLease } from '../../../packages/transport/src/dns/pool-lease.ts'
+import { lookupDirectly } from '../../../packages/core/transport/src/dns/direct-lookup.ts'
+import { NameLookup } from '../../../packages/core/transport/src/dns/name-lookup.ts'
+import { PoolLease } from '../../../packages/core/transport/src/dns/pool-lease.ts'
 import { createStoppableClock } from '../../support/stoppable-clock.ts'
 
 interface Query {

@@ -14,9 +14,9 @@ import {
   LINK_WRITE_BYTES_MAX,
   type SecureLink,
   type SecureLinkEvents,
-} from '../../../packages/transport/src/yamux/secure-link.ts'
-import { YamuxSession } from '../../../packages/transport/src/yamux/yamux-session.ts'
-import type { YamuxStream } from '../../../packages/transport/src/yamux/yamux-stream.ts'
+} from '../../../packages/core/transport/src/yamux/secure-link.ts'
+import { YamuxSession } from '../../../packages/core/transport/src/yamux/yamux-session.ts'
+import type { YamuxStream } from '../../../packages/core/transport/src/yamux/yamux-stream.ts'
 import { SEED } from '../../support/seed.ts'
 
 // Frames as the specification of yamux has them, without code of the product.

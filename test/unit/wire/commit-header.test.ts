@@ -6,7 +6,7 @@ import {
   readCommitHeader,
 } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import * as abi from '../../../packages/sqlite/src/module/abi.ts'
+import * as abi from '../../../packages/core/sqlite/src/module/abi.ts'
 
 test('wire and sqlite have the same layout of the header of a commit', () => {
   const { checksumBefore: _checksumBefore, ...shared } = abi.ENTRY_AT

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 
-const WIRE = fileURLToPath(new URL('../../../packages/wire/', import.meta.url))
+const WIRE = fileURLToPath(new URL('../../../packages/core/wire/', import.meta.url))
 
 test('the committed module is up to date with the .proto files (npm run build:proto)', () => {
   const fresh = mkdtempSync(join(tmpdir(), 'quorumlite-proto-'))

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import * as pb from '../../../packages/wire/generated/messages.js'
-import { encodeMessage, SCRATCH_BYTES } from '../../../packages/wire/src/codecs/protobuf.ts'
+import * as pb from '../../../packages/core/wire/generated/messages.js'
+import { encodeMessage, SCRATCH_BYTES } from '../../../packages/core/wire/src/codecs/protobuf.ts'
 import { referenceEncode } from './reference.ts'
 
 /** A message for each list, with entries of these lengths. */

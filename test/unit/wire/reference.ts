@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import protobuf from 'protobufjs'
 
-const PROTO = new URL('../../../packages/wire/proto/', import.meta.url)
+const PROTO = new URL('../../../packages/core/wire/proto/', import.meta.url)
 const root = new protobuf.Root()
 for (const file of readdirSync(PROTO)) {
   if (!file.endsWith('.proto') || file === 'options.proto') continue

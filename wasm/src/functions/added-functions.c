@@ -1,4 +1,4 @@
-/* Registers the added functions. `isAddedFunction` in packages/sqlite has to match their names. */
+/* Registers the added functions. `isAddedFunction` in packages/core/sqlite has to match their names. */
 #include "functions/added-functions.h"
 
 #include <stddef.h>

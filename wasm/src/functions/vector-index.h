@@ -2,7 +2,7 @@
 **
 **     CREATE INDEX i ON doc (libsql_vector_idx(embedding, 'metric=l2', 'dimensions=3')) WHERE is_public
 **
-** packages/sql/src/execution/vector-index.ts has checked the statement, and added the dimensions. */
+** packages/core/sql/src/execution/vector-index.ts has checked the statement, and added the dimensions. */
 #ifndef QL_VECTOR_INDEX_H
 #define QL_VECTOR_INDEX_H
 

@@ -1,7 +1,7 @@
 import type { Rows } from '@quorumlite/client'
 import type { LiveQuery } from '@quorumlite/feed'
 import { vi } from 'vitest'
-import { RemoteDatabase } from '../../../../packages/client/src/remote-database.ts'
+import { RemoteDatabase } from '../../../../packages/core/client/src/remote-database.ts'
 
 /** Reads a live query as fast as it yields. */
 export class Observer<T> {

@@ -8,7 +8,7 @@ import {
 } from '@quorumlite/raft'
 import { randomInteger, type Random } from '@quorumlite/runtime'
 import { encodeSnapshotFrame, PAGE_BYTES, type SnapshotFrame } from '@quorumlite/wire'
-import type { Replica } from '../../../../packages/node/src/replica/replica.ts'
+import type { Replica } from '../../../../packages/core/node/src/replica/replica.ts'
 import { damage, LARGE_NUMBERS, mapFields, pick } from './mutations.ts'
 
 const FIELDS = [

@@ -3,7 +3,10 @@
 import { type Clock, randomInteger, type SeededRandom, sleep } from '@quorumlite/runtime'
 import type { DeviceStorage } from '@quorumlite/sync'
 import { memory } from '@quorumlite/sync/node'
-import type { DeviceFiles, SqliteConnection } from '../../../../packages/sync/src/api/storage.ts'
+import type {
+  DeviceFiles,
+  SqliteConnection,
+} from '../../../../packages/extensions/sync/src/api/storage.ts'
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>
 

@@ -14,8 +14,8 @@ import { SyncError } from '@quorumlite/sync'
 import { createSyncHandler, type SyncHandler } from '@quorumlite/sync/server'
 import { QuorumliteError } from '@quorumlite/wire'
 import { expect } from 'vitest'
-import type { Device } from '../../../../packages/sync/src/api/device.ts'
-import { openDevice } from '../../../../packages/sync/src/device/open-device.ts'
+import type { Device } from '../../../../packages/extensions/sync/src/api/device.ts'
+import { openDevice } from '../../../../packages/extensions/sync/src/device/open-device.ts'
 import { FaultyNetwork, type Fetch, KillableStorage } from './faults.ts'
 import {
   LedgerModel,

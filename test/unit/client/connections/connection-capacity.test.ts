@@ -1,7 +1,7 @@
 import type { Client } from '@quorumlite/client'
 import { decodeStatement } from '@quorumlite/wire'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { CONNECTION_REQUESTS_MAX } from '../../../../packages/client/src/limits.ts'
+import { CONNECTION_REQUESTS_MAX } from '../../../../packages/core/client/src/limits.ts'
 import { FakeCluster } from '../support/fake-cluster.ts'
 import type { FakeStream } from '../support/fake-node.ts'
 

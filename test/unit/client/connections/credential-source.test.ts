@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { generateToken } from '@quorumlite/transport'
 import { expect, onTestFinished, test } from 'vitest'
-import { openCredentialSource } from '../../../../packages/client/src/connections/credential-source.ts'
+import { openCredentialSource } from '../../../../packages/core/client/src/connections/credential-source.ts'
 
 test('a token is read again for each handshake, and kept while its file is missing', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorumlite-token-'))

@@ -1,6 +1,6 @@
 import { ROW_BYTES_MAX, type Rows } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import { ChunkJoiner } from '../../../../packages/client/src/encoding/row-assembler.ts'
+import { ChunkJoiner } from '../../../../packages/core/client/src/encoding/row-assembler.ts'
 
 function chunk(cells: number[], facts: Partial<Rows> = {}): Rows {
   return {

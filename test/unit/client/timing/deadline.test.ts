@@ -1,7 +1,7 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { getEventListeners } from 'node:events'
 import { expect, test } from 'vitest'
-import { Deadline } from '../../../../packages/client/src/timing/deadline.ts'
+import { Deadline } from '../../../../packages/core/client/src/timing/deadline.ts'
 
 test('a signal can end any number of deadlines without a leak warning', () => {
   const abort = new AbortController()

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Listeners } from '../../../../packages/client/src/timing/listeners.ts'
+import { Listeners } from '../../../../packages/core/client/src/timing/listeners.ts'
 
 test('returns the remaining listeners in the order in which they were added', () => {
   const listeners = new Listeners()

@@ -1,9 +1,9 @@
 import { systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { describe, expect, test } from 'vitest'
-import { Deadline } from '../../../../packages/client/src/timing/deadline.ts'
-import { DIALS_MAX } from '../../../../packages/client/src/limits.ts'
-import { Semaphore } from '../../../../packages/client/src/timing/semaphore.ts'
+import { Deadline } from '../../../../packages/core/client/src/timing/deadline.ts'
+import { DIALS_MAX } from '../../../../packages/core/client/src/limits.ts'
+import { Semaphore } from '../../../../packages/core/client/src/timing/semaphore.ts'
 
 const unlimited = (): Deadline => new Deadline({ clock: systemClock })
 

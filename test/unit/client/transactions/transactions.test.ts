@@ -1,7 +1,7 @@
 import { OutcomeUnknownError, type Transaction } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { WRITES_MAX } from '../../../../packages/client/src/limits.ts'
+import { WRITES_MAX } from '../../../../packages/core/client/src/limits.ts'
 import { FakeCluster } from '../support/fake-cluster.ts'
 import type { Script } from '../support/fake-node.ts'
 

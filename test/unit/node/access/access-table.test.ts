@@ -9,7 +9,7 @@ import {
   type TokenState,
 } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import { AccessTable } from '../../../../packages/node/src/replica/state-machine/access-table.ts'
+import { AccessTable } from '../../../../packages/core/node/src/replica/state-machine/access-table.ts'
 
 const DAY_MS = 24 * 3_600_000
 const NOW_MS = Date.UTC(2030, 0)

@@ -1,7 +1,7 @@
 import { errorToFailure, QuorumliteError } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import { SECRET_HOLDER } from '../../../../packages/node/src/server/access/login-identity.ts'
-import { redact } from '../../../../packages/node/src/server/access/redact-response.ts'
+import { SECRET_HOLDER } from '../../../../packages/core/node/src/server/access/login-identity.ts'
+import { redact } from '../../../../packages/core/node/src/server/access/redact-response.ts'
 
 test('the error of a corrupted node does not name another database to a tenant', () => {
   const value = errorToFailure(new QuorumliteError('DIVERGED', "page 2 of 'bank' is corrupt"))

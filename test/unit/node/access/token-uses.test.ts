@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest'
 import {
   type TokenUseFile,
   TokenUses,
-} from '../../../../packages/node/src/server/access/token-uses.ts'
+} from '../../../../packages/core/node/src/server/access/token-uses.ts'
 
 test('uses that could not be saved are saved by the next call, and then not again', async () => {
   const write = vi.fn<TokenUseFile['write']>(async () => undefined)

@@ -46,16 +46,16 @@ test('a text names a limit without describeLimit only if that is a stable one', 
   const forSqlite = `setTimeLimit\\(.*'`
   const named = new RegExp(`(?:${inSentence}|${forSqlite})(?:${others.join('|')})\\b|\\(limit \\$`)
   const files = filesBelow('packages', '.ts')
-    .filter((path) => /^packages\/[^/]+\/src\//.test(path))
+    .filter((path) => path.includes('/src/'))
     .filter((path) => named.test(read(path).replaceAll(/^\s*(\/?\*|\/\/).*/gm, '')))
   expect(files.toSorted()).toEqual([
     // It names limits of the gateway, all of which are stable.
-    'packages/http/src/libsql/batons.ts',
+    'packages/extensions/http/src/libsql/batons.ts',
     // `failureToError` completes the text that the state machine records.
-    'packages/node/src/replica/state-machine/access-table.ts',
+    'packages/core/node/src/replica/state-machine/access-table.ts',
     // It repeats the name that `setTimeLimit` has got.
-    'packages/sqlite/src/module/interrupts.ts',
-    'packages/wire/src/failure.ts',
+    'packages/core/sqlite/src/module/interrupts.ts',
+    'packages/core/wire/src/failure.ts',
   ])
 })
 

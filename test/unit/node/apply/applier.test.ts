@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Applier } from '../../../../packages/node/src/replica/apply/applier.ts'
+import { Applier } from '../../../../packages/core/node/src/replica/apply/applier.ts'
 
 test('a follower without room applies the rest of a fragmented commit, so that a checkpoint can start', () => {
   const applied: number[] = []

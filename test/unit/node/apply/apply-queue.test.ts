@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ApplyQueue } from '../../../../packages/node/src/replica/apply/apply-queue.ts'
+import { ApplyQueue } from '../../../../packages/core/node/src/replica/apply/apply-queue.ts'
 import { SqlEvents } from '../support/checkpointer.ts'
 
 /** A queue that allows three pages ahead. `apply` pushes a commit of 60 bytes that changes two. */

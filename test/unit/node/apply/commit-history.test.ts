@@ -1,9 +1,9 @@
 import type { Entry } from '@quorumlite/raft'
 import { systemClock } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
-import { CommitHistory } from '../../../../packages/node/src/replica/apply/commit-history.ts'
-import type { ApplyResult } from '../../../../packages/node/src/replica/state-machine/apply-result.ts'
-import { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
+import { CommitHistory } from '../../../../packages/core/node/src/replica/apply/commit-history.ts'
+import type { ApplyResult } from '../../../../packages/core/node/src/replica/state-machine/apply-result.ts'
+import { StateMachine } from '../../../../packages/core/node/src/replica/state-machine/state-machine.ts'
 
 test('the history forgets the effects of entries that have left the log, and keeps all others', () => {
   const [entries, keptEntries] = [10_000, 1_000]

@@ -1,6 +1,6 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { BackgroundThrottle } from '../../../../packages/node/src/replica/checkpoint/background-throttle.ts'
+import { BackgroundThrottle } from '../../../../packages/core/node/src/replica/checkpoint/background-throttle.ts'
 
 const LATE_LOG = 1_000
 

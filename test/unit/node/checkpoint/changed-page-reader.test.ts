@@ -1,7 +1,7 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { readChangedPages } from '../../../../packages/node/src/replica/checkpoint/changed-page-reader.ts'
-import type { ChangedDatabase } from '../../../../packages/node/src/replica/checkpoint/checkpoint-plan.ts'
+import { readChangedPages } from '../../../../packages/core/node/src/replica/checkpoint/changed-page-reader.ts'
+import type { ChangedDatabase } from '../../../../packages/core/node/src/replica/checkpoint/checkpoint-plan.ts'
 
 const databaseOf = (database: number, pageCount: number): ChangedDatabase => ({
   database,

@@ -1,6 +1,6 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/core/node/src/api/resolve-limits.ts'
 import { createCheckpointer, createWriter, NO_CHECKSUM } from '../support/checkpointer.ts'
 
 // One batch takes ten minutes, because the disk hung or the process was stopped (SIGSTOP, a paused container).

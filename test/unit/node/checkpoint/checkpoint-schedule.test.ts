@@ -1,6 +1,6 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { CheckpointSchedule } from '../../../../packages/node/src/replica/checkpoint/checkpoint-schedule.ts'
+import { CheckpointSchedule } from '../../../../packages/core/node/src/replica/checkpoint/checkpoint-schedule.ts'
 
 const LIMITS = { checkpointLogBytes: 1_000_000, checkpointIntervalMs: 60_000 }
 const ENTRY_BYTES = 1_000

@@ -1,7 +1,7 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import type { Checkpointer } from '../../../../packages/node/src/replica/checkpoint/checkpointer.ts'
-import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
+import type { Checkpointer } from '../../../../packages/core/node/src/replica/checkpoint/checkpointer.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/core/node/src/api/resolve-limits.ts'
 import { createCheckpointer, createWriter, NO_CHECKSUM } from '../support/checkpointer.ts'
 
 const BATCHES = 3

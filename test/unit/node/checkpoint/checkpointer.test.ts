@@ -1,7 +1,7 @@
 import { checksumOf } from '@quorumlite/pages'
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import type { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
+import type { StateMachine } from '../../../../packages/core/node/src/replica/state-machine/state-machine.ts'
 import {
   createCheckpointer,
   createState,

@@ -1,7 +1,7 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
-import { LogRetention } from '../../../../packages/node/src/replica/checkpoint/log-retention.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/core/node/src/api/resolve-limits.ts'
+import { LogRetention } from '../../../../packages/core/node/src/replica/checkpoint/log-retention.ts'
 
 const ENTRY_BYTES = 1_000
 const SNAPSHOT_INDEX = 100

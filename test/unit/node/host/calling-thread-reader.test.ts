@@ -8,16 +8,16 @@ import { createEngine, createMemory } from '@quorumlite/sqlite'
 import { createVirtualClock } from '@quorumlite/testing'
 import { decodeRows, type EntryPayload, type SqlValue } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import type { LocalAnswer, LocalAttempt } from '../../../../packages/node/src/api/node.ts'
-import { CallingThreadReader } from '../../../../packages/node/src/host/calling-thread-reader.ts'
-import { openSharedMemoryDatabases } from '../../../../packages/node/src/host/local-databases.ts'
-import { SharedTimeline } from '../../../../packages/node/src/host/shared-timeline.ts'
-import { SharedLease } from '../../../../packages/node/src/replica/leases/shared-lease.ts'
+import type { LocalAnswer, LocalAttempt } from '../../../../packages/core/node/src/api/node.ts'
+import { CallingThreadReader } from '../../../../packages/core/node/src/host/calling-thread-reader.ts'
+import { openSharedMemoryDatabases } from '../../../../packages/core/node/src/host/local-databases.ts'
+import { SharedTimeline } from '../../../../packages/core/node/src/host/shared-timeline.ts'
+import { SharedLease } from '../../../../packages/core/node/src/replica/leases/shared-lease.ts'
 import {
   connectHostThread,
   type StoreListener,
-} from '../../../../packages/sql/src/databases/page-addresses.ts'
-import { VersionHistory } from '../../../../packages/sql/src/execution/version-history.ts'
+} from '../../../../packages/core/sql/src/databases/page-addresses.ts'
+import { VersionHistory } from '../../../../packages/core/sql/src/execution/version-history.ts'
 import { MAIN, sql, TestWorker } from '../../sql/support/sql-worker.ts'
 
 let worker: TestWorker

@@ -1,7 +1,7 @@
 import { MessageChannel, Worker } from 'node:worker_threads'
 import { createEngine, createMemory, type Engine, type PageStore } from '@quorumlite/sqlite'
 import { expect, test } from 'vitest'
-import { openSharedMemoryDatabases } from '../../../../packages/node/src/host/local-databases.ts'
+import { openSharedMemoryDatabases } from '../../../../packages/core/node/src/host/local-databases.ts'
 import { type AddressReport, Publications, VersionHistory } from '@quorumlite/sql'
 import { sql, TestWorker } from '../../sql/support/sql-worker.ts'
 import { TestDisk } from '../../sql/support/test-disk.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { SharedTimeline } from '../../../../packages/node/src/host/shared-timeline.ts'
+import { SharedTimeline } from '../../../../packages/core/node/src/host/shared-timeline.ts'
 
 const timeline = (byte: number): Uint8Array => new Uint8Array(16).fill(byte)
 

@@ -1,6 +1,6 @@
 import { DATABASES_MAX } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import { StoreDirectory } from '../../../../packages/node/src/host/store-directory.ts'
+import { StoreDirectory } from '../../../../packages/core/node/src/host/store-directory.ts'
 
 test('it remembers as many withdrawn names as a snapshot can replace, and no more', () => {
   const directory = new StoreDirectory<number>()

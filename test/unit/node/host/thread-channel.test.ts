@@ -8,8 +8,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import {
   createThreadChannel,
   THREAD_FRAME_PACKING,
-} from '../../../../packages/node/src/host/thread-channel.ts'
-import { createThreadPort } from '../../../../packages/runtime/src/thread-port.ts'
+} from '../../../../packages/core/node/src/host/thread-channel.ts'
+import { createThreadPort } from '../../../../packages/core/runtime/src/thread-port.ts'
 
 let left: Channel
 let right: Channel

@@ -2,8 +2,8 @@
 
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { DatabaseAvailability } from '../../../../packages/node/src/replica/checkpoint/database-availability.ts'
-import { Repair } from '../../../../packages/node/src/replica/integrity/corruption-repair.ts'
+import { DatabaseAvailability } from '../../../../packages/core/node/src/replica/checkpoint/database-availability.ts'
+import { Repair } from '../../../../packages/core/node/src/replica/integrity/corruption-repair.ts'
 
 const ignore = (): void => undefined
 

@@ -1,7 +1,7 @@
 import type { PagePosition } from '@quorumlite/storage'
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { Scrubber } from '../../../../packages/node/src/replica/integrity/disk-scrubber.ts'
+import { Scrubber } from '../../../../packages/core/node/src/replica/integrity/disk-scrubber.ts'
 
 test('a scrubber that is restarted again and again reaches the last page, and begins anew', async () => {
   const clock = createVirtualClock()

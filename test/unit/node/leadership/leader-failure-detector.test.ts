@@ -1,7 +1,7 @@
 import type { RawNode } from '@quorumlite/raft'
 import { createVirtualClock } from '@quorumlite/testing'
 import { describe, expect, test } from 'vitest'
-import { LeaderFailureDetector } from '../../../../packages/node/src/replica/leadership/leader-failure-detector.ts'
+import { LeaderFailureDetector } from '../../../../packages/core/node/src/replica/leadership/leader-failure-detector.ts'
 
 const RANDOM = { next: () => 0.5, bytes: (n: number): Uint8Array => new Uint8Array(n) }
 

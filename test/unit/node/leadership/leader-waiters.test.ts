@@ -1,7 +1,7 @@
 import type { RawNode } from '@quorumlite/raft'
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { LeaderWaiters } from '../../../../packages/node/src/replica/leadership/leader-waiters.ts'
+import { LeaderWaiters } from '../../../../packages/core/node/src/replica/leadership/leader-waiters.ts'
 
 function setUp(leader: number): {
   raft: { id: number; leader: number }

@@ -5,7 +5,7 @@ import {
   type MembershipPolicy,
   type MembershipStep,
   type ObservedMember,
-} from '../../../../packages/node/src/replica/membership/role-assignment.ts'
+} from '../../../../packages/core/node/src/replica/membership/role-assignment.ts'
 
 type Members = readonly ObservedMember[]
 

@@ -1,6 +1,6 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test, vi } from 'vitest'
-import { SpareMode } from '../../../../packages/node/src/replica/membership/spare-mode.ts'
+import { SpareMode } from '../../../../packages/core/node/src/replica/membership/spare-mode.ts'
 
 test('a promoted spare whose read index is lost asks again, and serves when it has caught up', () => {
   const enqueue = vi.fn<(onIndex: (index: number) => void, onLost: () => void) => void>()

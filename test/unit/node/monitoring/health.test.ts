@@ -1,7 +1,7 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test, onTestFinished } from 'vitest'
-import { HealthMonitor } from '../../../../packages/node/src/monitoring/health-monitor.ts'
-import { serveHealth } from '../../../../packages/node/src/monitoring/health-server.ts'
+import { HealthMonitor } from '../../../../packages/core/node/src/monitoring/health-monitor.ts'
+import { serveHealth } from '../../../../packages/core/node/src/monitoring/health-server.ts'
 import { unusedPort } from '../../transport/harnesses.ts'
 
 test('a call that waits for the node rejects with the cause of its end', async () => {

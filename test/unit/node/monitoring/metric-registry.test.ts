@@ -8,8 +8,8 @@ import { expect, test } from 'vitest'
 import {
   MetricRegistry,
   SERIES_MAX,
-} from '../../../../packages/node/src/monitoring/metric-registry.ts'
-import { toFigures } from '../../../../packages/cluster/src/node-figures.ts'
+} from '../../../../packages/core/node/src/monitoring/metric-registry.ts'
+import { toFigures } from '../../../../packages/core/cluster/src/node-figures.ts'
 
 test('the text for Prometheus has cumulative buckets in seconds, and escaped labels', () => {
   const metrics = new MetricRegistry()

@@ -1,6 +1,6 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { SlowStatementLog } from '../../../../packages/node/src/replica/reporting/slow-statement-log.ts'
+import { SlowStatementLog } from '../../../../packages/core/node/src/replica/reporting/slow-statement-log.ts'
 
 test('a statement whose plan does not arrive is logged without one', async () => {
   const clock = createVirtualClock()

@@ -1,10 +1,10 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { ThreadHeartbeat } from '../../../../packages/node/src/host/thread-heartbeat.ts'
+import { ThreadHeartbeat } from '../../../../packages/core/node/src/host/thread-heartbeat.ts'
 import {
   type ApplyProgress,
   StallDetector,
-} from '../../../../packages/node/src/monitoring/stall-detector.ts'
+} from '../../../../packages/core/node/src/monitoring/stall-detector.ts'
 import { createStoppableClock } from '../../../support/stoppable-clock.ts'
 
 const TICK_MS = 100

@@ -1,8 +1,8 @@
 import type { RawNode } from '@quorumlite/raft'
 import { createVirtualClock } from '@quorumlite/testing'
 import { beforeEach, expect, test } from 'vitest'
-import { MetricRegistry } from '../../../../packages/node/src/monitoring/metric-registry.ts'
-import { ReadyLoop } from '../../../../packages/node/src/replica/raft/ready-loop.ts'
+import { MetricRegistry } from '../../../../packages/core/node/src/monitoring/metric-registry.ts'
+import { ReadyLoop } from '../../../../packages/core/node/src/replica/raft/ready-loop.ts'
 
 // The leader sends the commit index in a separate message only if no further entries carry it.
 

@@ -4,12 +4,12 @@ import { MessageType } from '@quorumlite/raft'
 import { createVirtualClock } from '@quorumlite/testing'
 import { encodeRaftFrame } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import { MetricRegistry } from '../../../../packages/node/src/monitoring/metric-registry.ts'
-import { RaftMessageReceiver } from '../../../../packages/node/src/replica/raft/message-receiver.ts'
+import { MetricRegistry } from '../../../../packages/core/node/src/monitoring/metric-registry.ts'
+import { RaftMessageReceiver } from '../../../../packages/core/node/src/replica/raft/message-receiver.ts'
 import {
   type ReadyHandlers,
   ReadyLoop,
-} from '../../../../packages/node/src/replica/raft/ready-loop.ts'
+} from '../../../../packages/core/node/src/replica/raft/ready-loop.ts'
 import { append, message, snapshotAt } from '../../raft/support/messages.ts'
 import { Single } from '../../raft/support/single.ts'
 

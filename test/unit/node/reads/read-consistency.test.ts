@@ -2,10 +2,10 @@ import type { RawNode } from '@quorumlite/raft'
 import { createVirtualClock } from '@quorumlite/testing'
 import { QuorumliteError } from '@quorumlite/wire'
 import { beforeEach, expect, test } from 'vitest'
-import { ReadConsistency } from '../../../../packages/node/src/replica/reads/read-consistency.ts'
-import { ReadIndexBatcher } from '../../../../packages/node/src/replica/reads/read-index-batcher.ts'
-import type { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
-import { PublishedIndex } from '../../../../packages/sql/src/client/published-index.ts'
+import { ReadConsistency } from '../../../../packages/core/node/src/replica/reads/read-consistency.ts'
+import { ReadIndexBatcher } from '../../../../packages/core/node/src/replica/reads/read-index-batcher.ts'
+import type { StateMachine } from '../../../../packages/core/node/src/replica/state-machine/state-machine.ts'
+import { PublishedIndex } from '../../../../packages/core/sql/src/client/published-index.ts'
 
 const timelineId = new Uint8Array([1])
 let clock: ReturnType<typeof createVirtualClock>

@@ -1,7 +1,7 @@
 import type { RawNode } from '@quorumlite/raft'
 import { createVirtualClock } from '@quorumlite/testing'
 import { describe, expect, test } from 'vitest'
-import { ReadIndexBatcher } from '../../../../packages/node/src/replica/reads/read-index-batcher.ts'
+import { ReadIndexBatcher } from '../../../../packages/core/node/src/replica/reads/read-index-batcher.ts'
 
 describe('linearizable reads', () => {
   interface FakeRaft {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { Database } from '../../../../packages/node/src/replica/state-machine/database-catalog.ts'
-import { DatabaseLoad } from '../../../../packages/node/src/server/database-load.ts'
+import type { Database } from '../../../../packages/core/node/src/replica/state-machine/database-catalog.ts'
+import { DatabaseLoad } from '../../../../packages/core/node/src/server/database-load.ts'
 
 const [a, b] = [{}, {}] as [Database, Database]
 

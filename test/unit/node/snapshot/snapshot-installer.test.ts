@@ -1,11 +1,11 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
 // Internal to the package.
-import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
-import { ApplyQueue } from '../../../../packages/node/src/replica/apply/apply-queue.ts'
-import type { Checkpointer } from '../../../../packages/node/src/replica/checkpoint/checkpointer.ts'
-import { DatabaseAvailability } from '../../../../packages/node/src/replica/checkpoint/database-availability.ts'
-import { SnapshotInstaller } from '../../../../packages/node/src/replica/snapshot/snapshot-installer.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/core/node/src/api/resolve-limits.ts'
+import { ApplyQueue } from '../../../../packages/core/node/src/replica/apply/apply-queue.ts'
+import type { Checkpointer } from '../../../../packages/core/node/src/replica/checkpoint/checkpointer.ts'
+import { DatabaseAvailability } from '../../../../packages/core/node/src/replica/checkpoint/database-availability.ts'
+import { SnapshotInstaller } from '../../../../packages/core/node/src/replica/snapshot/snapshot-installer.ts'
 import {
   CONF,
   createCheckpointer,

@@ -4,11 +4,11 @@ import type { Channel } from '@quorumlite/transport'
 import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from '@quorumlite/wire'
 import { assert, beforeEach, describe, expect, test, vi } from 'vitest'
 // Internal to the package.
-import { inlineCompression } from '../../../../packages/node/src/replica/snapshot/compression.ts'
-import { PageChunkEncoder } from '../../../../packages/node/src/replica/snapshot/page-chunk-codec.ts'
-import { SnapshotStream } from '../../../../packages/node/src/replica/snapshot/snapshot-stream.ts'
-import { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
-import { SnapshotReceiver } from '../../../../packages/node/src/replica/snapshot/snapshot-receiver.ts'
+import { inlineCompression } from '../../../../packages/core/node/src/replica/snapshot/compression.ts'
+import { PageChunkEncoder } from '../../../../packages/core/node/src/replica/snapshot/page-chunk-codec.ts'
+import { SnapshotStream } from '../../../../packages/core/node/src/replica/snapshot/snapshot-stream.ts'
+import { StateMachine } from '../../../../packages/core/node/src/replica/state-machine/state-machine.ts'
+import { SnapshotReceiver } from '../../../../packages/core/node/src/replica/snapshot/snapshot-receiver.ts'
 
 const CONF = { voters: [1, 2, 3], learners: [], votersOutgoing: [], learnersNext: [] }
 const conf = { ...CONF, autoLeave: false }

@@ -1,15 +1,15 @@
 import { createVirtualClock, type VirtualClock } from '@quorumlite/testing'
 import { QuorumliteError, encodeSnapshotFrame } from '@quorumlite/wire'
 import { describe, expect, test } from 'vitest'
-import type { NodeEvent } from '../../../../packages/node/src/api/events.ts'
-import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
-import { LogRetention } from '../../../../packages/node/src/replica/checkpoint/log-retention.ts'
+import type { NodeEvent } from '../../../../packages/core/node/src/api/events.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/core/node/src/api/resolve-limits.ts'
+import { LogRetention } from '../../../../packages/core/node/src/replica/checkpoint/log-retention.ts'
 import {
   SnapshotSender,
   type SnapshotSenderOptions,
-} from '../../../../packages/node/src/replica/snapshot/snapshot-sender.ts'
-import { SnapshotStream } from '../../../../packages/node/src/replica/snapshot/snapshot-stream.ts'
-import { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
+} from '../../../../packages/core/node/src/replica/snapshot/snapshot-sender.ts'
+import { SnapshotStream } from '../../../../packages/core/node/src/replica/snapshot/snapshot-stream.ts'
+import { StateMachine } from '../../../../packages/core/node/src/replica/state-machine/state-machine.ts'
 
 const PEER = 2
 const CHECKPOINT_INDEX = 100

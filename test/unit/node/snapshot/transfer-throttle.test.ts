@@ -1,6 +1,6 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { TransferThrottle } from '../../../../packages/node/src/replica/snapshot/transfer-throttle.ts'
+import { TransferThrottle } from '../../../../packages/core/node/src/replica/snapshot/transfer-throttle.ts'
 
 const CHUNK_BYTES = 256 << 10
 const LATE_LOG = 8_192

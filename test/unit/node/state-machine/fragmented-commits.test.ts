@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { FragmentedCommits } from '../../../../packages/node/src/replica/state-machine/fragmented-commits.ts'
+import { FragmentedCommits } from '../../../../packages/core/node/src/replica/state-machine/fragmented-commits.ts'
 
 describe('fragments of a commit', () => {
   const fragment = (

@@ -5,8 +5,8 @@ import {
   type EntryBody,
 } from '@quorumlite/wire'
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { ApplyResult } from '../../../../packages/node/src/replica/state-machine/apply-result.ts'
-import { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
+import type { ApplyResult } from '../../../../packages/core/node/src/replica/state-machine/apply-result.ts'
+import { StateMachine } from '../../../../packages/core/node/src/replica/state-machine/state-machine.ts'
 import {
   append,
   beginLog,

@@ -1,6 +1,6 @@
 import { encodeResultList } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import { SessionTable } from '../../../../packages/node/src/replica/state-machine/session-table.ts'
+import { SessionTable } from '../../../../packages/core/node/src/replica/state-machine/session-table.ts'
 
 const OPEN = { ttlMs: 1000, peer: 'client', replacesUnused: false }
 const RESULT = new Uint8Array(100)

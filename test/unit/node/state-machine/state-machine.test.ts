@@ -1,8 +1,8 @@
 import { ConfChangeType, EntryType, encodeConfChange, singleConfChange } from '@quorumlite/raft'
 import { decodeRecordedResult, encodeMemberChange, type RequestKey } from '@quorumlite/wire'
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { ApplyResult } from '../../../../packages/node/src/replica/state-machine/apply-result.ts'
-import { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
+import type { ApplyResult } from '../../../../packages/core/node/src/replica/state-machine/apply-result.ts'
+import { StateMachine } from '../../../../packages/core/node/src/replica/state-machine/state-machine.ts'
 import {
   OK,
   TTL_MS,

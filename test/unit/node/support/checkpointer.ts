@@ -2,11 +2,11 @@ import type { ConfState } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
 import type { CheckpointWriter } from '@quorumlite/storage'
 import { expect } from 'vitest'
-import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
-import { MetricRegistry } from '../../../../packages/node/src/monitoring/metric-registry.ts'
-import { Checkpointer } from '../../../../packages/node/src/replica/checkpoint/checkpointer.ts'
-import { LogRetention } from '../../../../packages/node/src/replica/checkpoint/log-retention.ts'
-import { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/core/node/src/api/resolve-limits.ts'
+import { MetricRegistry } from '../../../../packages/core/node/src/monitoring/metric-registry.ts'
+import { Checkpointer } from '../../../../packages/core/node/src/replica/checkpoint/checkpointer.ts'
+import { LogRetention } from '../../../../packages/core/node/src/replica/checkpoint/log-retention.ts'
+import { StateMachine } from '../../../../packages/core/node/src/replica/state-machine/state-machine.ts'
 
 export const CONF: ConfState = {
   voters: [1],

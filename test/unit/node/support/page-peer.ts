@@ -4,12 +4,12 @@ import type { PageChange } from '@quorumlite/pages'
 import { openStorage, type ReplicaStorage, type NodeStorage } from '@quorumlite/storage'
 import { createSimulatedDisk } from '@quorumlite/testing'
 import { PAGE_BYTES, type Adoption } from '@quorumlite/wire'
-import { inlineCompression } from '../../../../packages/node/src/replica/snapshot/compression.ts'
+import { inlineCompression } from '../../../../packages/core/node/src/replica/snapshot/compression.ts'
 import {
   decodeChunk,
   PageChunkEncoder,
-} from '../../../../packages/node/src/replica/snapshot/page-chunk-codec.ts'
-import { diffPages } from '../../../../packages/node/src/replica/snapshot/page-diff.ts'
+} from '../../../../packages/core/node/src/replica/snapshot/page-chunk-codec.ts'
+import { diffPages } from '../../../../packages/core/node/src/replica/snapshot/page-diff.ts'
 
 export interface ModelDatabase {
   readonly id: number

@@ -9,8 +9,8 @@ import {
   type RequestKey,
 } from '@quorumlite/wire'
 // Internal to the package.
-import type { ApplyResult } from '../../../../packages/node/src/replica/state-machine/apply-result.ts'
-import { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
+import type { ApplyResult } from '../../../../packages/core/node/src/replica/state-machine/apply-result.ts'
+import { StateMachine } from '../../../../packages/core/node/src/replica/state-machine/state-machine.ts'
 
 const CONF: ConfState = {
   voters: [1],

@@ -9,7 +9,7 @@ import {
   encodeParameters,
 } from '@quorumlite/wire'
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { WriteOutcome } from '../../../../packages/node/src/replica/writes/pending-writes.ts'
+import type { WriteOutcome } from '../../../../packages/core/node/src/replica/writes/pending-writes.ts'
 import {
   applyAll,
   requests,

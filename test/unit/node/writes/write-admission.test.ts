@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
-import { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/core/node/src/api/resolve-limits.ts'
+import { StateMachine } from '../../../../packages/core/node/src/replica/state-machine/state-machine.ts'
 import {
   PendingWrite,
   PendingWrites,
-} from '../../../../packages/node/src/replica/writes/pending-writes.ts'
-import { WriteAdmission } from '../../../../packages/node/src/replica/writes/write-admission.ts'
+} from '../../../../packages/core/node/src/replica/writes/pending-writes.ts'
+import { WriteAdmission } from '../../../../packages/core/node/src/replica/writes/write-admission.ts'
 
 const LIMITS = {
   ...DEFAULT_NODE_LIMITS,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import type { Responder } from '../../../../packages/node/src/server/responder.ts'
-import { respondWith } from '../../../../packages/node/src/server/write-handler.ts'
-import { PublishedIndex } from '../../../../packages/sql/src/client/published-index.ts'
+import type { Responder } from '../../../../packages/core/node/src/server/responder.ts'
+import { respondWith } from '../../../../packages/core/node/src/server/write-handler.ts'
+import { PublishedIndex } from '../../../../packages/core/sql/src/client/published-index.ts'
 
 // The response to a write that is committed as entry 5, on a node that has published entries up to 4.
 

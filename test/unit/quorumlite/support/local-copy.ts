@@ -15,14 +15,14 @@ import {
   VersionHistory,
 } from '@quorumlite/sql'
 // Internal to their packages: users call open() or openNode().
-import { InlineDatabases } from '../../../../packages/node/src/host/inline-databases.ts'
-import { openSharedMemoryDatabases } from '../../../../packages/node/src/host/local-databases.ts'
-import type { LocalDatabases } from '../../../../packages/node/src/api/node.ts'
+import { InlineDatabases } from '../../../../packages/core/node/src/host/inline-databases.ts'
+import { openSharedMemoryDatabases } from '../../../../packages/core/node/src/host/local-databases.ts'
+import type { LocalDatabases } from '../../../../packages/core/node/src/api/node.ts'
 import {
   connectHostThread,
   type StoreListener,
-} from '../../../../packages/sql/src/databases/page-addresses.ts'
-import { createThreadPort } from '../../../../packages/runtime/src/thread-port.ts'
+} from '../../../../packages/core/sql/src/databases/page-addresses.ts'
+import { createThreadPort } from '../../../../packages/core/runtime/src/thread-port.ts'
 
 /** The pages of one database, which the SQL worker of a node has. Here they are in the same thread. */
 export class Pages {

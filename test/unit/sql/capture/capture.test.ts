@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest'
-import type { Change } from '../../../../packages/feed/src/change-types.ts'
+import type { Change } from '../../../../packages/extensions/feed/src/change-types.ts'
 import { CapturedWorker } from '../support/captured-worker.ts'
 import { MAIN, type TestWorkerOptions } from '../support/sql-worker.ts'
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { PinnedPage } from '../../../../packages/sql/src/protocol/page-messages.ts'
+import type { PinnedPage } from '../../../../packages/core/sql/src/protocol/page-messages.ts'
 import { MAIN, openWorker, openLeader, sql, type TestWorker } from '../support/sql-worker.ts'
 import { TestDisk } from '../support/test-disk.ts'
 

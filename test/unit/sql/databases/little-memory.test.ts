@@ -1,6 +1,6 @@
 import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
-import type { Executed } from '../../../../packages/sql/src/protocol/request-messages.ts'
+import type { Executed } from '../../../../packages/core/sql/src/protocol/request-messages.ts'
 import { MAIN, openWorker, openLeader, outcomeOf, type TestWorker } from '../support/sql-worker.ts'
 import { SEED } from '../../../support/seed.ts'
 

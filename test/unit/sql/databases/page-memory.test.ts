@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
-import type { PinnedDatabase } from '../../../../packages/sql/src/protocol/page-messages.ts'
+import type { PinnedDatabase } from '../../../../packages/core/sql/src/protocol/page-messages.ts'
 import {
   MAIN,
   openLeader,

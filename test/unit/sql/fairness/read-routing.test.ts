@@ -1,10 +1,13 @@
 import { encodeStatement } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import type { RequestOwner } from '../../../../packages/sql/src/protocol/request-messages.ts'
-import { chooseThread, type ThreadLoad } from '../../../../packages/sql/src/reader/choose-thread.ts'
-import { ReadRouter } from '../../../../packages/sql/src/service/read-router.ts'
+import type { RequestOwner } from '../../../../packages/core/sql/src/protocol/request-messages.ts'
+import {
+  chooseThread,
+  type ThreadLoad,
+} from '../../../../packages/core/sql/src/reader/choose-thread.ts'
+import { ReadRouter } from '../../../../packages/core/sql/src/service/read-router.ts'
 import { sql } from '../support/sql-worker.ts'
-import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/core/node/src/api/resolve-limits.ts'
 
 const A: RequestOwner = { stream: 1, database: 1 }
 const B: RequestOwner = { stream: 2, database: 1 }

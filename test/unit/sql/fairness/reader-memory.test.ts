@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ReaderMemory } from '../../../../packages/sql/src/reader/reader-memory.ts'
+import { ReaderMemory } from '../../../../packages/core/sql/src/reader/reader-memory.ts'
 
 const MIB = 1 << 20
 

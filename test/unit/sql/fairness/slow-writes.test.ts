@@ -1,7 +1,7 @@
 import { createEngine } from '@quorumlite/sqlite'
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import type { FromStream } from '../../../../packages/sql/src/protocol/request-messages.ts'
+import type { FromStream } from '../../../../packages/core/sql/src/protocol/request-messages.ts'
 import { overflowStack } from '../../../support/overflow-stack.ts'
 import { MAIN, sql, TestWorker } from '../support/sql-worker.ts'
 

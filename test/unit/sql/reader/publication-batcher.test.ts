@@ -1,7 +1,7 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { PublicationBatcher } from '../../../../packages/sql/src/client/publication-batcher.ts'
-import type { SqlCommand } from '../../../../packages/sql/src/protocol/messages.ts'
+import { PublicationBatcher } from '../../../../packages/core/sql/src/client/publication-batcher.ts'
+import type { SqlCommand } from '../../../../packages/core/sql/src/protocol/messages.ts'
 
 function start() {
   const clock = createVirtualClock()

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { PublishedIndex } from '../../../../packages/sql/src/client/published-index.ts'
+import { PublishedIndex } from '../../../../packages/core/sql/src/client/published-index.ts'
 
 describe('the published index', () => {
   test('calls each waiter once, in order, or its `expire` after the deadline', () => {

@@ -6,8 +6,12 @@ import {
   type SqlValue,
 } from '@quorumlite/wire'
 import { expect } from 'vitest'
-import { decodeChanges } from '../../../../packages/feed/src/capture/decode-changes.ts'
-import type { Change, RowChange, TableInfo } from '../../../../packages/feed/src/change-types.ts'
+import { decodeChanges } from '../../../../packages/extensions/feed/src/capture/decode-changes.ts'
+import type {
+  Change,
+  RowChange,
+  TableInfo,
+} from '../../../../packages/extensions/feed/src/change-types.ts'
 import { quote, type RandomRequest } from '../../../support/random-sql.ts'
 import {
   MAIN,

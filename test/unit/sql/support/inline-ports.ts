@@ -1,5 +1,5 @@
 import type { Clock } from '@quorumlite/runtime'
-import type { Port } from '../../../../packages/runtime/src/port.ts'
+import type { Port } from '../../../../packages/core/runtime/src/port.ts'
 
 /**
  * Two ends of a port in one thread. A batch takes `delayMs()` and never overtakes an earlier one. Messages that arrive

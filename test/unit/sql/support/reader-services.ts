@@ -5,12 +5,15 @@ import {
   type ReaderEngine,
 } from '@quorumlite/sqlite'
 import { createVirtualClock, type VirtualClock } from '@quorumlite/testing'
-import type { ReaderCommand, ReaderReport } from '../../../../packages/sql/src/protocol/messages.ts'
-import { ReaderService } from '../../../../packages/sql/src/reader/reader-service.ts'
+import type {
+  ReaderCommand,
+  ReaderReport,
+} from '../../../../packages/core/sql/src/protocol/messages.ts'
+import { ReaderService } from '../../../../packages/core/sql/src/reader/reader-service.ts'
 import type {
   ReaderSetup,
   StartedReader,
-} from '../../../../packages/sql/src/reader/reader-threads.ts'
+} from '../../../../packages/core/sql/src/reader/reader-threads.ts'
 import { createDelayedPorts } from './inline-ports.ts'
 import { TestWorker, type TestWorkerOptions } from './sql-worker.ts'
 

@@ -22,25 +22,25 @@ import {
 } from '@quorumlite/wire'
 import { expect } from 'vitest'
 // The service is internal to the package: its exports are for services and simulators.
-import type { Port } from '../../../../packages/runtime/src/port.ts'
-import type { StoreListener } from '../../../../packages/sql/src/databases/page-addresses.ts'
-import { heapCapacity } from '../../../../packages/sql/src/execution/heap-usage.ts'
-import { VersionHistory } from '../../../../packages/sql/src/execution/version-history.ts'
-import type { SqlCommand, SqlReport } from '../../../../packages/sql/src/protocol/messages.ts'
+import type { Port } from '../../../../packages/core/runtime/src/port.ts'
+import type { StoreListener } from '../../../../packages/core/sql/src/databases/page-addresses.ts'
+import { heapCapacity } from '../../../../packages/core/sql/src/execution/heap-usage.ts'
+import { VersionHistory } from '../../../../packages/core/sql/src/execution/version-history.ts'
+import type { SqlCommand, SqlReport } from '../../../../packages/core/sql/src/protocol/messages.ts'
 import type {
   Executed,
   ExecutedAnswer,
   TransactionEnded,
-} from '../../../../packages/sql/src/protocol/request-messages.ts'
-import type { ReaderThreadsOptions } from '../../../../packages/sql/src/reader/reader-threads.ts'
-import { SqlService } from '../../../../packages/sql/src/service/sql-service.ts'
-import { startInlineWriteThread } from '../../../../packages/sql/src/writer/threads/start-write-thread.ts'
+} from '../../../../packages/core/sql/src/protocol/request-messages.ts'
+import type { ReaderThreadsOptions } from '../../../../packages/core/sql/src/reader/reader-threads.ts'
+import { SqlService } from '../../../../packages/core/sql/src/service/sql-service.ts'
+import { startInlineWriteThread } from '../../../../packages/core/sql/src/writer/threads/start-write-thread.ts'
 import type {
   StartedWriteThread,
   WriteThreadSetup,
-} from '../../../../packages/sql/src/writer/long-writes/write-threads.ts'
+} from '../../../../packages/core/sql/src/writer/long-writes/write-threads.ts'
 import { createDelayedPorts } from './inline-ports.ts'
-import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/core/node/src/api/resolve-limits.ts'
 
 export interface TestWorkerOptions {
   readonly limits?: Partial<NodeLimits>

@@ -3,7 +3,7 @@ import { createSimulatedDisk } from '@quorumlite/testing'
 import type {
   PinnedDatabase,
   PinnedPage,
-} from '../../../../packages/sql/src/protocol/page-messages.ts'
+} from '../../../../packages/core/sql/src/protocol/page-messages.ts'
 import type { TestWorker } from './sql-worker.ts'
 
 /** The blocks of checkpoints. None is ever deleted. */

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
-import { QueryRunner } from '../../../../packages/sql/src/reader/query-runner.ts'
-import { ThreadSignals } from '../../../../packages/sql/src/execution/thread-signals.ts'
+import { QueryRunner } from '../../../../packages/core/sql/src/reader/query-runner.ts'
+import { ThreadSignals } from '../../../../packages/core/sql/src/execution/thread-signals.ts'
 import { overflowStack } from '../../../support/overflow-stack.ts'
 import { openLeaderWithReaders } from '../support/reader-services.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { directoryScratchDisk } from '../../../../packages/sql/src/writer/threads/directory-scratch-disk.ts'
+import { directoryScratchDisk } from '../../../../packages/core/sql/src/writer/threads/directory-scratch-disk.ts'
 import { failSystemCall } from '../../../support/fail-system-call.ts'
 import { temporaryDirectory } from '../../storage/fixtures.ts'
 

@@ -1,7 +1,7 @@
 import { createVirtualClock, type VirtualClock } from '@quorumlite/testing'
 import { createSeededRandom, type Random } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
-import type { Executed } from '../../../../packages/sql/src/protocol/request-messages.ts'
+import type { Executed } from '../../../../packages/core/sql/src/protocol/request-messages.ts'
 import { checksumAfter, MAIN, openWorker, sql, type TestWorker } from '../support/sql-worker.ts'
 import { seeds } from '../../../support/seed.ts'
 

@@ -1,7 +1,7 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import type { Executed } from '../../../../packages/sql/src/protocol/request-messages.ts'
-import { SHARED_REQUESTS_MAX } from '../../../../packages/sql/src/writer/group-commit.ts'
+import type { Executed } from '../../../../packages/core/sql/src/protocol/request-messages.ts'
+import { SHARED_REQUESTS_MAX } from '../../../../packages/core/sql/src/writer/group-commit.ts'
 import { openLeader, outcomeOf, sql, type TestWorker, type Outcome } from '../support/sql-worker.ts'
 
 // Requests that arrive together run in one transaction, with the same results as if they ran alone.

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import type { PageStore } from '@quorumlite/sqlite'
 import type { NodeLimits } from '@quorumlite/wire'
-import { StatementRunner } from '../../../../packages/sql/src/execution/statement-runner.ts'
-import type { SqlCommand } from '../../../../packages/sql/src/protocol/messages.ts'
-import type { Executed } from '../../../../packages/sql/src/protocol/request-messages.ts'
-import { WasmConnection } from '../../../../packages/sqlite/src/connection/wasm-connection.ts'
+import { StatementRunner } from '../../../../packages/core/sql/src/execution/statement-runner.ts'
+import type { SqlCommand } from '../../../../packages/core/sql/src/protocol/messages.ts'
+import type { Executed } from '../../../../packages/core/sql/src/protocol/request-messages.ts'
+import { WasmConnection } from '../../../../packages/core/sqlite/src/connection/wasm-connection.ts'
 import {
   MAIN,
   openLeader,

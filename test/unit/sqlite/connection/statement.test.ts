@@ -7,9 +7,9 @@ import {
   type Statement,
 } from '@quorumlite/sqlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { WasmStatement } from '../../../../packages/sqlite/src/connection/wasm-statement.ts'
-import type { WasmConnection } from '../../../../packages/sqlite/src/connection/wasm-connection.ts'
-import { SQLITE_STMTSTATUS_REPREPARE } from '../../../../packages/sqlite/src/module/abi.ts'
+import type { WasmStatement } from '../../../../packages/core/sqlite/src/connection/wasm-statement.ts'
+import type { WasmConnection } from '../../../../packages/core/sqlite/src/connection/wasm-connection.ts'
+import { SQLITE_STMTSTATUS_REPREPARE } from '../../../../packages/core/sqlite/src/module/abi.ts'
 import { type Database, openDatabase, thrownBy, value } from '../support.ts'
 
 let database: Database

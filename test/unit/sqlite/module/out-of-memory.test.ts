@@ -3,10 +3,10 @@
 import { createEngine } from '@quorumlite/sqlite'
 import { SimulatedScratchDisk } from '@quorumlite/testing'
 import { expect, test, vi } from 'vitest'
-import { CaptureBuffer } from '../../../../packages/sqlite/src/connection/capture-buffer.ts'
-import { FileDatabase } from '../../../../packages/sqlite/src/conversion/file-database.ts'
-import { loadModule } from '../../../../packages/sqlite/src/module/instantiate.ts'
-import { Runtime } from '../../../../packages/sqlite/src/module/runtime.ts'
+import { CaptureBuffer } from '../../../../packages/core/sqlite/src/connection/capture-buffer.ts'
+import { FileDatabase } from '../../../../packages/core/sqlite/src/conversion/file-database.ts'
+import { loadModule } from '../../../../packages/core/sqlite/src/module/instantiate.ts'
+import { Runtime } from '../../../../packages/core/sqlite/src/module/runtime.ts'
 
 test('the change feed does not begin to capture a table without the memory for it', async () => {
   using engine = await createEngine()

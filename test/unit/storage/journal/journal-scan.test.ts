@@ -3,7 +3,7 @@
 
 import { expect, it, vi } from 'vitest'
 
-import type * as JournalRecord from '../../../../packages/storage/src/journal/journal-record.ts'
+import type * as JournalRecord from '../../../../packages/core/storage/src/journal/journal-record.ts'
 
 let summedBytes = 0
 
@@ -16,7 +16,7 @@ vi.mock('node:zlib', async (importOriginal) => {
   return { ...zlib, crc32 }
 })
 // A copy of the module, since other test files share the original.
-const copy = '../../../../packages/storage/src/journal/journal-record.ts?mocked'
+const copy = '../../../../packages/core/storage/src/journal/journal-record.ts?mocked'
 const { recordAfter } = (await import(copy)) as typeof JournalRecord
 vi.doUnmock('node:zlib')
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { crc32c } from '../../../../packages/storage/src/leveldb/crc32c.ts'
+import { crc32c } from '../../../../packages/core/storage/src/leveldb/crc32c.ts'
 
 /** The bitwise algorithm of RFC 3720 (B.4). */
 function reference(bytes: Uint8Array): number {

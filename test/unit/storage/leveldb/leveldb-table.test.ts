@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { crc32c, maskCrc } from '../../../../packages/storage/src/leveldb/crc32c.ts'
-import { findTableCorruption } from '../../../../packages/storage/src/leveldb/leveldb-table.ts'
+import { crc32c, maskCrc } from '../../../../packages/core/storage/src/leveldb/crc32c.ts'
+import { findTableCorruption } from '../../../../packages/core/storage/src/leveldb/leveldb-table.ts'
 
 /** A table of one compressed block with a correct checksum, which is its index and metaindex. */
 function tableOf(compressed: number[]): Uint8Array {

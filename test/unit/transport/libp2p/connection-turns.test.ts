@@ -1,7 +1,7 @@
 import { type Clock, systemClock } from '@quorumlite/runtime'
 import { CONNECTION_SLICE_MS, CONNECTION_TURN_MS } from '@quorumlite/transport'
 import { expect, test } from 'vitest'
-import { ConnectionTurns } from '../../../../packages/transport/src/libp2p/connection-turns.ts'
+import { ConnectionTurns } from '../../../../packages/core/transport/src/libp2p/connection-turns.ts'
 
 /** Time passes only in tasks. Each takes a whole turn, and does so deep in promise callbacks. */
 function setUp() {

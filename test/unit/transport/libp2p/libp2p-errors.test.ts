@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { DialError } from '../../../../packages/transport/src/dial-error.ts'
-import { toDialError } from '../../../../packages/transport/src/libp2p/libp2p-errors.ts'
+import { DialError } from '../../../../packages/core/transport/src/dial-error.ts'
+import { toDialError } from '../../../../packages/core/transport/src/libp2p/libp2p-errors.ts'
 
 // A refusal counts as proof that a process is gone, so one refusal among several is not enough.
 test.each([

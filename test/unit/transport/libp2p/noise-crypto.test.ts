@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { defaultCrypto } from '@chainsafe/libp2p-noise/crypto'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { expect, it } from 'vitest'
-import { noiseCrypto } from '../../../../packages/transport/src/libp2p/noise-crypto.ts'
+import { noiseCrypto } from '../../../../packages/core/transport/src/libp2p/noise-crypto.ts'
 
 it('computes the same shared keys as the default implementation of Noise', () => {
   const ours = noiseCrypto.generateX25519KeyPair()

@@ -1,7 +1,7 @@
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { systemClock } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
-import { paceDisconnects } from '../../../../packages/transport/src/libp2p/paced-disconnects.ts'
+import { paceDisconnects } from '../../../../packages/core/transport/src/libp2p/paced-disconnects.ts'
 
 test('peers that leave at once are all reported, a few in each tick', async () => {
   const events = new EventTarget()

@@ -13,7 +13,7 @@ import {
 } from '@quorumlite/transport'
 import { systemRandom } from '@quorumlite/runtime'
 import { describe, expect, test, vi } from 'vitest'
-import { StrangerConnections } from '../../../../packages/transport/src/libp2p/stranger-admission.ts'
+import { StrangerConnections } from '../../../../packages/core/transport/src/libp2p/stranger-admission.ts'
 
 const { timeoutMs, perAddressMax, totalMax } = STRANGER_LIMITS
 

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { NegotiatedStream } from '../../../../packages/transport/src/libp2p/stream-muxer.ts'
+import { NegotiatedStream } from '../../../../packages/core/transport/src/libp2p/stream-muxer.ts'
 
 test('during a negotiation, libp2p waits for a full stream to drain, and can close it', async () => {
   let events!: { onDrain(): void }
