@@ -48,7 +48,7 @@ function readTable(): Map<string, string[]> {
     else
       table.set(
         name,
-        [...allowed.matchAll(/`([^`]+)`/g)].map(([, each = '']) => each),
+        [...allowed.matchAll(/`([^`]+)`/g)].map(([, each]) => `@quorumlite/${each}`),
       )
   }
   return table
@@ -266,4 +266,8 @@ test.each([
 ])('no package uses %s, which %s', (text, _, exempt) => {
   const sources = [...table.keys()].flatMap(sourcesOf).filter((path) => !exempt?.test(path))
   expect(sources.filter((path) => read(path).includes(text))).toEqual([])
+})
+
+test('architecture.md stays an overview, and the README of each package has the details', () => {
+  expect(read('docs/explanations/architecture.md').split(/\s+/).length).toBeLessThan(3_000)
 })

@@ -1,5 +1,5 @@
 // Planted bugs in read leases: one for each condition whose absence lets a read be stale. The numbers
-// are those of the rules in docs/explanations/architecture.md.
+// are those of the rules in packages/core/node/README.md.
 //
 // Two conditions have no bug, because the index of a grant covers them too: that a snapshot raises
 // all indexes, and that a former leader sends no grant.

@@ -15,11 +15,11 @@ function receive(type: MessageType, term: number, fields: Partial<Message> = {})
 
 /** Returns the violations after node 1 has started with this state on disk. */
 function startWith(term: number, vote: number, commit: number, lastIndex: number) {
-  const group = {
+  const replica = {
     initialState: () => ({ hardState: { term, vote, commit } }),
     lastIndex: () => lastIndex,
   }
-  checker.onStorage({ identity: { nodeId: 1 }, group: () => group } as never)
+  checker.onStorage({ identity: { nodeId: 1 }, replica } as never)
   return checker.violations
 }
 

@@ -172,7 +172,7 @@ export const ERROR_CODES = {
   },
   LIMIT_REACHED: {
     retryable: false,
-    hint: 'The cluster has as many databases, members, or principals, grants and tokens as it can have. Remove those that are no longer needed. More databases can be spread over a fleet of clusters: see docs/guides/fleet.md.',
+    hint: 'Drop some databases, or spread them over a fleet of clusters: see docs/guides/fleet.md. The other limits are those of members, and of principals, grants and tokens.',
   },
   DATABASE_MOVED: {
     retryable: false,

@@ -127,7 +127,7 @@ export class FakeCluster {
       peers: [],
       sessions: log.sessions.size,
       limits: [],
-      clusterVersion: { current: 3, supported: 3, accepted: 3 },
+      clusterVersion: { current: 5, supported: 5, accepted: 5 },
       uptimeMs: 1,
       version: '0.3.0',
       checkpointIndex: 0,

@@ -49,13 +49,13 @@ test('a text names a limit without describeLimit only if that is a stable one', 
     .filter((path) => path.includes('/src/'))
     .filter((path) => named.test(read(path).replaceAll(/^\s*(\/?\*|\/\/).*/gm, '')))
   expect(files.toSorted()).toEqual([
-    // It names limits of the gateway, all of which are stable.
-    'packages/extensions/http/src/libsql/batons.ts',
     // `failureToError` completes the text that the state machine records.
     'packages/core/node/src/replica/state-machine/access-table.ts',
     // It repeats the name that `setTimeLimit` has got.
     'packages/core/sqlite/src/module/interrupts.ts',
     'packages/core/wire/src/failure.ts',
+    // It names limits of the gateway, all of which are stable.
+    'packages/extensions/http/src/libsql/batons.ts',
   ])
 })
 

@@ -1,3 +1,4 @@
+import { runInThisContext } from 'node:vm'
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { SEED } from '../../../support/seed.ts'
@@ -38,6 +39,19 @@ const texts = fc.string({
   maxLength: 6,
 })
 
+/** V8 backtracks, which takes minutes for some nested repetitions. Those have no reference. */
+function unlessEndless<T>(work: () => T): T | undefined {
+  Reflect.set(globalThis, 'referenceOfRegexp', work)
+  try {
+    return runInThisContext('referenceOfRegexp()', { timeout: 200 }) as T
+  } catch (error) {
+    if ((error as { code?: string }).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error
+    return undefined
+  } finally {
+    Reflect.deleteProperty(globalThis, 'referenceOfRegexp')
+  }
+}
+
 test('matches what the regular expressions of JavaScript match', () => {
   const flags = fc.subarray(['i', 'm', 's']).map((it) => it.join(''))
   const property = fc.property(
@@ -49,12 +63,12 @@ test('matches what the regular expressions of JavaScript match', () => {
       const pattern = isWhole ? `^(?:${inner})$` : inner
       // Each match has to begin at a whole character, which V8 does not ensure for empty ones.
       const reference = new RegExp(`(?<![^])[^]*?(?:${pattern})`, `uy${flag}`)
-      for (const text of examples) {
-        reference.lastIndex = 0
-        expect(matches(text, `${flag && `(?${flag})`}${pattern}`), text).toBe(
-          Number(reference.test(text)),
-        )
-      }
+      const expected = unlessEndless(() =>
+        examples.map((text) => Number(Object.assign(reference, { lastIndex: 0 }).test(text))),
+      )
+      fc.pre(expected !== undefined)
+      for (const [i, text] of examples.entries())
+        expect(matches(text, `${flag && `(?${flag})`}${pattern}`), text).toBe(expected[i])
     },
   )
   fc.assert(property, { seed: SEED, numRuns: RUNS })

@@ -1,4 +1,4 @@
-// The messages by which a node gets and returns a read lease. docs/explanations/architecture.md has the protocol.
+// The messages by which a node gets and returns a read lease. packages/core/node/README.md has the protocol.
 
 import type * as pb from '../../generated/messages.js'
 

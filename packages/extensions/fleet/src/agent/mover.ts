@@ -1,4 +1,4 @@
-// Completes the copies that arrive in this cluster. "Fleets" in docs/explanations/architecture.md
+// Completes the copies that arrive in this cluster. The README of this package
 // has the steps of a move, and what a crash between them leaves.
 
 import type { Deadline } from '@quorumlite/client/internal'

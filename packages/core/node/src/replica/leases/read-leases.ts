@@ -7,7 +7,7 @@ export type ReadLeasesOptions = LeaseHolderOptions & LeaseGrantorOptions
 
 /**
  * Connects both sides of read leases with the Ready loop and the peers. A node with a lease answers
- * linearizable reads without asking the leader. docs/explanations/architecture.md has the rules.
+ * linearizable reads without asking the leader. The README of this package has the rules.
  */
 export class ReadLeases {
   readonly holder: LeaseHolder

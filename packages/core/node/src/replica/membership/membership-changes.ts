@@ -107,7 +107,9 @@ export class MembershipChanges {
       if (voterTarget === 1) throw singleNode()
       if (members.all().length >= MEMBERS_MAX) {
         const message = `the cluster already has ${MEMBERS_MAX} members`
-        throw limitExceeded('LIMIT_REACHED', 'membersMax', message)
+        throw limitExceeded('LIMIT_REACHED', 'membersMax', message, {
+          hint: 'Remove members that are no longer needed.',
+        })
       }
       const member = { ...applicant, addresses, nodeId: members.nextNodeId, provisional: true }
       await this.#proposer.put(member, [this.#firstRole(member)], { voterTarget })

@@ -226,7 +226,9 @@ export class AccessTable {
     if (count + added <= ACCESS_RECORDS_MAX) return undefined
     // This message becomes part of the replicated state, so it must be the same in each release.
     const message = `the cluster has ${count} principals, grants and tokens (limit accessRecordsMax)`
-    return new QuorumliteError('LIMIT_REACHED', message)
+    return new QuorumliteError('LIMIT_REACHED', message, {
+      hint: 'Remove principals and revoke tokens that are no longer needed.',
+    })
   }
 }
 

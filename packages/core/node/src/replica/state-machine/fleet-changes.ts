@@ -1,6 +1,6 @@
 // Applies the entries of a fleet. A cluster only stores placements, and changes them by
-// compare-and-set. The order of the steps is up to the package `fleet`: see "Fleets" in
-// docs/explanations/architecture.md.
+// compare-and-set. The order of the steps is up to the package `fleet`: see
+// packages/extensions/fleet/README.md.
 
 import {
   checksumToHex,
