@@ -99,7 +99,6 @@ prepare() {
     record "not run: all other checks"
     finish
   fi
-  install_counterparts
   # An optional sample database.
   if [ -f ../shared/data/chinook.sqlite ]; then
     QUORUMLITE_CHINOOK=$(cd ../shared/data && pwd)

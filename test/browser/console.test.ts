@@ -83,32 +83,36 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     return tab
   }
 
-  test('a reader signs in, is offered only what it may, and is signed out by a revocation', async () => {
-    const token = await tokenOf('reader', 'read', 'shop')
-    await using tab = await ConsoleTab.open(browser, gateway.url)
-    await tab.page.getByLabel('Token', { exact: true }).fill(token)
-    await tab.audit()
-    await tab.press('Enter')
-    await tab.see('No charts for this token')
-    expect(await tab.page.getByRole('link').allTextContents()).toEqual([
-      'Cluster',
-      'Activity',
-      'Databases',
-      'Query',
-    ])
-    await tab.follow('Databases')
-    await tab.see('shop')
-    expect(await tab.page.getByRole('rowheader').allTextContents()).toEqual(['shop'])
-    expect(await tab.page.getByRole('main').getByRole('button').count()).toBe(0)
-    await tab.follow('shop')
-    await tab.row(1)
-    expect(await tab.page.getByRole('button', { name: 'Add row' }).count()).toBe(0)
-    expect(tab.errors).toEqual([])
+  test(
+    'a reader signs in, is offered only what it may, and is signed out by a revocation',
+    { tags: ['nightly'] },
+    async () => {
+      const token = await tokenOf('reader', 'read', 'shop')
+      await using tab = await ConsoleTab.open(browser, gateway.url)
+      await tab.page.getByLabel('Token', { exact: true }).fill(token)
+      await tab.audit()
+      await tab.press('Enter')
+      await tab.see('No charts for this token')
+      expect(await tab.page.getByRole('link').allTextContents()).toEqual([
+        'Cluster',
+        'Activity',
+        'Databases',
+        'Query',
+      ])
+      await tab.follow('Databases')
+      await tab.see('shop')
+      expect(await tab.page.getByRole('rowheader').allTextContents()).toEqual(['shop'])
+      expect(await tab.page.getByRole('main').getByRole('button').count()).toBe(0)
+      await tab.follow('shop')
+      await tab.row(1)
+      expect(await tab.page.getByRole('button', { name: 'Add row' }).count()).toBe(0)
+      expect(tab.errors).toEqual([])
 
-    await cluster.access.revokeToken(token)
-    await tab.see('This token is wrong, has expired, or was revoked.')
-    expect(tab.errors.splice(0).filter((error) => !error.includes('401'))).toEqual([])
-  })
+      await cluster.access.revokeToken(token)
+      await tab.see('This token is wrong, has expired, or was revoked.')
+      expect(tab.errors.splice(0).filter((error) => !error.includes('401'))).toEqual([])
+    },
+  )
 
   test(
     'a million rows are scrolled, sorted, filtered and edited by keyboard',
@@ -191,62 +195,66 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     ])
   })
 
-  test('the editor completes, runs, explains, stops and remembers, and saves CSV', async () => {
-    await using tab = await openAsAdmin('Query')
-    await tab.page.getByLabel('Database', { exact: true }).selectOption('shop')
-    await tab.page.waitForResponse(/\/d\/shop\//)
-    const editor = tab.page.getByRole('textbox', { name: 'SQL' })
-    const run = async (sql: string): Promise<void> => {
-      await editor.press('Control+a')
-      await tab.page.keyboard.insertText(sql)
-      await tab.press('Control+Enter')
-    }
-    // Each of these replaces highlighted text, often before the editor knows of the selection.
-    for (let i = 0; i < 30; i++) await editor.fill(`select ${i}`)
-    await editor.fill('select * from big where ')
-    await tab.page.keyboard.type('sco')
-    await tab.page.getByRole('option', { name: 'score' }).click()
-    await tab.page.keyboard.insertText(' = 7919')
-    await tab.click('Explain')
-    await tab.see('SCAN big')
-    await tab.click('Run')
-    expect(await tab.row(1)).toEqual(['1', 'row 1', '7919'])
+  test(
+    'the editor completes, runs, explains, stops and remembers, and saves CSV',
+    { tags: ['nightly'] },
+    async () => {
+      await using tab = await openAsAdmin('Query')
+      await tab.page.getByLabel('Database', { exact: true }).selectOption('shop')
+      await tab.page.waitForResponse(/\/d\/shop\//)
+      const editor = tab.page.getByRole('textbox', { name: 'SQL' })
+      const run = async (sql: string): Promise<void> => {
+        await editor.press('Control+a')
+        await tab.page.keyboard.insertText(sql)
+        await tab.press('Control+Enter')
+      }
+      // Each of these replaces highlighted text, often before the editor knows of the selection.
+      for (let i = 0; i < 30; i++) await editor.fill(`select ${i}`)
+      await editor.fill('select * from big where ')
+      await tab.page.keyboard.type('sco')
+      await tab.page.getByRole('option', { name: 'score' }).click()
+      await tab.page.keyboard.insertText(' = 7919')
+      await tab.click('Explain')
+      await tab.see('SCAN big')
+      await tab.click('Run')
+      expect(await tab.row(1)).toEqual(['1', 'row 1', '7919'])
 
-    await run(`select '${MARKUP}' as "${MARKUP}"; select * from "no ${MARKUP}"`)
-    await tab.see(`no such table: no ${MARKUP}`)
-    expect(await tab.row(1)).toEqual([MARKUP])
-    await tab.audit()
+      await run(`select '${MARKUP}' as "${MARKUP}"; select * from "no ${MARKUP}"`)
+      await tab.see(`no such table: no ${MARKUP}`)
+      expect(await tab.row(1)).toEqual([MARKUP])
+      await tab.audit()
 
-    await run('select id, label from big where id <= 25000')
-    await tab.see('The first 10,000 rows')
-    await tab.click('CSV')
-    const csv = await tab.download(() => tab.confirm('Download all rows'))
-    const lines = Array.from({ length: 25_000 }, (_, i) => `${i + 1},row ${i + 1}\r\n`)
-    expect(csv.toString()).toBe(`id,label\r\n${lines.join('')}`)
+      await run('select id, label from big where id <= 25000')
+      await tab.see('The first 10,000 rows')
+      await tab.click('CSV')
+      const csv = await tab.download(() => tab.confirm('Download all rows'))
+      const lines = Array.from({ length: 25_000 }, (_, i) => `${i + 1},row ${i + 1}\r\n`)
+      expect(csv.toString()).toBe(`id,label\r\n${lines.join('')}`)
 
-    await run(`select '=1+1' as a`)
-    await tab.see('1 row')
-    await tab.click('CSV')
-    expect(String(await tab.download(() => tab.confirm('Download')))).toBe("a\r\n'=1+1\r\n")
+      await run(`select '=1+1' as a`)
+      await tab.see('1 row')
+      await tab.click('CSV')
+      expect(String(await tab.download(() => tab.confirm('Download')))).toBe("a\r\n'=1+1\r\n")
 
-    await run('pragma foreign_keys = off')
-    await tab.see('would have no effect')
+      await run('pragma foreign_keys = off')
+      await tab.see('would have no effect')
 
-    await run(`begin; delete from "${MARKUP}"`)
-    await tab.confirm('Run')
-    await tab.see('The transaction was rolled back')
-    expect(await client.query(`select 1 from "${MARKUP}"`)).not.toEqual([])
+      await run(`begin; delete from "${MARKUP}"`)
+      await tab.confirm('Run')
+      await tab.see('The transaction was rolled back')
+      expect(await client.query(`select 1 from "${MARKUP}"`)).not.toEqual([])
 
-    const queries = async () =>
-      (await cluster.activity()).activities.filter(({ kind }) => kind === 'query')
-    await run('select count(*) from big a, big b')
-    await expect.poll(queries).toHaveLength(1)
-    await tab.click('Stop')
-    await expect.poll(queries, { timeout: 9_000 }).toEqual([])
+      const queries = async () =>
+        (await cluster.activity()).activities.filter(({ kind }) => kind === 'query')
+      await run('select count(*) from big a, big b')
+      await expect.poll(queries).toHaveLength(1)
+      await tab.click('Stop')
+      await expect.poll(queries, { timeout: 9_000 }).toEqual([])
 
-    await tab.click(/score = 7919/)
-    expect(await editor.textContent()).toBe('select * from big where score = 7919')
-  })
+      await tab.click(/score = 7919/)
+      expect(await editor.textContent()).toBe('select * from big where score = 7919')
+    },
+  )
 
   test('a live query and a live table follow the writes of another client', async () => {
     await client.execute(`create table job (id integer primary key, state text, cost real, data blob);

@@ -1,13 +1,7 @@
 import assert from 'node:assert/strict'
 
 import type { NodeIdentity } from '@quorumlite/storage'
-import {
-  type StorageContractCase,
-  allEntries,
-  entriesOf,
-  plain,
-  session,
-} from './storage-fixtures.ts'
+import { type StorageContractCase, entriesOf, session } from './storage-fixtures.ts'
 
 const IDENTITY: NodeIdentity = {
   nodeId: 7,

@@ -3,7 +3,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { expect, test } from 'vitest'
-import { PACKAGE_FOLDERS, read, ROOT } from '../architecture/sources.ts'
+import { PACKAGE_FOLDERS, read } from '../architecture/sources.ts'
 import { directoryOfTest, run } from './tools.ts'
 
 interface Manifest {

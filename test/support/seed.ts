@@ -7,3 +7,12 @@ export const SEED = Number(process.env['QUORUMLITE_SEED'])
 export function seeds(count: number): number[] {
   return Array.from({ length: count }, (_, i) => SEED + i)
 }
+
+/**
+ * The steps from 1 to `count` at which a test crashes a disk. With QUORUMLITE_CRASH_STRIDE=4 it is
+ * every fourth one, from a first one that depends on the seed.
+ */
+export function crashSteps(count: number): number[] {
+  const stride = Number(process.env['QUORUMLITE_CRASH_STRIDE'] ?? 1)
+  return Array.from({ length: count }, (_, i) => i + 1).filter((it) => (it + SEED) % stride === 0)
+}

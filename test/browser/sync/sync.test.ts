@@ -190,12 +190,16 @@ describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
       await expectConverged(tab, linesWith(100 * points.length, 'server'))
     }
 
-    test('a worker that is killed inside a rebase loses no mutation, and keeps no uncommitted row', () =>
-      killInRebases([
-        { after: /^insert or abort into "item"/ },
-        { after: /^commit/ },
-        { after: /^update total/ },
-      ]))
+    test(
+      'a worker that is killed inside a rebase loses no mutation, and keeps no uncommitted row',
+      { tags: ['nightly'] },
+      () =>
+        killInRebases([
+          { after: /^insert or abort into "item"/ },
+          { after: /^commit/ },
+          { after: /^update total/ },
+        ]),
+    )
 
     // Chromium takes two seconds to end a worker that does not yield.
     test('the same holds if it is killed between the writes of a commit', NIGHTLY, () =>
@@ -315,29 +319,34 @@ describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
     await expectConverged(reopened, ['queued server 1', 'total 1'])
   })
 
-  test('more databases than the browser has connections all sync, and the page can still load files', async () => {
-    const names = Array.from({ length: 7 }, (_, i) => `${server.name}-${i}`)
-    const page = await browser.newPage()
-    await page.goto(site.url)
-    const tabs: SyncTab[] = []
-    for (const name of names) {
-      await node.client.createDatabase(name)
-      await node.client.database(name).execute(SCHEMA)
-      const tab = await SyncTab.openInPage(page, { name, storage: 'opfs' })
-      await tab.add({ label: 'own' })
-      await tab.waitFor({ online: true, pending: 0, error: undefined })
-      tabs.push(tab)
-    }
-    for (const name of names) await node.client.database(name).execute('update total set items = 7')
-    for (const tab of tabs)
-      await expect.poll(() => tab.summary()).toEqual(['own server 1', 'total 7'])
-    expect(await page.evaluate("fetch('/').then(({ status }) => status)")).toBe(200)
-    expect(site.snapshots).toBe(names.length)
+  test(
+    'more databases than the browser has connections all sync, and the page can still load files',
+    { tags: ['nightly'] },
+    async () => {
+      const names = Array.from({ length: 7 }, (_, i) => `${server.name}-${i}`)
+      const page = await browser.newPage()
+      await page.goto(site.url)
+      const tabs: SyncTab[] = []
+      for (const name of names) {
+        await node.client.createDatabase(name)
+        await node.client.database(name).execute(SCHEMA)
+        const tab = await SyncTab.openInPage(page, { name, storage: 'opfs' })
+        await tab.add({ label: 'own' })
+        await tab.waitFor({ online: true, pending: 0, error: undefined })
+        tabs.push(tab)
+      }
+      for (const name of names)
+        await node.client.database(name).execute('update total set items = 7')
+      for (const tab of tabs)
+        await expect.poll(() => tab.summary()).toEqual(['own server 1', 'total 7'])
+      expect(await page.evaluate("fetch('/').then(({ status }) => status)")).toBe(200)
+      expect(site.snapshots).toBe(names.length)
 
-    // The streams of closed databases go to those that had none.
-    for (const tab of tabs.slice(0, 4)) await tab.handle.evaluate(({ db }) => db.close())
-    await expect.poll(() => site.openRequests).toBe(3)
-  })
+      // The streams of closed databases go to those that had none.
+      for (const tab of tabs.slice(0, 4)) await tab.handle.evaluate(({ db }) => db.close())
+      await expect.poll(() => site.openRequests).toBe(3)
+    },
+  )
 
   test('what is missing or wrong gets a typed error', async () => {
     // This tab's worker answers the next tab, whose own worker may still fail after that.

@@ -2,7 +2,7 @@ import { AsyncResource } from 'node:async_hooks'
 import { drizzle, type QuorumliteDatabase } from '@quorumlite/orms/drizzle'
 import { eq, gt, relations, sql, sum, TransactionRollbackError } from 'drizzle-orm'
 import { blob, integer, sqliteTable, text } from 'drizzle-orm/sqlite-core'
-import { describe, expect, expectTypeOf, onTestFinished, test } from 'vitest'
+import { describe, expect, expectTypeOf, test } from 'vitest'
 import { type ClusterContext, useSharedCluster } from '../../support/shared-cluster.ts'
 
 const port = sqliteTable('port', { id: integer().primaryKey(), name: text().notNull() })

@@ -106,35 +106,40 @@ test('the migrate command applies a directory, after a dry run that does not', a
   expect(await nodes[1]!.db.query('select * from a')).toEqual([])
 })
 
-test('migrate --all reports the databases that failed, by their error', async () => {
-  const { client, node } = nodes[0]!
-  for (const name of ['shop-a', 'shop-b', 'shop-c']) await client.createDatabase(name)
-  for (const name of ['shop-a', 'shop-c']) await client.database(name).execute('create table b (n)')
-  const folder = folderWith({ '1-b.sql': 'create table b (n)' })
-  const connection = ['-c', node.addresses[0]!, '-s', secret.file, '--timeout-ms', '120000']
-  const run = (...args: string[]) =>
-    promisify(execFile)(process.execPath, [CLI, 'migrate', folder, ...connection, ...args])
+test(
+  'migrate --all reports the databases that failed, by their error',
+  { tags: ['nightly'] },
+  async () => {
+    const { client, node } = nodes[0]!
+    for (const name of ['shop-a', 'shop-b', 'shop-c']) await client.createDatabase(name)
+    for (const name of ['shop-a', 'shop-c'])
+      await client.database(name).execute('create table b (n)')
+    const folder = folderWith({ '1-b.sql': 'create table b (n)' })
+    const connection = ['-c', node.addresses[0]!, '-s', secret.file, '--timeout-ms', '120000']
+    const run = (...args: string[]) =>
+      promisify(execFile)(process.execPath, [CLI, 'migrate', folder, ...connection, ...args])
 
-  await expect(run('--all', '--prefix', 'shop-', '--concurrency', '1')).rejects.toMatchObject({
-    code: 1,
-    stdout: `shop-a: failed
+    await expect(run('--all', '--prefix', 'shop-', '--concurrency', '1')).rejects.toMatchObject({
+      code: 1,
+      stdout: `shop-a: failed
 shop-b: applied 1-b.sql
 shop-c: failed
 3 databases: 1 migrated, 0 up to date, 2 failed\n`,
-    stderr: expect.stringMatching(
-      /1-b.sql failed at line 1: .*exists.*\n {2}in shop-a, shop-c\n$/s,
-    ),
-  })
-  expect(JSON.parse((await run('--all', '--prefix', 'shop-b', '--json')).stdout)).toEqual({
-    migrated: [{ database: 'shop-b', applied: [], version: 1 }],
-    failed: [],
-    skipped: [],
-    dryRun: false,
-  })
-  await expect(run('--all', '--prefix', 'shpo-')).rejects.toThrow('no name begins with shpo-')
-  await expect(run('--all', '--prefix', '')).rejects.toThrow('--prefix is empty')
-  await expect(run('--prefix', 'shop-')).rejects.toThrow('need --all')
-})
+      stderr: expect.stringMatching(
+        /1-b.sql failed at line 1: .*exists.*\n {2}in shop-a, shop-c\n$/s,
+      ),
+    })
+    expect(JSON.parse((await run('--all', '--prefix', 'shop-b', '--json')).stdout)).toEqual({
+      migrated: [{ database: 'shop-b', applied: [], version: 1 }],
+      failed: [],
+      skipped: [],
+      dryRun: false,
+    })
+    await expect(run('--all', '--prefix', 'shpo-')).rejects.toThrow('no name begins with shpo-')
+    await expect(run('--all', '--prefix', '')).rejects.toThrow('--prefix is empty')
+    await expect(run('--prefix', 'shop-')).rejects.toThrow('need --all')
+  },
+)
 
 test('a directory that is missing, empty or not in UTF-8 is refused', async () => {
   const { db } = nodes[0]!

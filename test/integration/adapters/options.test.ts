@@ -1,6 +1,7 @@
 // Each option with every adapter. test/adapters/orms has the same for the real Knex, Sequelize and
 // TypeORM, which use the connections of `createSqlite3`.
 
+import { clusterOf } from '@quorumlite/cluster'
 import { createSqlite3, type Sqlite3Module, sequelizeOptions } from '@quorumlite/orms'
 import { drizzle } from '@quorumlite/orms/drizzle'
 import { QuorumliteDialect } from '@quorumlite/orms/kysely'
@@ -9,7 +10,8 @@ import { withResolvers } from '@quorumlite/runtime'
 import { Kysely, sql } from 'kysely'
 import type { Database } from 'quorumlite'
 import { createTestDatabase } from 'quorumlite/testing'
-import { afterAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { InlineCluster } from '../../support/inline-cluster.ts'
 
 type Options = NonNullable<Parameters<typeof createSqlite3>[1]>
 /** Resolves with the first value of the first row. */
@@ -150,4 +152,18 @@ describe.each(Object.entries(ADAPTERS))('%s', (_, open) => {
     const failure = await failureOf(run({ timeoutMs: 50 }, 'update wallet set n = 1'))
     expect(failure).toContain('50 ms')
   })
+})
+
+test('with concurrent, a token that may only read has a read-only transaction after a plain BEGIN', async () => {
+  const cluster = await InlineCluster.start({ seed: 1, nodes: 1 })
+  onTestFinished(() => cluster.close())
+  const { access } = clusterOf(await cluster.connect())
+  await cluster.run(access.grant('reader', 'read', 'main'))
+  const { token } = await cluster.run(access.createToken('reader'))
+  const db = await cluster.connect({ token, secret: undefined, concurrent: true })
+  const reading = onConnections(createSqlite3(db)).transaction(async (run) => {
+    expect(await run('select 7')).toBe(7)
+    await expect(run('create table t (n)')).rejects.toThrow()
+  })
+  await cluster.run(reading)
 })

@@ -37,36 +37,42 @@ describe('an outage of the store', () => {
     })
   })
 
-  test('holds at most 64 MiB of commits, and is bridged when the nodes have forgotten the rest', async () => {
-    const world = await ArchivedCluster.start({
-      node: { limits: { commitHistoryMs: 2_000, trailingEntries: 1 } },
-    })
-    const archiver = await world.follow()
-    world.s3.fault = () => 'down'
-    const overwrite = (i: number): string =>
-      `replace into t values (1, printf('%.*c', 4000000, char(${65 + i})))`
-    const first = await world.write('main', overwrite(0))
-    for (let i = 1; i < 26; i++) {
-      await world.cluster.run(world.client.execute(overwrite(i)))
-      await world.wait(1_000)
-    }
-    expect(archiver.status.pendingBytes / 2 ** 20).toSatisfy((mib: number) => mib >= 64 && mib < 69)
-    await world.wait(5_000)
-    await world.cluster.run(world.client.pages({ since: new Map() }).catalog())
-    const last = await world.write('main')
-    world.s3.fault = () => undefined
-    await world.cluster.until(
-      () => (archiver.status.range?.to.index ?? 0) >= last.position.index,
-      'bridge',
-    )
-    expect(archiver.status.gaps).toBe(1)
-    await archiver.stop()
-    const archive = await world.open()
-    expect(await world.restore(archive, 'main', { at: first.position })).toMatchObject({
-      sha256: first.sha256,
-    })
-    expect(await world.restore(archive, 'main')).toMatchObject({ sha256: last.sha256 })
-  })
+  test(
+    'holds at most 64 MiB of commits, and is bridged when the nodes have forgotten the rest',
+    { tags: ['nightly'] },
+    async () => {
+      const world = await ArchivedCluster.start({
+        node: { limits: { commitHistoryMs: 2_000, trailingEntries: 1 } },
+      })
+      const archiver = await world.follow()
+      world.s3.fault = () => 'down'
+      const overwrite = (i: number): string =>
+        `replace into t values (1, printf('%.*c', 4000000, char(${65 + i})))`
+      const first = await world.write('main', overwrite(0))
+      for (let i = 1; i < 26; i++) {
+        await world.cluster.run(world.client.execute(overwrite(i)))
+        await world.wait(1_000)
+      }
+      expect(archiver.status.pendingBytes / 2 ** 20).toSatisfy(
+        (mib: number) => mib >= 64 && mib < 69,
+      )
+      await world.wait(5_000)
+      await world.cluster.run(world.client.pages({ since: new Map() }).catalog())
+      const last = await world.write('main')
+      world.s3.fault = () => undefined
+      await world.cluster.until(
+        () => (archiver.status.range?.to.index ?? 0) >= last.position.index,
+        'bridge',
+      )
+      expect(archiver.status.gaps).toBe(1)
+      await archiver.stop()
+      const archive = await world.open()
+      expect(await world.restore(archive, 'main', { at: first.position })).toMatchObject({
+        sha256: first.sha256,
+      })
+      expect(await world.restore(archive, 'main')).toMatchObject({ sha256: last.sha256 })
+    },
+  )
 
   test('at the start is reported, as are wrong credentials', async () => {
     const world = await ArchivedCluster.start()

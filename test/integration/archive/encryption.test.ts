@@ -10,7 +10,7 @@ import { FakeS3 } from '../../support/fake-s3.ts'
 import { SEED } from '../../support/seed.ts'
 import { ArchivedCluster, type Sample } from './archived-cluster.ts'
 
-const ATTACKS = 400
+const ATTACKS = Number(process.env['QUORUMLITE_ARCHIVE_ATTACKS'] ?? 400)
 const MARKER = 'the-marker-of-a-customer'
 const keys = newArchiveKey()
 

@@ -269,61 +269,67 @@ test('time travel reads a database that is larger than its memory', async () => 
   expect(process.memoryUsage().external - external).toBeLessThan(40e6)
 })
 
-test('the commands archive, list, verify, query, restore and prune', async () => {
-  await using ql = await start('commands')
-  await ql.cluster.access.grant('api', 'read', 'main')
-  await ql.cluster.access.createToken('api')
-  fs.writeFileSync(at('secret'), secret, { mode: 0o600 })
-  const connection = ['-c', ql.node.addresses[0]!, '-s', at('secret'), '--timeout-ms', '120000']
-  const url = at('by-command')
-  const run = async (...args: string[]): Promise<string> => {
-    const { code, out, err } = await quorumlite(...args)
-    expect(code, err).toBe(0)
-    return out
-  }
-  expect(await run('backup', url, ...connection)).toContain('1 database as of')
-  const archiver = spawn(process.execPath, [
-    BIN,
-    'archive',
-    'run',
-    url,
-    '--every',
-    '50ms',
-    ...connection,
-  ])
-  onTestFinished(() => void archiver.kill())
-  await expect.poll(async () => (await ql.cluster.status()).archive?.state, POLL).toBe('following')
-  expect(await run('status', ...connection)).toMatch(
-    /archive: following, .* behind; .*\n.* restores \d/,
-  )
-  await ql.client.createDatabase('shop')
-  const { position } = await ql.database('shop').execute('create table t as select 4711 as a')
-  await ql.database('shop').execute('delete from t')
-  await ql.client.dropDatabase('shop')
-  archiver.kill()
-  expect(await once(archiver, 'exit')).toEqual([0, null])
+test(
+  'the commands archive, list, verify, query, restore and prune',
+  { tags: ['nightly'] },
+  async () => {
+    await using ql = await start('commands')
+    await ql.cluster.access.grant('api', 'read', 'main')
+    await ql.cluster.access.createToken('api')
+    fs.writeFileSync(at('secret'), secret, { mode: 0o600 })
+    const connection = ['-c', ql.node.addresses[0]!, '-s', at('secret'), '--timeout-ms', '120000']
+    const url = at('by-command')
+    const run = async (...args: string[]): Promise<string> => {
+      const { code, out, err } = await quorumlite(...args)
+      expect(code, err).toBe(0)
+      return out
+    }
+    expect(await run('backup', url, ...connection)).toContain('1 database as of')
+    const archiver = spawn(process.execPath, [
+      BIN,
+      'archive',
+      'run',
+      url,
+      '--every',
+      '50ms',
+      ...connection,
+    ])
+    onTestFinished(() => void archiver.kill())
+    await expect
+      .poll(async () => (await ql.cluster.status()).archive?.state, POLL)
+      .toBe('following')
+    expect(await run('status', ...connection)).toMatch(
+      /archive: following, .* behind; .*\n.* restores \d/,
+    )
+    await ql.client.createDatabase('shop')
+    const { position } = await ql.database('shop').execute('create table t as select 4711 as a')
+    await ql.database('shop').execute('delete from t')
+    await ql.client.dropDatabase('shop')
+    archiver.kill()
+    expect(await once(archiver, 'exit')).toEqual([0, null])
 
-  const before = ['--db', 'shop', '--at', `#${position.index}`]
-  expect(await run('archive', 'list', url)).toMatch(/shop .* dropped/)
-  expect((await quorumlite('archive', 'list', `${url}-typo`)).err).toContain('no archive')
-  expect(await run('archive', 'verify', url)).toContain('No damage')
-  expect(await run('archive', 'prune', url, '--keep', '1d')).toContain('deleted 0 objects')
-  expect(await run('sql', '--archive', url, ...before, 'select a from t')).toContain('4711')
-  expect((await quorumlite('sql', '--archive', url, ...before, 'drop table t')).err).toContain(
-    'only be read',
-  )
-  await run('restore', url, ...before, '-o', at('shop.db'))
-  await ql.client.importDatabase('from-file', fs.readFileSync(at('shop.db')))
-  await run('restore', url, ...before, ...connection, '--as', 'added')
-  await run('backup', url, ...connection)
-  expect(await run('archive', 'list', url)).toSatisfy(
-    (it) => /added/.test(it) && !/restoring/.test(it),
-  )
-  for (const name of ['from-file', 'added'])
-    expect(await valuesOf(ql.database(name))).toEqual([4711])
-  expect(await run('restore', url, '--data', at('founded'))).toMatch(
-    /tokens are not valid[^]*api[^]*first node of a new cluster/,
-  )
-  const tooEarly = await quorumlite('restore', url, '--at', '1 day ago', '-o', at('never.db'))
-  expect(tooEarly).toMatchObject({ code: 1, err: expect.stringContaining('NOT_IN_ARCHIVE') })
-})
+    const before = ['--db', 'shop', '--at', `#${position.index}`]
+    expect(await run('archive', 'list', url)).toMatch(/shop .* dropped/)
+    expect((await quorumlite('archive', 'list', `${url}-typo`)).err).toContain('no archive')
+    expect(await run('archive', 'verify', url)).toContain('No damage')
+    expect(await run('archive', 'prune', url, '--keep', '1d')).toContain('deleted 0 objects')
+    expect(await run('sql', '--archive', url, ...before, 'select a from t')).toContain('4711')
+    expect((await quorumlite('sql', '--archive', url, ...before, 'drop table t')).err).toContain(
+      'only be read',
+    )
+    await run('restore', url, ...before, '-o', at('shop.db'))
+    await ql.client.importDatabase('from-file', fs.readFileSync(at('shop.db')))
+    await run('restore', url, ...before, ...connection, '--as', 'added')
+    await run('backup', url, ...connection)
+    expect(await run('archive', 'list', url)).toSatisfy(
+      (it) => /added/.test(it) && !/restoring/.test(it),
+    )
+    for (const name of ['from-file', 'added'])
+      expect(await valuesOf(ql.database(name))).toEqual([4711])
+    expect(await run('restore', url, '--data', at('founded'))).toMatch(
+      /tokens are not valid[^]*api[^]*first node of a new cluster/,
+    )
+    const tooEarly = await quorumlite('restore', url, '--at', '1 day ago', '-o', at('never.db'))
+    expect(tooEarly).toMatchObject({ code: 1, err: expect.stringContaining('NOT_IN_ARCHIVE') })
+  },
+)

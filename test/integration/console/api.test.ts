@@ -195,32 +195,36 @@ test('streams of events fit their description', async () => {
   ).toMatchObject({ rows: [['first']] })
 })
 
-test('a fleet is described and changed, and its archive has the databases of all clusters', async () => {
-  await using world = await ServedFleet.prepare()
-  const archive = { url: join(world.directory, 'archive'), every: '100ms' }
-  for (const cluster of ['c1', 'c2']) await world.open(cluster, { archive })
-  await world.untilServing(2)
-  const token = await world.tokenFor('admin', '*')
-  const ask = <T>(request: string, body?: object) =>
-    call<T>(token, request, body, world.urlOf('c2'))
-  const entries = async () =>
-    (await ask<Resources['archive']>('GET /archive')).databases.filter(
-      ({ name }) => name === 'shop',
-    )
-  const states = async () => (await entries()).map(({ state }) => state).toSorted()
-  await world.create('shop', 'c1')
-  await expect.poll(states).toEqual(['current'])
-  expect(await ask('POST /fleet/moves', { database: 'shop', to: 'c2' })).toEqual({})
-  await expect.poll(states).toEqual(['current', 'moved'])
-  const { id } = (await entries()).find(({ state }) => state === 'moved')!
-  expect(await ask('POST /archive/restores', { id, as: 'earlier' })).toHaveProperty('at')
-  expect(await world.fleet.database('earlier').query('select * from t')).toEqual([])
+test(
+  'a fleet is described and changed, and its archive has the databases of all clusters',
+  { tags: ['nightly'] },
+  async () => {
+    await using world = await ServedFleet.prepare()
+    const archive = { url: join(world.directory, 'archive'), every: '100ms' }
+    for (const cluster of ['c1', 'c2']) await world.open(cluster, { archive })
+    await world.untilServing(2)
+    const token = await world.tokenFor('admin', '*')
+    const ask = <T>(request: string, body?: object) =>
+      call<T>(token, request, body, world.urlOf('c2'))
+    const entries = async () =>
+      (await ask<Resources['archive']>('GET /archive')).databases.filter(
+        ({ name }) => name === 'shop',
+      )
+    const states = async () => (await entries()).map(({ state }) => state).toSorted()
+    await world.create('shop', 'c1')
+    await expect.poll(states).toEqual(['current'])
+    expect(await ask('POST /fleet/moves', { database: 'shop', to: 'c2' })).toEqual({})
+    await expect.poll(states).toEqual(['current', 'moved'])
+    const { id } = (await entries()).find(({ state }) => state === 'moved')!
+    expect(await ask('POST /archive/restores', { id, as: 'earlier' })).toHaveProperty('at')
+    expect(await world.fleet.database('earlier').query('select * from t')).toEqual([])
 
-  expect(await ask('PUT /fleet/policy', { balance: 'off' })).toEqual({})
-  expect(await ask('PUT /fleet/clusters/c2', { state: 'serving' })).toEqual({})
-  expect(await ask('GET /fleet')).toMatchObject({ balance: 'off', moves: [{ database: 'shop' }] })
-  expect(await ask('GET /fleet/plan')).toEqual({ moves: [], obstacles: [] })
-})
+    expect(await ask('PUT /fleet/policy', { balance: 'off' })).toEqual({})
+    expect(await ask('PUT /fleet/clusters/c2', { state: 'serving' })).toEqual({})
+    expect(await ask('GET /fleet')).toMatchObject({ balance: 'off', moves: [{ database: 'shop' }] })
+    expect(await ask('GET /fleet/plan')).toEqual({ moves: [], obstacles: [] })
+  },
+)
 
 test('the tests above have called every operation', () => {
   const all = Object.values(description.paths).flatMap((operations) => Object.values(operations))

@@ -286,33 +286,37 @@ describe('tenants', () => {
     })
   })
 
-  test('one that fails stops no other, and tables of the user are not touched', async () => {
-    await query('create table mine as select 7 as n')
-    const schema = 'create table t (n int); insert into t values (1)'
-    const [off, clash, good] = [
-      await create('a', schema, false),
-      await create('b', `${schema}; create table MINE (n int)`),
-      await create('c', schema),
-    ]
-    await expect(syncToDuckDB(client, duckdb, { databases })).rejects.toMatchObject({
-      code: 'CHANGES_NOT_ENABLED',
-      message: expect.stringContaining(`'${off.name}' (and 1 more)`),
-      hint: expect.stringContaining('enableChanges: true'),
-    })
-    expect(await query('select tenant from t')).toEqual([[good.name]])
+  test(
+    'one that fails stops no other, and tables of the user are not touched',
+    { tags: ['nightly'] },
+    async () => {
+      await query('create table mine as select 7 as n')
+      const schema = 'create table t (n int); insert into t values (1)'
+      const [off, clash, good] = [
+        await create('a', schema, false),
+        await create('b', `${schema}; create table MINE (n int)`),
+        await create('c', schema),
+      ]
+      await expect(syncToDuckDB(client, duckdb, { databases })).rejects.toMatchObject({
+        code: 'CHANGES_NOT_ENABLED',
+        message: expect.stringContaining(`'${off.name}' (and 1 more)`),
+        hint: expect.stringContaining('enableChanges: true'),
+      })
+      expect(await query('select tenant from t')).toEqual([[good.name]])
 
-    await using sync = await syncToDuckDB(client, duckdb, { databases, follow: true, onWarning })
-    await sync.waitFor((await good.execute('delete from t')).position, { database: good.name })
-    await enableChanges(off)
-    await expect(sync.waitFor()).rejects.toMatchObject({ code: 'DUCKDB_FAILED' })
-    expect(await query('select tenant from t')).toEqual([[off.name]])
-    expect(await query('from mine')).toEqual([[7]])
-    expect(warnings.map(({ database }) => database)).toEqual([off.name, clash.name])
+      await using sync = await syncToDuckDB(client, duckdb, { databases, follow: true, onWarning })
+      await sync.waitFor((await good.execute('delete from t')).position, { database: good.name })
+      await enableChanges(off)
+      await expect(sync.waitFor()).rejects.toMatchObject({ code: 'DUCKDB_FAILED' })
+      expect(await query('select tenant from t')).toEqual([[off.name]])
+      expect(await query('from mine')).toEqual([[7]])
+      expect(warnings.map(({ database }) => database)).toEqual([off.name, clash.name])
 
-    await query('drop table mine')
-    await expect.poll(() => sync.status.failed).toEqual([])
-    await expectCopied(off, clash, good)
-  })
+      await query('drop table mine')
+      await expect.poll(() => sync.status.failed).toEqual([])
+      await expectCopied(off, clash, good)
+    },
+  )
 })
 
 describe('the life of a copy', () => {

@@ -106,37 +106,41 @@ test('close waits for the answer, so that the next process sends nothing twice',
   expect(requests.map((it) => it.values)).toEqual([[1], [2]])
 })
 
-test('a message is repeated with growing pauses, and its error is visible until it is accepted', async () => {
-  const { cluster, db, run, requests, errors, receiver, start, insert, until } = await setUp()
-  await start({ timeoutMs: 1000 })
-  await start({ timeoutMs: 1000 })
-  receiver.answer = () => Promise.resolve(new Response(null, { status: 302 }))
-  await insert(1)
-  await until(6)
-  await insert(2)
-  const pause = (i: number): number => requests[i]!.atMs - requests[i - 1]!.atMs
-  expect(pause(5)).toBeGreaterThan(4 * pause(1))
-  receiver.answer = () =>
-    Promise.resolve(new Response(null, { status: 429, headers: { 'retry-after': '200' } }))
-  await until(7)
-  receiver.answer = never
-  await until(8)
-  expect(pause(7)).toBeGreaterThan(200_000)
-  await cluster.clock.advance(1100)
-  const message = 'there was no answer within 1000 ms'
-  expect(await run(listWebhooks(db))).toMatchObject([
-    { name: 'search', error: { message, attempts: 8 } },
-  ])
-  expect(errors[0]).toMatchObject({
-    code: 'DELIVERY_DELAYED',
-    message: expect.stringContaining('status 302') as string,
-  })
-  receiver.answer = () => Promise.resolve(new Response())
-  await until(10)
-  expect(new Set(requests.slice(0, 9).map(({ process, body }) => process + body)).size).toBe(1)
-  expect(requests[9]!.values).toEqual([2])
-  expect((await run(listWebhooks(db)))[0]!.error).toBeUndefined()
-})
+test(
+  'a message is repeated with growing pauses, and its error is visible until it is accepted',
+  { tags: ['nightly'] },
+  async () => {
+    const { cluster, db, run, requests, errors, receiver, start, insert, until } = await setUp()
+    await start({ timeoutMs: 1000 })
+    await start({ timeoutMs: 1000 })
+    receiver.answer = () => Promise.resolve(new Response(null, { status: 302 }))
+    await insert(1)
+    await until(6)
+    await insert(2)
+    const pause = (i: number): number => requests[i]!.atMs - requests[i - 1]!.atMs
+    expect(pause(5)).toBeGreaterThan(4 * pause(1))
+    receiver.answer = () =>
+      Promise.resolve(new Response(null, { status: 429, headers: { 'retry-after': '200' } }))
+    await until(7)
+    receiver.answer = never
+    await until(8)
+    expect(pause(7)).toBeGreaterThan(200_000)
+    await cluster.clock.advance(1100)
+    const message = 'there was no answer within 1000 ms'
+    expect(await run(listWebhooks(db))).toMatchObject([
+      { name: 'search', error: { message, attempts: 8 } },
+    ])
+    expect(errors[0]).toMatchObject({
+      code: 'DELIVERY_DELAYED',
+      message: expect.stringContaining('status 302') as string,
+    })
+    receiver.answer = () => Promise.resolve(new Response())
+    await until(10)
+    expect(new Set(requests.slice(0, 9).map(({ process, body }) => process + body)).size).toBe(1)
+    expect(requests[9]!.values).toEqual([2])
+    expect((await run(listWebhooks(db)))[0]!.error).toBeUndefined()
+  },
+)
 
 test('it ends with its client, also within a pause', async () => {
   const { cluster, receiver, start, insert, until } = await setUp()

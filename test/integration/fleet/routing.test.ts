@@ -111,28 +111,32 @@ test('without the home, databases elsewhere work, even for a new client', async 
   await run(fleet.createDatabase('b'))
 })
 
-test('a global database can be attached anywhere, and shows every acknowledged write', async () => {
-  const { world, fleet, run, codeOf, create, copiesOf } = await startFleet({ clusters: 3 })
-  await create('plans', 'c1')
-  await create('a', 'c2')
-  const reader = await world.connect()
-  const count = (): Promise<unknown> =>
-    reader.database('a').query('select count(*) n from app.t', [], { attach: { app: 'plans' } })
-  expect(await codeOf(count())).toBe('DATABASES_APART')
-  await run(fleet.setGlobal('plans', true))
-  let n = 0
-  for (const cluster of ['c1', 'c3', 'c2', 'c1']) {
-    await run(fleet.move('plans', cluster))
-    for (const bytes of [1, 3_000_000, 1]) {
-      await run(fleet.database('plans').execute('insert into t values (randomblob(?))', [bytes]))
-      expect(await run(count())).toEqual([{ n: ++n }])
+test(
+  'a global database can be attached anywhere, and shows every acknowledged write',
+  { tags: ['nightly'] },
+  async () => {
+    const { world, fleet, run, codeOf, create, copiesOf } = await startFleet({ clusters: 3 })
+    await create('plans', 'c1')
+    await create('a', 'c2')
+    const reader = await world.connect()
+    const count = (): Promise<unknown> =>
+      reader.database('a').query('select count(*) n from app.t', [], { attach: { app: 'plans' } })
+    expect(await codeOf(count())).toBe('DATABASES_APART')
+    await run(fleet.setGlobal('plans', true))
+    let n = 0
+    for (const cluster of ['c1', 'c3', 'c2', 'c1']) {
+      await run(fleet.move('plans', cluster))
+      for (const bytes of [1, 3_000_000, 1]) {
+        await run(fleet.database('plans').execute('insert into t values (randomblob(?))', [bytes]))
+        expect(await run(count())).toEqual([{ n: ++n }])
+      }
     }
-  }
-  await run(fleet.setGlobal('plans', false))
-  await world.until(() => copiesOf('plans').length === 1, 'end of the mirrors', 300_000)
-  expect(await codeOf(count())).toBe('DATABASES_APART')
-  expect(world.problems).toEqual([])
-})
+    await run(fleet.setGlobal('plans', false))
+    await world.until(() => copiesOf('plans').length === 1, 'end of the mirrors', 300_000)
+    expect(await codeOf(count())).toBe('DATABASES_APART')
+    expect(world.problems).toEqual([])
+  },
+)
 
 test.each(['is drained', 'has a mirror that lags', 'is down'] as const)(
   'a read with a global database follows its database from a cluster that %s',

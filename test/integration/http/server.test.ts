@@ -130,53 +130,57 @@ describe('limits', () => {
   })
 })
 
-test('a write without an answer is reported as unknown, never as failed or rolled back', async () => {
-  let isDeaf = false
-  const createTransport = async (): Promise<Dialer> => {
-    const transport = await openLibp2pTransport()
-    return {
-      peerId: transport.peerId,
-      close: () => transport.close(),
-      async open(...args) {
-        const channel = await transport.open(...args)
-        const onFrame = channel.onFrame.bind(channel)
-        channel.onFrame = (listener) =>
-          onFrame(listener && ((frame) => void (isDeaf || listener(frame))))
-        return channel
-      },
+test(
+  'a write without an answer is reported as unknown, never as failed or rolled back',
+  { tags: ['nightly'] },
+  async () => {
+    let isDeaf = false
+    const createTransport = async (): Promise<Dialer> => {
+      const transport = await openLibp2pTransport()
+      return {
+        peerId: transport.peerId,
+        close: () => transport.close(),
+        async open(...args) {
+          const channel = await transport.open(...args)
+          const onFrame = channel.onFrame.bind(channel)
+          channel.onFrame = (listener) =>
+            onFrame(listener && ((frame) => void (isDeaf || listener(frame))))
+          return channel
+        },
+      }
     }
-  }
-  await fixture.ql.client.copyDatabase('main', 'second')
-  const url = await serve({ createTransport, limits: { timeoutMs: 2000 } })
-  const insert = 'insert into t values (1)'
-  const open = new HranaStream(`${url}/d/second`, token)
-  await new HranaStream(url, token).run(insert)
-  await open.run('begin', insert)
-  isDeaf = true
-  const answers = await Promise.all([
-    new HranaStream(url, token).run(insert, CLOSE),
-    new HranaStream(url, token).run(transactionOf(insert, insert), CLOSE),
-    open.run('commit', 'rollback', 'commit'),
-    ...['', '?transaction'].map(async (flags) => {
-      const response = await send(`${url}/db/execute${flags}`, token, [insert])
-      return [response.status, await response.json()]
-    }),
-  ])
-  const unknown = 'OUTCOME_UNKNOWN'
-  const ofRqlite = [
-    409,
-    { results: [], code: unknown, error: expect.stringContaining('may have been committed') },
-  ]
-  expect(answers).toEqual([
-    [unknown, 'ok'],
-    [unknown, 'ok'],
-    [unknown, unknown, 'SQLITE_ERROR'],
-    ofRqlite,
-    ofRqlite,
-  ])
-  expect([await count(), await count('second')]).toEqual([6, 1])
-  isDeaf = false
-})
+    await fixture.ql.client.copyDatabase('main', 'second')
+    const url = await serve({ createTransport, limits: { timeoutMs: 2000 } })
+    const insert = 'insert into t values (1)'
+    const open = new HranaStream(`${url}/d/second`, token)
+    await new HranaStream(url, token).run(insert)
+    await open.run('begin', insert)
+    isDeaf = true
+    const answers = await Promise.all([
+      new HranaStream(url, token).run(insert, CLOSE),
+      new HranaStream(url, token).run(transactionOf(insert, insert), CLOSE),
+      open.run('commit', 'rollback', 'commit'),
+      ...['', '?transaction'].map(async (flags) => {
+        const response = await send(`${url}/db/execute${flags}`, token, [insert])
+        return [response.status, await response.json()]
+      }),
+    ])
+    const unknown = 'OUTCOME_UNKNOWN'
+    const ofRqlite = [
+      409,
+      { results: [], code: unknown, error: expect.stringContaining('may have been committed') },
+    ]
+    expect(answers).toEqual([
+      [unknown, 'ok'],
+      [unknown, 'ok'],
+      [unknown, unknown, 'SQLITE_ERROR'],
+      ofRqlite,
+      ofRqlite,
+    ])
+    expect([await count(), await count('second')]).toEqual([6, 1])
+    isDeaf = false
+  },
+)
 
 describe('listening', () => {
   const path = (name: string): string => join(fixture.directory, name)

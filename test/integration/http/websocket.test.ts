@@ -218,27 +218,33 @@ describe('the protocol', () => {
     ])
   })
 
-  test('it outlasts its leader: an open transaction is lost whole, and other writes run once', async () => {
-    await using cluster = await ProcessCluster.start(3, () => ({ args: ['--http', '127.0.0.1:0'] }))
-    const client = await cluster.connect()
-    await client.execute('create table t (n)')
-    const { access } = clusterOf(client)
-    await access.grant('app', 'write', 'main')
-    const { token: jwt } = await access.createToken('app')
-    const leader = await cluster.leader(client)
-    const peer = await Peer.logIn(cluster.nodes.at(leader - 1)!.ready.http!, jwt)
-    await peer.run('begin')
-    expect(await peer.run('insert into t values (100)')).toBe('ok')
-    const waiting = Array.from({ length: 5 }, () => peer.run('insert into t values (1)', 2))
-    await cluster.nodes[leader]!.kill()
-    const rest = ['insert into t values (200)', 'insert into t values (400)', 'commit']
-    const outcomes = await Promise.all(
-      [...rest, 'insert into t values (10)'].map((sql) => peer.run(sql)),
-    )
-    expect(outcomes).toEqual([...rest.map(() => 'TRANSACTION_LOST'), 'ok'])
-    expect(new Set(await Promise.all(waiting))).toEqual(new Set(['ok']))
-    expect(await peer.run('select sum(n) from t')).toBe('15')
-  })
+  test(
+    'it outlasts its leader: an open transaction is lost whole, and other writes run once',
+    { tags: ['nightly'] },
+    async () => {
+      await using cluster = await ProcessCluster.start(3, () => ({
+        args: ['--http', '127.0.0.1:0'],
+      }))
+      const client = await cluster.connect()
+      await client.execute('create table t (n)')
+      const { access } = clusterOf(client)
+      await access.grant('app', 'write', 'main')
+      const { token: jwt } = await access.createToken('app')
+      const leader = await cluster.leader(client)
+      const peer = await Peer.logIn(cluster.nodes.at(leader - 1)!.ready.http!, jwt)
+      await peer.run('begin')
+      expect(await peer.run('insert into t values (100)')).toBe('ok')
+      const waiting = Array.from({ length: 5 }, () => peer.run('insert into t values (1)', 2))
+      await cluster.nodes[leader]!.kill()
+      const rest = ['insert into t values (200)', 'insert into t values (400)', 'commit']
+      const outcomes = await Promise.all(
+        [...rest, 'insert into t values (10)'].map((sql) => peer.run(sql)),
+      )
+      expect(outcomes).toEqual([...rest.map(() => 'TRANSACTION_LOST'), 'ok'])
+      expect(new Set(await Promise.all(waiting))).toEqual(new Set(['ok']))
+      expect(await peer.run('select sum(n) from t')).toBe('15')
+    },
+  )
 
   test('a request that offers another upgrade, as Java does, is answered over HTTP', async () => {
     const body = '{"stmt":{"sql":"select 42"}}'

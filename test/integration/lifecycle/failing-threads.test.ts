@@ -15,7 +15,6 @@ vi.mock('@quorumlite/runtime', async (importOriginal) => {
 })
 
 afterEach(() => {
-  vi.useRealTimers()
   vi.restoreAllMocks()
 })
 
@@ -65,10 +64,10 @@ test('a thread of the archiver that does not end is terminated, and the archive 
   const archiver = new NodeArchiver({ url: 'archive' }, { dataDir: 'data' })
   archiver.attach(node as never)
   await once(process, 'worker')
-  vi.useFakeTimers({ toFake: ['setTimeout'] })
+  const setTimer = vi.spyOn(systemClock, 'setTimer')
   const aborted = archiver.abort()
-  vi.runOnlyPendingTimers()
-  vi.useRealTimers()
+  const [, expire] = setTimer.mock.lastCall!
+  expire()
   await aborted
   expect(await archiver.close(0)).toMatchObject({
     code: 'ARCHIVE_INCOMPLETE',

@@ -117,17 +117,20 @@ describe.each([
     expect(await logOf(db)).toEqual([1, 2, 3])
   })
 
-  test('a migration is not repeated if the other migrator commits it at the last moment', async () => {
-    const db = await createDatabase()
-    await migrate(db, orm.folder(steps(1)))
-    const batch = db.batch.bind(db)
-    using _spy = vi.spyOn(db, 'batch').mockImplementationOnce(async (...args) => {
-      await batch([...orm.record(step(2)), step(2).text])
-      return batch(...args)
-    })
-    expect((await migrate(db, orm.folder(steps(1, 2, 3)))).applied).toHaveLength(1)
-    expect(await logOf(db)).toEqual([1, 2, 3])
-  })
+  test.each([{}, { baseline: 'none' }])(
+    'with %j, a migration is not repeated if the other migrator commits it at the last moment',
+    async (options) => {
+      const db = await createDatabase()
+      await migrate(db, orm.folder(steps(1)))
+      const batch = db.batch.bind(db)
+      using _spy = vi.spyOn(db, 'batch').mockImplementationOnce(async (...args) => {
+        await batch([...orm.record(step(2)), step(2).text])
+        return batch(...args)
+      })
+      expect((await migrate(db, orm.folder(steps(1, 2, 3)), options)).applied).toHaveLength(1)
+      expect(await logOf(db)).toEqual([1, 2, 3])
+    },
+  )
 
   test('the table of the ORM also gets what `migrate` of 0.4.0 has applied', async () => {
     const db = await createDatabase()
@@ -195,13 +198,15 @@ describe('Prisma', () => {
   test.each([
     ['was not finished', 'finished_at = null'],
     ['not among the given ones', "migration_name = '0001_renamed'"],
+    ['not among the given ones', "migration_name = '0_init'"],
   ])('a record is refused: %s', async (message, change) => {
     const db = await createDatabase()
     await applyAsAdapter(db, PRISMA, steps(1))
     await db.execute(`update _prisma_migrations set ${change}`)
     await expect(migrate(db, PRISMA.folder(steps(1, 2)))).rejects.toThrow(message)
     await migrate(db, PRISMA.folder(steps(1, 2)), { baseline: '0001_step' })
-    expect(await logOf(db)).toEqual([1, 2])
+    await migrate(db, PRISMA.folder(steps(1, 2, 3)))
+    expect(await logOf(db)).toEqual([1, 2, 3])
   })
 
   test('the records of squashed migrations are no obstacle', async () => {

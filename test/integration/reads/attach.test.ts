@@ -156,93 +156,100 @@ describe('a read with attach', () => {
   })
 })
 
-test(`two databases that are updated in turn show only states of the log, with ${KILLS} killed leaders`, async () => {
-  await using cluster = await ProcessCluster.start()
-  const [writer, reader] = [
-    await cluster.connect({ timeoutMs: 60_000 }),
-    await cluster.connect({ timeoutMs: 60_000 }),
-  ]
-  await fill(writer)
-  const nodeIds = writer.members.map(({ nodeId }) => nodeId)
-  const random = new SeededRandom(SEED)
-  let [isRunning, acknowledged, reads] = [true, 0, 0]
-  const write = async (): Promise<void> => {
-    for (let n = 1; isRunning; acknowledged = n++)
-      for (const name of ['main', 'tenant-7'])
-        await writer
-          .database(name)
-          .execute('update t set n = ?, filler = randomblob(?)', [n, random.pick([10, 10, 50_000])])
-  }
-  // Commits may be published between the reads of both databases.
-  const pause =
-    '(with recursive c(i) as (select 1 union all select i + 1 from c limit 2000) select max(i) from c)'
-  const text = `select (select n from t) as a, ${pause}, (select n from other.t) as b`
-  const readOnce = async (consistency: ConsistencyLevel): Promise<void> => {
-    const floor = consistency === 'stale' ? 0 : acknowledged
-    const options = {
-      attach,
-      consistency,
-      position: writer.position!,
-      readFrom: random.pick(nodeIds),
-      timeoutMs: 1_000,
+test(
+  `two databases that are updated in turn show only states of the log, with ${KILLS} killed leaders`,
+  { tags: ['nightly'] },
+  async () => {
+    await using cluster = await ProcessCluster.start()
+    const [writer, reader] = [
+      await cluster.connect({ timeoutMs: 60_000 }),
+      await cluster.connect({ timeoutMs: 60_000 }),
+    ]
+    await fill(writer)
+    const nodeIds = writer.members.map(({ nodeId }) => nodeId)
+    const random = new SeededRandom(SEED)
+    let [isRunning, acknowledged, reads] = [true, 0, 0]
+    const write = async (): Promise<void> => {
+      for (let n = 1; isRunning; acknowledged = n++)
+        for (const name of ['main', 'tenant-7'])
+          await writer
+            .database(name)
+            .execute('update t set n = ?, filler = randomblob(?)', [
+              n,
+              random.pick([10, 10, 50_000]),
+            ])
     }
-    type Pair = { a: number; b: number }
-    const [{ a, b }] = random.chance(0.7)
-      ? ((await reader.query<Pair>(text, [], options)) as unknown as [Pair])
-      : await reader.transaction(
-          async (tx) =>
-            [
-              {
-                ...(await tx.query<Pair>('select n as a from t'))[0]!,
-                ...(await tx.query<Pair>('select n as b from other.t'))[0]!,
-              },
-            ] as const,
-          { ...options, readOnly: true },
-        )
-    expect([0, 1]).toContain(a - b)
-    expect(b).toBeGreaterThanOrEqual(floor)
-    reads++
-  }
-  const read = async (consistency: ConsistencyLevel): Promise<void> => {
-    while (isRunning)
-      await readOnce(consistency).catch((error: unknown) => {
-        // The node that it names may be down.
-        if (!(error instanceof QuorumliteError && error.retryable)) throw error
-      })
-  }
-  for (const nodeId of nodeIds) await writer.query('select 1', [], { readFrom: nodeId })
-  const levels = ['linearizable', 'session', 'stale', 'stale', 'stale', 'stale'] as const
-  const running = Promise.all([write(), ...levels.map(read)])
-  const work = async (readCount: number): Promise<void> => {
-    const [writesDue, readsDue] = [acknowledged + 50, reads + readCount]
-    const done = async (): Promise<void> => {
-      await expect.poll(() => acknowledged >= writesDue && reads >= readsDue).toBe(true)
+    // Commits may be published between the reads of both databases.
+    const pause =
+      '(with recursive c(i) as (select 1 union all select i + 1 from c limit 2000) select max(i) from c)'
+    const text = `select (select n from t) as a, ${pause}, (select n from other.t) as b`
+    const readOnce = async (consistency: ConsistencyLevel): Promise<void> => {
+      const floor = consistency === 'stale' ? 0 : acknowledged
+      const options = {
+        attach,
+        consistency,
+        position: writer.position!,
+        readFrom: random.pick(nodeIds),
+        timeoutMs: 1_000,
+      }
+      type Pair = { a: number; b: number }
+      const [{ a, b }] = random.chance(0.7)
+        ? ((await reader.query<Pair>(text, [], options)) as unknown as [Pair])
+        : await reader.transaction(
+            async (tx) =>
+              [
+                {
+                  ...(await tx.query<Pair>('select n as a from t'))[0]!,
+                  ...(await tx.query<Pair>('select n as b from other.t'))[0]!,
+                },
+              ] as const,
+            { ...options, readOnly: true },
+          )
+      expect([0, 1]).toContain(a - b)
+      expect(b).toBeGreaterThanOrEqual(floor)
+      reads++
     }
-    await Promise.race([running, done()])
-  }
-  try {
-    for (let round = 0; round < KILLS; round++) {
+    const read = async (consistency: ConsistencyLevel): Promise<void> => {
+      while (isRunning)
+        await readOnce(consistency).catch((error: unknown) => {
+          // The node that it names may be down.
+          if (!(error instanceof QuorumliteError && error.retryable)) throw error
+        })
+    }
+    for (const nodeId of nodeIds) await writer.query('select 1', [], { readFrom: nodeId })
+    const levels = ['linearizable', 'session', 'stale', 'stale', 'stale', 'stale'] as const
+    const running = Promise.all([write(), ...levels.map(read)])
+    const work = async (readCount: number): Promise<void> => {
+      const [writesDue, readsDue] = [acknowledged + 50, reads + readCount]
+      const done = async (): Promise<void> => {
+        await expect.poll(() => acknowledged >= writesDue && reads >= readsDue).toBe(true)
+      }
+      await Promise.race([running, done()])
+    }
+    try {
+      for (let round = 0; round < KILLS; round++) {
+        await work(300)
+        const leader = await cluster.leader(writer)
+        await cluster.nodes[leader]!.kill()
+        await work(0)
+        await cluster.startNode(leader)
+      }
       await work(300)
-      const leader = await cluster.leader(writer)
-      await cluster.nodes[leader]!.kill()
-      await work(0)
-      await cluster.startNode(leader)
+    } finally {
+      isRunning = false
     }
-    await work(300)
-  } finally {
-    isRunning = false
-  }
-  await running
-  console.log(`${reads} reads of ${2 * acknowledged} commits`)
+    await running
+    console.log(`${reads} reads of ${2 * acknowledged} commits`)
 
-  const connection = ['--connect', cluster.addresses[0]!, '--secret', cluster.secretFile]
-  const output = await runCommand(
-    'sql',
-    ...connection,
-    '--json',
-    '--attach',
-    'other=tenant-7',
-    BOTH,
-  )
-  expect(JSON.parse(output)).toMatchObject({ rows: [[acknowledged, acknowledged]] })
-})
+    const connection = ['--connect', cluster.addresses[0]!, '--secret', cluster.secretFile]
+    const output = await runCommand(
+      'sql',
+      ...connection,
+      '--json',
+      '--attach',
+      'other=tenant-7',
+      BOTH,
+    )
+    expect(JSON.parse(output)).toMatchObject({ rows: [[acknowledged, acknowledged]] })
+  },
+)

@@ -35,35 +35,43 @@ test('a service reads its own copy while it writes', async () => {
 
 const POINTS = fileURLToPath(new URL('../../support/point-reads.js', import.meta.url))
 
-test('reads by key see acknowledged writes, and do not wait for the SQL worker', async () => {
-  const { stdout } = await promisify(execFile)(process.execPath, [
-    POINTS,
-    join(directory, 'points'),
-  ])
-  const { beside, ...seen } = JSON.parse(stdout) as { beside: number }
-  expect(seen).toEqual({ wrong: 0, uncovered: 0, hasSeen: true })
-  // If reads waited for the five statements, there would be at most one read for each.
-  expect(beside).toBeGreaterThan(5)
-})
+test(
+  'reads by key see acknowledged writes, and do not wait for the SQL worker',
+  { tags: ['nightly'] },
+  async () => {
+    const { stdout } = await promisify(execFile)(process.execPath, [
+      POINTS,
+      join(directory, 'points'),
+    ])
+    const { beside, ...seen } = JSON.parse(stdout) as { beside: number }
+    expect(seen).toEqual({ wrong: 0, uncovered: 0, hasSeen: true })
+    // If reads waited for the five statements, there would be at most one read for each.
+    expect(beside).toBeGreaterThan(5)
+  },
+)
 
 const LITTLE = fileURLToPath(new URL('../../support/little-page-memory.js', import.meta.url))
 
-test('all threads read pages that are only on disk, and data that fits ends up in memory', async () => {
-  const { stdout } = await promisify(execFile)(process.execPath, [
-    LITTLE,
-    join(directory, 'little'),
-  ])
-  const thrice = (sum: number): object[] => Array.from({ length: 3 }, () => ({ n: 1_000, sum }))
-  expect(JSON.parse(stdout)).toEqual({
-    main: thrice(1_050),
-    fork: thrice(1_000),
-    byKey: 200,
-    isBounded: true,
-    atStart: 0,
-    restarted: thrice(1_050),
-    dropped: 'UNAVAILABLE',
-  })
-})
+test(
+  'all threads read pages that are only on disk, and data that fits ends up in memory',
+  { tags: ['nightly'] },
+  async () => {
+    const { stdout } = await promisify(execFile)(process.execPath, [
+      LITTLE,
+      join(directory, 'little'),
+    ])
+    const thrice = (sum: number): object[] => Array.from({ length: 3 }, () => ({ n: 1_000, sum }))
+    expect(JSON.parse(stdout)).toEqual({
+      main: thrice(1_050),
+      fork: thrice(1_000),
+      byKey: 200,
+      isBounded: true,
+      atStart: 0,
+      restarted: thrice(1_050),
+      dropped: 'UNAVAILABLE',
+    })
+  },
+)
 
 const IN_PROCESS = fileURLToPath(new URL('../../support/in-process-reads.js', import.meta.url))
 

@@ -371,21 +371,25 @@ describe('a leader that loses power during a checkpoint, and restarts with only 
     await expectCaughtUp()
   })
 
-  test('sends a snapshot if the log ends within a fragmented commit', async () => {
-    let writing: Promise<unknown> = Promise.resolve()
-    const steps = await loseAtSteps(2, async () => {
-      await writing
-      await client.execute('update t set b = randomblob(3000) where a < 20')
-      const checkpoint = replica(leader).checkpoint()
-      writing = client.execute(
-        'replace into t with recursive n (k) as (values (2000) union all select k + 1 from n where k < 2020) ' +
-          'select k, randomblob(3000) from n',
-      )
-      await checkpoint
-    })
-    expect(steps).toBeGreaterThan(10)
-    await cluster.run(writing)
-    await cluster.startNode(lagging)
-    await expectCaughtUp()
-  })
+  test(
+    'sends a snapshot if the log ends within a fragmented commit',
+    { tags: ['nightly'] },
+    async () => {
+      let writing: Promise<unknown> = Promise.resolve()
+      const steps = await loseAtSteps(2, async () => {
+        await writing
+        await client.execute('update t set b = randomblob(3000) where a < 20')
+        const checkpoint = replica(leader).checkpoint()
+        writing = client.execute(
+          'replace into t with recursive n (k) as (values (2000) union all select k + 1 from n where k < 2020) ' +
+            'select k, randomblob(3000) from n',
+        )
+        await checkpoint
+      })
+      expect(steps).toBeGreaterThan(10)
+      await cluster.run(writing)
+      await cluster.startNode(lagging)
+      await expectCaughtUp()
+    },
+  )
 })

@@ -2,6 +2,7 @@ import type { Client } from '@quorumlite/client'
 import type { CrashLoss } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
+import { crashSteps } from '../../support/seed.ts'
 
 // Crashes a node at every single step of its disk: before a write, before a sync, and after a sync
 // that was not reported yet. Acknowledged writes must be there afterwards, exactly once. Others may
@@ -73,7 +74,7 @@ test.each<CrashLoss>(['all', 'none'])(
     const golden = await live(await start(), 0, loss)
     expect(golden.acknowledged.size).toBe(WRITES)
     expect(golden.steps).toBeGreaterThan(75)
-    for (let crashAt = 1; crashAt <= golden.steps; crashAt++) {
+    for (const crashAt of crashSteps(golden.steps)) {
       const { acknowledged } = await live(await start(), crashAt, loss)
       expect(acknowledged.size, `crash at step ${crashAt}`).toBe(WRITES)
     }

@@ -3,6 +3,7 @@ import { openStorage } from '@quorumlite/storage'
 import type { CrashLoss } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
+import { crashSteps } from '../../support/seed.ts'
 
 // Crashes a node at every single step of its disk while databases are created, copied, changed and
 // dropped, with checkpoints in between. The client continues after the crash. The result must be
@@ -90,7 +91,7 @@ test.each<CrashLoss>(['all', 'none'])(
   async (loss) => {
     const steps = await live(0, loss)
     expect(steps).toBeGreaterThan(80)
-    for (let crashAt = 1; crashAt <= steps; crashAt++) {
+    for (const crashAt of crashSteps(steps)) {
       await live(crashAt, loss).catch((cause: unknown) => {
         throw new Error(`crash at step ${crashAt} of ${steps}`, { cause })
       })

@@ -136,38 +136,46 @@ test('a node with a reserve refuses writes early, serves reads, and accepts writ
   expect((await verifyDirectory(dataDir)).findings).toEqual([])
 })
 
-test('a node without a reserve fails when the disk is full, and has all acknowledged writes after a restart', async () => {
-  const limits = { diskReserveBytes: 0, checkpointLogBytes: 4 * MIB, statementTimeLimitMs: 60_000 }
-  const node = await open({ dataDir, bootstrap: true, threads: 'inline', limits })
-  await node.db.execute('create table t (k integer primary key, v blob)')
-  const { acknowledged, refusal } = await writeUntilRefused(node, 0)
-  // The operation that fails first may be a checkpoint between two writes.
-  const codes = ['OUTCOME_UNKNOWN', 'NOT_EXECUTED', 'UNAVAILABLE', 'NODE_FAILED']
-  expect(codes).toContain(refusal.code)
-  expect(acknowledged).toBeGreaterThan(100)
-  const failure = (await node.failed) as QuorumliteError
-  expect(failure).toMatchObject({ code: 'DISK_FULL' })
-  expect(failure.hint).toMatch(/restart/)
-  await node.close()
+test(
+  'a node without a reserve fails when the disk is full, and has all acknowledged writes after a restart',
+  { tags: ['nightly'] },
+  async () => {
+    const limits = {
+      diskReserveBytes: 0,
+      checkpointLogBytes: 4 * MIB,
+      statementTimeLimitMs: 60_000,
+    }
+    const node = await open({ dataDir, bootstrap: true, threads: 'inline', limits })
+    await node.db.execute('create table t (k integer primary key, v blob)')
+    const { acknowledged, refusal } = await writeUntilRefused(node, 0)
+    // The operation that fails first may be a checkpoint between two writes.
+    const codes = ['OUTCOME_UNKNOWN', 'NOT_EXECUTED', 'UNAVAILABLE', 'NODE_FAILED']
+    expect(codes).toContain(refusal.code)
+    expect(acknowledged).toBeGreaterThan(100)
+    const failure = (await node.failed) as QuorumliteError
+    expect(failure).toMatchObject({ code: 'DISK_FULL' })
+    expect(failure.hint).toMatch(/restart/)
+    await node.close()
 
-  // On the full disk, a start either serves or says that it lacks space. The data stays intact.
-  const cramped = await open({ dataDir, threads: 'inline', limits }).catch(
-    (error: unknown) => error,
-  )
-  if (cramped instanceof Error) expect(cramped).toMatchObject({ code: 'DISK_FULL' })
-  else await (cramped as Quorumlite).close()
+    // On the full disk, a start either serves or says that it lacks space. The data stays intact.
+    const cramped = await open({ dataDir, threads: 'inline', limits }).catch(
+      (error: unknown) => error,
+    )
+    if (cramped instanceof Error) expect(cramped).toMatchObject({ code: 'DISK_FULL' })
+    else await (cramped as Quorumlite).close()
 
-  resize(3 * MOUNTED_MIB)
-  expect((await verifyDirectory(dataDir)).findings).toEqual([])
-  const again = await open({ dataDir, threads: 'inline', limits })
-  const found = await keys(again)
-  // The write that failed may have reached the disk.
-  expect(found.slice(0, acknowledged)).toEqual(upTo(acknowledged))
-  expect(found.length - acknowledged).toBeLessThanOrEqual(1)
-  expect(await again.db.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
-  await again.db.execute('insert into t values (100000, 1)')
-  await again.close()
-})
+    resize(3 * MOUNTED_MIB)
+    expect((await verifyDirectory(dataDir)).findings).toEqual([])
+    const again = await open({ dataDir, threads: 'inline', limits })
+    const found = await keys(again)
+    // The write that failed may have reached the disk.
+    expect(found.slice(0, acknowledged)).toEqual(upTo(acknowledged))
+    expect(found.length - acknowledged).toBeLessThanOrEqual(1)
+    expect(await again.db.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
+    await again.db.execute('insert into t values (100000, 1)')
+    await again.close()
+  },
+)
 
 test('verify on a full disk reports the lack of space, not damage', async () => {
   const node = await open({

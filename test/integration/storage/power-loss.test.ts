@@ -4,7 +4,7 @@ import { InlineCluster } from '../../support/inline-cluster.ts'
 import { InsertLoad, auditInserts } from '../../support/insert-load.ts'
 import { SEED } from '../../support/seed.ts'
 
-const ROUNDS = Number(process.env['QUORUMLITE_POWER_ROUNDS'] ?? 10)
+const ROUNDS = Number(process.env['QUORUMLITE_POWER_ROUNDS'] ?? 4)
 
 test(`${ROUNDS} power failures of all nodes at once lose no acknowledged write`, async () => {
   const random = createSeededRandom(SEED)

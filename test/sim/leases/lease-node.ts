@@ -32,7 +32,6 @@ import { DATABASE, type History, QUERIES, type Query } from './history.ts'
 import type { MemoryStorage } from '../core/memory-storage.ts'
 
 const TICK_MS = 100
-export const GROUP = 1
 const ELECTION_TICKS = 10
 const ADDRESS = {
   kind: 'databaseAddress',

@@ -10,7 +10,7 @@ import { SeededRandom } from '../random.ts'
 import { Trace } from '../trace.ts'
 import { CHANGE_NAMES } from './history.ts'
 import { LeaseCluster } from './lease-cluster.ts'
-import { GROUP, type LeaseNode } from './lease-node.ts'
+import { type LeaseNode } from './lease-node.ts'
 
 const DURATION_MS = 4_000
 /** The clocks of two machines differ by less than the 20 % that leases allow for. */

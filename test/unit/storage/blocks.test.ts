@@ -28,7 +28,7 @@ import {
 } from '../../conformance/storage-fixtures.ts'
 import { blockKey, reachableBlocks, storedBlocks, temporaryDirectory } from './fixtures.ts'
 import { filesOf, flipBit } from './life.ts'
-import { GROUP, verifyCollection } from './model.ts'
+import { verifyCollection } from './model.ts'
 
 // An option of classic-level that abstract-level's types do not have.
 const SYNCED: object = { sync: true }

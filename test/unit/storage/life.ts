@@ -7,7 +7,7 @@ import { join } from 'node:path'
 
 import { type NodeStorage, openStorage } from '@quorumlite/storage'
 
-import { type Model, EMPTY_MODEL, GROUP, pageKey, verifyGroup } from './model.ts'
+import { type Model, EMPTY_MODEL, pageKey, verifyGroup } from './model.ts'
 import {
   append,
   beginCheckpoint,

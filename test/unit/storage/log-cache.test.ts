@@ -4,7 +4,7 @@ import { openStorage } from '@quorumlite/storage'
 import { type SimulatedDisk, createSimulatedDisk } from '@quorumlite/testing'
 import { expect, it } from 'vitest'
 
-import { entry, GROUP } from './model.ts'
+import { entry } from './model.ts'
 
 function createDisk(): SimulatedDisk {
   return createSimulatedDisk({ random: { next: () => 0.5 } })

@@ -11,7 +11,6 @@ import {
   type Operation,
   type Pages,
   entry,
-  GROUP,
   lastIndexOf,
   lastTermOf,
   pageKey,

@@ -17,7 +17,7 @@ import { checkpointAt, collectAll, writeCheckpoint } from '../../conformance/sto
 import { temporaryDirectory } from './fixtures.ts'
 import { logFragments } from './leveldb-log.ts'
 import { filesOf, IDENTITY, liveThrough, verifyLife } from './life.ts'
-import { entry, GROUP, pageKey, pageWrite } from './model.ts'
+import { entry, pageKey, pageWrite } from './model.ts'
 
 /** Records all writes to LevelDB. */
 class RecordingLevel extends ClassicLevel<Uint8Array, Uint8Array> {

@@ -6,7 +6,7 @@ import { expect, it } from 'vitest'
 
 import { checkpointAt, writeCheckpoint } from '../../conformance/storage-fixtures.ts'
 import { IDENTITY } from './life.ts'
-import { entry, GROUP } from './model.ts'
+import { entry } from './model.ts'
 
 /** See docs/reference/formats.md. */
 const WRITE_RING = 32_768

@@ -17,7 +17,7 @@ for (const type of (root.lookup('quorumlite') as protobuf.Namespace).nestedArray
   for (const field of type.fieldsArray.filter((it) => it.getOption('(constant)'))) {
     const encode = type.setup().encode.bind(type)
     const constant = { [field.name]: field.getOption('(constant)') as number }
-    type.encode = (message, ...rest) => encode({ ...message, ...constant }, ...rest)
+    type.encode = (message, ...rest) => encode(Object.assign({}, message, constant), ...rest)
   }
 }
 

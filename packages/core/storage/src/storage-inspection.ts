@@ -22,7 +22,6 @@ import {
   journalLocation,
   openLevelDirectory,
 } from './open-storage.ts'
-import { verifyRow } from './rows/checksummed-row.ts'
 import { parseKey, unexpectedKey } from './rows/keys.ts'
 import { readRange } from './rows/read-rows.ts'
 import {

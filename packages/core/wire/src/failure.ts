@@ -14,6 +14,7 @@ export type { Failure }
  */
 const FORMER_CODES: Readonly<Partial<Record<ErrorCode, readonly string[]>>> = {
   CURSOR_INVALID: ['CURSOR_DIVERGED', 'CURSOR_TOO_OLD'],
+  DELIVERY_DELAYED: ['WEBHOOK_FAILED'],
   INVALID_ARGUMENT: ['INVALID_ARGUMENT', 'INVALID_NAME'],
   INVALID_PARAMETER: ['PARAMETER_COUNT', 'PARAMETER_TYPE'],
   LIMIT_REACHED: ['TOO_MANY_DATABASES', 'TOO_MANY_ACCESS_RECORDS', 'TOO_MANY_MEMBERS'],
@@ -59,6 +60,11 @@ function shortened(message: string): string {
   return `${message.slice(0, FAILURE_MESSAGE_CHARS_MAX - 1)}\u2026`
 }
 
+/** Returns the code that users see for that of a `Failure`, which may be a former one. */
+export function currentCode(code: string): string {
+  return MERGED_CODES.get(code) ?? code
+}
+
 /** Converts a failure to an error. An unknown code becomes INTERNAL and is added to the message. */
 export function failureToError(failure: Failure): QuorumliteError {
   const details: ErrorDetails = {
@@ -71,7 +77,7 @@ export function failureToError(failure: Failure): QuorumliteError {
     ...(failure.leaderId !== 0 && { leaderId: failure.leaderId }),
     ...(failure.leaderAddresses.length > 0 && { leaderAddresses: failure.leaderAddresses }),
   }
-  const code = MERGED_CODES.get(failure.code) ?? failure.code
+  const code = currentCode(failure.code)
   const known = isErrorCode(code)
   // The notes about two limits are added here and not where the failures arise. The state machine
   // records those failures, so their texts must be the same on nodes of every release.

@@ -80,7 +80,13 @@ export * from './commit-header.ts'
 export * from './error-codes.ts'
 export * from './errors.ts'
 export * from './messages/timeline.ts'
-export { constraintCode, errorToFailure, failureToError, type Failure } from './failure.ts'
+export {
+  constraintCode,
+  currentCode,
+  errorToFailure,
+  failureToError,
+  type Failure,
+} from './failure.ts'
 export { toFileError } from './file-error.ts'
 export { encodeFrame, frameParts, FrameReader } from './frame.ts'
 export * from './messages/lease-message.ts'

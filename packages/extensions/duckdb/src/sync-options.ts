@@ -42,8 +42,8 @@ export interface DuckDBSyncOptions {
   readonly enableChanges?: boolean | undefined
   /**
    * What happens if a database's cursor can no longer be used. If true (default), its rows are
-   * replaced by a new snapshot, with a warning. If false, the database fails with CURSOR_INVALID or
-   * CURSOR_INVALID, and keeps its rows.
+   * replaced by a new snapshot, with a warning. If false, the database fails with CURSOR_INVALID,
+   * and keeps its rows.
    */
   readonly rebuild?: boolean | undefined
   /**

@@ -3,6 +3,7 @@
 import { fleetStateOf } from '@quorumlite/client/internal'
 import { misnamedCluster, type Seed } from '@quorumlite/fleet'
 import type { MonitoredNode, NodeOptions } from '@quorumlite/node'
+import { AbortScope } from '@quorumlite/runtime'
 import { withoutPeer } from '@quorumlite/transport'
 import { archiveUrlOf, OptionError } from '@quorumlite/wire'
 import type { NodeArchiveOptions } from '../archive/archive-options.ts'
@@ -68,8 +69,14 @@ function createAgent({ own, seeds }: FleetLayout, secret: NodeOptions['secret'])
         (cause) => report(`the agent of the fleet has failed, and starts again: ${cause.message}`),
       )
     },
-    async check(node) {
-      const state = await withLocalClient(node, { secret }, fleetStateOf)
+    async check(node, cancel) {
+      using scope = new AbortScope(signal, cancel)
+      // A client that cannot connect is no reason to end the process. The agent checks again.
+      const state = await withLocalClient(
+        node,
+        { secret, signal: scope.signal },
+        fleetStateOf,
+      ).catch(() => undefined)
       const misnamed = misnamedCluster(own.name, state)
       if (misnamed) throw misnamed
     },

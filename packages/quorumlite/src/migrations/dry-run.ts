@@ -75,7 +75,7 @@ export async function applyToCopy(
 async function countRows(db: Database, options: OperationOptions): Promise<Map<string, number>> {
   const tables = await db.query<{ name: string; type: string }>(
     `select name, type from temp.pragma_table_list where type in ('table', 'virtual')
-      and name not glob 'sqlite_*' and name <> 'quorumlite_migrations'`,
+      and name not glob 'sqlite_*' and name not in ('quorumlite_migrations', '__drizzle_migrations', '_prisma_migrations')`,
     [],
     options,
   )

@@ -64,8 +64,10 @@ export async function applyMissing(
   const applied: string[] = []
   let records = await readRecords(db, options)
   let pending = findPending(migrations, records)
+  // A baseline says where a database begins. Only then does it overrule the table of an ORM.
+  const hasBaseline = baseline !== undefined && records.length === 0
   const readDone = async (): Promise<ReadonlySet<LoadedMigration>> =>
-    baseline === undefined && pending.length > 0
+    !hasBaseline && pending.length > 0
       ? readAppliedByOrm(db, migrations, pending, migrationsTable, options)
       : new Set()
   /** The migrations that have run without `migrate`. They are only recorded. */
@@ -88,8 +90,7 @@ export async function applyMissing(
     // The version is the primary key, so this fails if another process has applied any migration.
     const insert = sql`insert into quorumlite_migrations (version, name, hash) values (${records.length + 1 + i}, ${name}, ${hash})`
     if (done.has(migration)) return { name, sql: '', inserts: [insert] }
-    // With a baseline, the caller overrules what the table of the ORM says.
-    const ofOrm = orm?.insert([migration], baseline === undefined ? 'abort' : 'ignore')
+    const ofOrm = orm?.insert([migration], hasBaseline ? 'ignore' : 'abort')
     return { name, sql: upSection(migration), inserts: ofOrm ? [insert, ofOrm] : [insert] }
   }
   while (pending.length > 0) {

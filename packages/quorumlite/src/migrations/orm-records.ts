@@ -2,7 +2,7 @@
 // `migrate` keeps them current, because the command lines of both ORMs read them. It also reads
 // them before it applies anything, because the adapters of release 0.4 have written only these.
 
-import { createHash, randomUUID } from 'node:crypto'
+import { randomUUID } from 'node:crypto'
 import type { Database, OperationOptions, StatementInput } from '@quorumlite/client'
 import { QuorumliteError, quoteName } from '@quorumlite/wire'
 import type { LoadedMigration } from './load-migrations.ts'
@@ -39,7 +39,7 @@ export function ormTableOf(
         sql: `insert or ${onConflict} into ${table} (hash, created_at)
           select iif(exists (select 1 from ${table} where hash = value ->> 0 and created_at = value ->> 1), null, value ->> 0), value ->> 1
           from json_each(?)`,
-        params: toParams(migrations.map((it) => [checksumOf(it), it.when])),
+        params: toParams(migrations.map((it) => [it.checksum, it.when])),
       }),
     }
   }
@@ -60,7 +60,7 @@ export function ormTableOf(
         select iif(exists (select 1 from ${PRISMA_TABLE} where migration_name = value ->> 1 and rolled_back_at is null), null, value ->> 0),
           value ->> 1, value ->> 2, unixepoch() * 1000, unixepoch() * 1000, 1
         from json_each(?)`,
-      params: toParams(migrations.map((it) => [randomUUID(), it.name, checksumOf(it)])),
+      params: toParams(migrations.map((it) => [randomUUID(), it.name, it.checksum])),
     }),
   }
 }
@@ -95,7 +95,12 @@ export async function readAppliedByOrm(
     ...migrations.filter(({ name }) => ofPrisma.some((record) => record.name === name)),
   ])
   const missing = pending.filter((migration) => !listed.has(migration))
-  const unfinished = ofPrisma.find((record) => record.isUnfinished)
+  const isFirstRun = pending.length === migrations.length
+  // A later run ignores an unfinished migration that a baseline has settled.
+  const unfinished = ofPrisma.find(
+    ({ name, isUnfinished }) =>
+      isUnfinished && (isFirstRun || pending.some((it) => it.name === name)),
+  )
   if (unfinished)
     throw new QuorumliteError(
       'INVALID_MIGRATIONS',
@@ -105,11 +110,12 @@ export async function readAppliedByOrm(
       },
     )
   // Without records of its own, `migrate` could not tell a renamed migration from a new one.
-  const isFirstRun = pending.length === migrations.length
   const unknown = ofPrisma.find(
     ({ name }) =>
       !migrations.some((it) => it.name === name) &&
-      missing.some(({ number }) => compareNumbers(number, numberOf(name)) <= 0),
+      missing.some(
+        ({ number }) => listed.size === 0 || compareNumbers(number, numberOf(name)) <= 0,
+      ),
   )
   if (isFirstRun && unknown) throw unlisted(PRISMA_TABLE, unknown.name)
   if (migrations[0]?.orm === 'drizzle') refuseSkipped(migrations, missing, ofDrizzle, drizzleTable)
@@ -128,11 +134,6 @@ interface PrismaRecord {
   readonly isUnfinished: number
 }
 
-/** Both ORMs hash a file with the line endings that it has. */
-function checksumOf({ sql }: LoadedMigration): string {
-  return createHash('sha256').update(sql).digest('hex')
-}
-
 /** Returns the migrations that the records stand for. Drizzle records no names. */
 function matchDrizzle(
   migrations: readonly LoadedMigration[],
@@ -148,7 +149,7 @@ function matchDrizzle(
     }
   }
   const hasHash = (it: LoadedMigration, { hash }: DrizzleRecord): boolean =>
-    it.hash === hash || (it.sql.includes('\r') && checksumOf(it) === hash)
+    it.hash === hash || it.checksum === hash
   match((it, record) => it.when === record.when && hasHash(it, record))
   // A migration also matches by timestamp alone: its file was edited, which Drizzle accepts.
   match((it, record) => it.when === record.when)
@@ -175,6 +176,6 @@ function refuseSkipped(
   )
   if (!skipped) return
   const message = `migration ${skipped.name} was never applied, but later ones were`
-  const hint = `To apply it, give it the current time as "when" in meta/_journal.json. If the database has its changes: insert into ${quoteName(table)} (hash, created_at) values ('${checksumOf(skipped)}', ${skipped.when})`
+  const hint = `To apply it, give it the current time as "when" in meta/_journal.json. If the database has its changes: insert into ${quoteName(table)} (hash, created_at) values ('${skipped.checksum}', ${skipped.when})`
   throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
 }

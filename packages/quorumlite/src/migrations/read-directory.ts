@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -20,6 +21,8 @@ export interface StoredMigration extends Migration {
   readonly orm?: 'drizzle' | 'prisma'
   /** The timestamp of the migration in Drizzle's journal, in milliseconds. */
   readonly when?: number
+  /** SHA-256 of the bytes of the file, in hex, as both ORMs record it. */
+  readonly checksum?: string
 }
 
 /** Diesel and Prisma have a folder for each migration, with one of these files. */
@@ -42,7 +45,9 @@ export async function readDirectory(source: string | URL): Promise<MigrationDire
     const migrations: StoredMigration[] = []
     for (const { file, ...rest } of files) {
       path = join(directory, file)
-      migrations.push({ ...rest, sql: utf8.decode(await readFile(path)) })
+      const bytes = await readFile(path)
+      const checksum = createHash('sha256').update(bytes).digest('hex')
+      migrations.push({ ...rest, sql: utf8.decode(bytes), checksum })
     }
     return { migrations, isOrdered: ofOrm !== undefined }
   } catch (cause) {

@@ -71,7 +71,7 @@ export class NodeProcess {
    */
   async whenReady(signal?: AbortSignal): Promise<void> {
     await this.node.whenReady(signal)
-    for (const service of this.#services.writers) await service.check?.(this.node)
+    for (const service of this.#services.writers) await service.check?.(this.node, signal)
   }
 
   /**

@@ -55,13 +55,8 @@ export async function runService<Name extends ServiceName>(
     else if (message.kind === 'credentials') void sendCredentials(task, message.port)
     else outcome = { error: message.error && fromSentError(message.error) }
   })
-  void options.node.then(async (node) => {
-    const { port1, port2: connector } = new MessageChannel()
-    node.acceptConnections!(port1)
-    send({ kind: 'node', info: node.info, connector }, connector)
-    await node.failed
-    send({ kind: 'nodeFailed' })
-  })
+  const thread: { send?: typeof send } = { send }
+  void connectThread(options.node, thread)
   using _listener = onAbort(signal, () => {
     const stop = stopOf(signal)
     send({ kind: 'stop', stop })
@@ -72,6 +67,7 @@ export async function runService<Name extends ServiceName>(
   })
   const code = await new Promise<number>((resolve) => worker.once('exit', resolve))
   timer?.cancel()
+  delete thread.send
   if (!outcome) throw new Error(`the exit code of its thread is ${code}`)
   if (outcome.error) throw outcome.error
 }
@@ -99,6 +95,23 @@ export async function keepRunning(
     if (systemClock.nowMs() - beganMs > RESTART_BACKOFF.maxMs) failures = 1
     await sleep(systemClock, backoffMs(failures, RESTART_BACKOFF), signal)
   }
+}
+
+/**
+ * Tells a thread of the start and of the failure of its node. This waits as long as the node lives,
+ * so it must not keep a thread in memory that has ended: `thread` then loses its function.
+ */
+async function connectThread(
+  starting: Promise<Node>,
+  thread: { readonly send?: (message: HostMessage, ...ports: MessagePort[]) => void },
+): Promise<void> {
+  const node = await starting
+  if (!thread.send) return
+  const { port1, port2: connector } = new MessageChannel()
+  node.acceptConnections!(port1)
+  thread.send({ kind: 'node', info: node.info, connector }, connector)
+  await node.failed
+  thread.send?.({ kind: 'nodeFailed' })
 }
 
 function startThread(name: ServiceName, task: ServiceTask, limits?: ResourceLimits): Worker {

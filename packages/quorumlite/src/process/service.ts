@@ -39,7 +39,7 @@ export interface NodeService {
   /** Resolves when the service uses the node. Never rejects. */
   attach(node: MonitoredNode): void | Promise<void>
   /** Called when the node is ready. @throws if the process must not go on */
-  check?(node: MonitoredNode): Promise<void>
+  check?(node: MonitoredNode, signal: AbortSignal | undefined): Promise<void>
   /** Lets the work in progress finish for at most `drainMs`, and stops. Never rejects. */
   close(drainMs: number): Promise<void>
 }

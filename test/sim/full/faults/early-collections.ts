@@ -11,7 +11,6 @@ import type {
 import type { SimulatedDisk } from '@quorumlite/testing'
 import type { SeededRandom } from '../../random.ts'
 import { isRootRow } from '../checks/block-checker.ts'
-import { FIRST_GROUP } from '../checks/durability-checker.ts'
 
 export class EarlyCollections {
   readonly #clock: Clock

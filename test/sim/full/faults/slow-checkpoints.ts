@@ -3,7 +3,6 @@
 import type { Clock } from '@quorumlite/runtime'
 import type { NodeStorage } from '@quorumlite/storage'
 import type { SeededRandom } from '../../random.ts'
-import { FIRST_GROUP } from '../checks/durability-checker.ts'
 
 const DELAY_MS_MAX = 400
 

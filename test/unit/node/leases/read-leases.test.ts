@@ -7,7 +7,6 @@ import { createVirtualClock } from '@quorumlite/testing'
 import { LEASE_GUARD_MS, LEASE_MS, type RaftFrame } from '@quorumlite/wire'
 import { afterEach, describe, expect, test } from 'vitest'
 import { LeaseCluster } from '../../../sim/leases/lease-cluster.ts'
-import { GROUP } from '../../../sim/leases/lease-node.ts'
 
 const LEADER = 1
 const NETWORK_MS = 0.2

@@ -9,7 +9,6 @@ import {
   type Model,
   type Operation,
   EMPTY_MODEL,
-  GROUP,
   lastIndexOf,
   lastTermOf,
   pageKey,

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { recordOffsets } from '../../../support/node-journal.ts'
 import { temporaryDirectory } from '../fixtures.ts'
 import { flipBit, liveForImages, verdictOn } from '../life.ts'
-import { entry, GROUP, lastIndexOf, type Model } from '../model.ts'
+import { entry, lastIndexOf, type Model } from '../model.ts'
 
 const SEGMENT = join('journal', '00000001.journal')
 

@@ -50,6 +50,8 @@ interface Open {
   readonly controller?: AbortController
   readonly isReadOnly?: boolean
   readonly isConcurrent?: boolean
+  /** Set from a plain BEGIN that has become a concurrent one until its first statement. */
+  mayBeDenied?: boolean
   /** Set after a plain BEGIN. It may replace `tx`. */
   readonly deferred?: DeferredTransaction
   /** Whether it outlasts the COMMIT of its block. */
@@ -419,7 +421,18 @@ export class SqlSession<T = Row> {
   }
 
   async #runWithin({ parsed, params }: SessionStatement, call: SessionCall): Promise<RunResult<T>> {
-    const { block, deferred } = this.#open!
+    const open = this.#open!
+    const { block, deferred } = open
+    if (open.mayBeDenied) {
+      // The node learns of a concurrent transaction only now. As after any plain BEGIN, a token that
+      // may not write gets a read-only transaction instead.
+      open.mayBeDenied = false
+      return this.#runWithin({ parsed, params }, call).catch(async (error: unknown) => {
+        if (!isDenied(error) || !this.failure) throw error
+        this.#transaction = { ...(await this.#openTransaction('readOnly', call)), block }
+        return this.#runWithin({ parsed, params }, call)
+      })
+    }
     // The node does not know that a block in a held transaction is read-only.
     if (block?.isNested && block.isReadOnly && ['write', 'script'].includes(parsed.kind))
       throw new QuorumliteError('STATEMENT_REFUSED', 'the transaction is read-only')
@@ -499,7 +512,14 @@ export class SqlSession<T = Row> {
         return turn || isReadOnly ? begin(options) : announcingWrite(database, begin(options))
       })
       if (!turn)
-        return { kind: 'open', tx, controller, isReadOnly, isConcurrent: mode === 'concurrent' }
+        return {
+          kind: 'open',
+          tx,
+          controller,
+          isReadOnly,
+          isConcurrent: mode === 'concurrent',
+          mayBeDenied: mode !== given,
+        }
       const beginAgain = (readOnly: boolean): Promise<OpenTransaction> =>
         begin(
           this.#withSettings({

@@ -1,8 +1,9 @@
 import type { Clock } from '@quorumlite/runtime'
 import {
-  decodeRecordedFailure,
   type ClientRequestBody,
   type ClientResponseBody,
+  currentCode,
+  decodeRecordedFailure,
   type Failure,
   type MetricSample,
 } from '@quorumlite/wire'
@@ -84,7 +85,7 @@ export class RequestMetrics {
   }
 
   #count({ code, message, hint }: Failure): void {
-    this.#errors.with({ code }).add()
+    this.#errors.with({ code: currentCode(code) }).add()
     // A query that exceeds `readerMemoryBytesMax` fails with SQL_ERROR, so that limit is looked for
     // in the hints of all other errors.
     const limit = LIMIT_CODES.has(code)

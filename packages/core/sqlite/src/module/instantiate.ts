@@ -4,6 +4,7 @@ import assert from 'node:assert'
 import { randomFillSync } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { type Exports, type Pointer, ABI_VERSION, SQLITE_OK } from './abi.ts'
+import { createUuid7Clock } from './uuid7-clock.ts'
 import { type WebAssemblyMemory, type WebAssemblyModule, webAssembly } from './web-assembly.ts'
 
 /** An object that implements some of the functions that the module imports. */
@@ -124,7 +125,7 @@ export function instantiate(options: InstantiateOptions): Instance {
         const kept = options.keptInputs()
         return kept ? (kept.nowMs ??= now()) : now()
       },
-      next_tick: createTicks(now, options.keptInputs),
+      next_tick: createUuid7Clock(now, options.keptInputs),
       utc_offset: (atMs: number): number => -60 * new Date(atMs).getTimezoneOffset(),
       poll: options.poll,
       watchdog: options.watchdog,
@@ -159,32 +160,6 @@ export function instantiate(options: InstantiateOptions): Instance {
   assert(exports.ql_abi() === ABI_VERSION, 'module and package have the same ABI version')
   assert(exports.sqlite3_initialize() === SQLITE_OK, 'SQLite initialises')
   return { exports, memory, unwind }
-}
-
-const TICKS_PER_MS = 4096n
-
-/**
- * Returns the clock of `uuid7()`. Its ticks ascend within a millisecond, and when the system's clock
- * goes back. Only statements that run again with their kept inputs get earlier ones.
- */
-function createTicks(
-  now: () => number,
-  keptInputs: InstantiateOptions['keptInputs'],
-): () => bigint {
-  let highest = 0n
-  const fresh = (): bigint => {
-    const current = BigInt(Math.floor(now())) * TICKS_PER_MS
-    return current > highest ? current : highest + 1n
-  }
-  const repeatable = (kept: StatementInputs): bigint =>
-    (kept.lastTick =
-      kept.lastTick === undefined ? (kept.firstTick ??= fresh()) : kept.lastTick + 1n)
-  return () => {
-    const kept = keptInputs()
-    const tick = kept ? repeatable(kept) : fresh()
-    if (tick > highest) highest = tick
-    return tick
-  }
 }
 
 /** Only reader engines have remote stores. */

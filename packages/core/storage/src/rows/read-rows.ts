@@ -2,7 +2,6 @@
 
 import { corrupted, readFailed } from '../errors.ts'
 import type { StorageLevel } from '../storage-types.ts'
-import type { RowStore } from './row-store.ts'
 import { type KeyRange, describeKey } from './keys.ts'
 
 export async function getRow(

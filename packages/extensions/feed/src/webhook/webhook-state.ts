@@ -2,7 +2,7 @@
 // in the place of a stored cursor.
 
 import type { Database, OperationOptions } from '@quorumlite/client'
-import { checkOption, type ErrorCode } from '@quorumlite/wire'
+import { checkOption, currentCode, type ErrorCode } from '@quorumlite/wire'
 import { readStoredCursors, storeCursor } from '../capture/stored-cursors.ts'
 import type { Cursor } from '../change-types.ts'
 import { WEBHOOK_NAME_RULE } from './options.ts'
@@ -70,7 +70,10 @@ export function storedNameOf(webhook: string): string {
  */
 export function parseState(text: string): WebhookState {
   try {
-    const state = JSON.parse(text) as WebhookState
+    // Release 0.4 has stored a former code.
+    const state = JSON.parse(text, (key, value: string) =>
+      key === 'code' ? currentCode(value) : value,
+    ) as WebhookState
     if (typeof state.cursor === 'string' && Number.isFinite(state.leaseMs + state.revision))
       return state
   } catch {

@@ -1,13 +1,14 @@
 import type { Clock } from '@quorumlite/runtime'
 import { type Channel, tokenIdOf } from '@quorumlite/transport'
 import {
-  decodeRecordedResult,
   type ClientRequest,
   type ClientRequestBody,
   type ClientResponseBody,
+  currentCode,
+  decodeRecordedResult,
   type FleetChange,
-  type WriteOperation,
   looksLikeKey,
+  type WriteOperation,
 } from '@quorumlite/wire'
 import { toAuditEvent, type AuditFacts } from '../../api/audit-event.ts'
 import type { AuditEvent, NodeEventListener } from '../../api/events.ts'
@@ -216,7 +217,8 @@ function describe(request: ClientRequestBody): Act {
 
 function outcomeOf(response: ClientResponseBody): Outcome {
   if (response.kind === 'failure') {
-    const { code, retryable } = response.value
+    const { retryable } = response.value
+    const code = currentCode(response.value.code)
     if (code === 'PERMISSION_DENIED') return { outcome: 'denied', code }
     return {
       outcome: retryable || code === 'CLOSED' || code === 'REMOVED' ? 'unknown' : 'failed',
@@ -229,7 +231,7 @@ function outcomeOf(response: ClientResponseBody): Outcome {
   // failure.
   const encoded = response.kind === 'writeResult' ? response.value.result : undefined
   const result = encoded?.length ? decodeRecordedResult(encoded) : undefined
-  if (result?.kind === 'failure') return { outcome: 'failed', code: result.value.code }
+  if (result?.kind === 'failure') return { outcome: 'failed', code: currentCode(result.value.code) }
   if (result?.kind === 'notExecuted') return { outcome: 'failed', code: 'NOT_EXECUTED' }
   return { outcome: 'succeeded' }
 }

@@ -1,0 +1,31 @@
+/** The ticks that a statement has used, which it gets again when it is repeated. */
+export interface KeptTicks {
+  firstTick?: bigint | undefined
+  lastTick?: bigint | undefined
+}
+
+const TICKS_PER_MS = 4096n
+
+/**
+ * Returns the clock of `uuid7()`. Its ticks ascend within a millisecond, and when the system's clock
+ * goes back. Only statements that run again with their kept inputs get earlier ones.
+ */
+export function createUuid7Clock(
+  now: () => number,
+  keptInputs: () => KeptTicks | undefined,
+): () => bigint {
+  let highest = 0n
+  const fresh = (): bigint => {
+    const current = BigInt(Math.floor(now())) * TICKS_PER_MS
+    return current > highest ? current : highest + 1n
+  }
+  const repeatable = (kept: KeptTicks): bigint =>
+    (kept.lastTick =
+      kept.lastTick === undefined ? (kept.firstTick ??= fresh()) : kept.lastTick + 1n)
+  return () => {
+    const kept = keptInputs()
+    const tick = kept ? repeatable(kept) : fresh()
+    if (tick > highest) highest = tick
+    return tick
+  }
+}
