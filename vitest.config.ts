@@ -61,13 +61,13 @@ const NIGHTLY_TESTS = [
   'test/integration/cli/{fleet,shell-script}.test.ts',
   'test/integration/console/commands.test.ts',
   'test/integration/databases/{chinook,large-database,large-loads}.test.ts',
-  'test/integration/feed/random.test.ts',
+  'test/integration/feed/{random,live/random-writes}.test.ts',
   'test/integration/fleet/{archive,deployments,fencing,new-address,processes,recovery,write-rate}.test.ts',
   'test/integration/formation/{addresses,processes}.test.ts',
   'test/integration/functions/threads.test.ts',
   'test/integration/http/{bank,budget,fleet}.test.ts',
   'test/integration/keys/processes.test.ts',
-  'test/integration/lifecycle/{bad-input,host-process,other-runtimes}.test.ts',
+  'test/integration/lifecycle/{bad-input,deployments,host-process,other-runtimes}.test.ts',
   'test/integration/limits/{configured-times,query-memory,turns}.test.ts',
   'test/integration/monitoring/workers.test.ts',
   'test/integration/outbox/random.test.ts',
@@ -89,7 +89,7 @@ const NIGHTLY_TESTS = [
   'test/unit/storage/{damage,write-numbers}.test.ts',
   'test/unit/transport/libp2p/floods.test.ts',
   'test/unit/wire/malformed.test.ts',
-  'test/upgrades/archive.test.ts',
+  'test/upgrades/{archive,mixed-cluster}.test.ts',
 ]
 
 /** Every other test file is in the project `slow`, or in `slow-isolated` if it cannot share a process. */

@@ -182,15 +182,12 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
   '@quorumlite/storage': {
     'packages/core/storage/src/journal/directory-files.ts': ['node:fs', 'node:fs/promises'],
     'packages/core/storage/src/leveldb/leveldb-directory.ts': ['node:fs', 'node:fs/promises'],
-    'packages/core/storage/src/directory-lock.ts': ['node:fs/promises'],
+    'packages/core/storage/src/directory-lock.ts': ['node:fs', 'node:fs/promises', 'systemClock'],
+    'packages/core/storage/src/journal/write-thread.ts': ['node:fs'],
     'packages/core/storage/src/storage-inspection.ts': ['node:fs/promises'],
     'packages/core/storage/src/open-storage.ts': ['node:fs/promises', 'randomBytes'],
     'packages/core/storage/src/leveldb/table-check-entry.ts': ['node:worker_threads'],
-    'packages/core/storage/src/leveldb/table-check.ts': [
-      'node:fs',
-      'node:fs/promises',
-      'node:worker_threads',
-    ],
+    'packages/core/storage/src/leveldb/table-check.ts': ['node:fs', 'node:fs/promises'],
   },
   '@quorumlite/node': {
     'packages/core/node/src/host/replica-worker-entry.ts': ['node:worker_threads'],
@@ -215,13 +212,12 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
     'packages/core/sql/src/execution/function-module.ts': ['node:fs/promises'],
     'packages/core/sql/src/reader/open-reader.ts': ['systemClock', 'systemRandom'],
     'packages/core/sql/src/reader/reader-thread-entry.ts': ['node:worker_threads', 'systemClock'],
-    'packages/core/sql/src/reader/start-reader-thread.ts': ['node:worker_threads', 'systemClock'],
+    'packages/core/sql/src/reader/start-reader-thread.ts': ['systemClock'],
     'packages/core/sql/src/service/sql-worker-entry.ts': [
       'node:worker_threads',
       'systemClock',
       'systemRandom',
     ],
-    'packages/core/sql/src/service/start-sql-worker.ts': ['node:worker_threads'],
     'packages/core/sql/src/writer/threads/directory-scratch-disk.ts': [
       'node:fs',
       'node:fs/promises',
@@ -261,8 +257,8 @@ test.each([
     'makes Node warn when many calls share a signal: use onAbort',
     /^packages\/\w+\/(runtime|console)\/|\/cli\/shell\/|\/sync\/src\/device\/waiting\.ts$/,
   ],
-  ['.sync()', "is missing under Yarn Plug'n'Play: use fsync", undefined],
-  ['.datasync()', "is missing under Yarn Plug'n'Play: use fdatasync", undefined],
+  ['.sync()', "is missing under Yarn Plug'n'Play: use syncFile", /\/sync-directory\.ts$/],
+  ['.datasync()', "is missing under Yarn Plug'n'Play: use syncFile", /\/sync-directory\.ts$/],
 ])('no package uses %s, which %s', (text, _, exempt) => {
   const sources = [...table.keys()].flatMap(sourcesOf).filter((path) => !exempt?.test(path))
   expect(sources.filter((path) => read(path).includes(text))).toEqual([])

@@ -22,7 +22,8 @@ async function featuresLoadedBy(code: string): Promise<string[]> {
     session.connect()
     session.on('Debugger.scriptParsed', ({ params }) => params.url.startsWith('file:') && console.log(params.url))
     session.post('Debugger.enable')`
-  const args = ['--input-type=module', '--eval', program]
+  // The modules have the names of their features, which the bundles in `lib/` do not.
+  const args = ['--conditions=@quorumlite/modules', '--input-type=module', '--eval', program]
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT })
   expect(stdout).toContain('/packages/core/wire/dist/index.js')
   return Object.entries(FEATURES).flatMap(([name, files]) => (files.test(stdout) ? [name] : []))

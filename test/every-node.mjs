@@ -11,7 +11,9 @@ import { promisify } from 'node:util'
 import { open } from 'quorumlite'
 
 const run = promisify(execFile)
-const main = fileURLToPath(import.meta.resolve('quorumlite').replace(/index\.js$/, 'cli/main.js'))
+const main = fileURLToPath(
+  import.meta.resolve('quorumlite').replace(/lib\/index\.js$/, 'dist/cli/main.js'),
+)
 
 assert.equal(process.versions.node.split('.')[0], process.argv[2])
 const directory = mkdtempSync(join(tmpdir(), 'quorumlite-every-node-'))

@@ -3,7 +3,7 @@
 
 import { readFileSync } from 'node:fs'
 import { basename, relative, resolve, sep } from 'node:path'
-import { PACKAGES, writeBundle } from './write-bundle.mjs'
+import { MODULES_CONDITION, PACKAGES, writeBundle } from './write-bundle.mjs'
 
 const COMPILED = /packages[\\/]core[\\/]\w+[\\/]dist[\\/]/
 /** `npm run coverage` needs source maps. The bundles themselves are the same with them. */
@@ -12,6 +12,7 @@ const needsMaps = Boolean(process.env.QUORUMLITE_COVERAGE)
 for (const entry of process.argv.slice(2)) {
   await writeBundle(resolve('bundle', basename(entry, '-entry.js')), {
     input: resolve(entry),
+    resolve: { conditionNames: [MODULES_CONDITION, 'node', 'import', 'default'] },
     // A native addon cannot be bundled, so the package of the worker depends on it, too.
     external: ['classic-level', /^@quorumlite\/transport\/vendor\//],
     plugins: [importStatically(), keepLocations(), needsMaps && readSourceMaps()],

@@ -5,13 +5,26 @@ import { listLibraries } from './list-libraries.mjs'
 
 export const PACKAGES = join(import.meta.dirname, '../../packages')
 
+/** With this condition of `exports`, a package is loaded from its modules in `dist/`, and not from `lib/`. */
+export const MODULES_CONDITION = '@quorumlite/modules'
+
 /** Replaces `folder` with a bundle for Node. It is not minified, so that stack traces stay readable. Warnings are errors. */
-export async function writeBundle(folder, { plugins = [], sourcemap = false, ...options }) {
+export async function writeBundle(
+  folder,
+  {
+    plugins = [],
+    sourcemap = false,
+    comments = false,
+    minify = 'dce-only',
+    listsLibraries = true,
+    ...options
+  },
+) {
   const bundle = await rolldown({
     ...options,
     cwd: join(PACKAGES, '..'),
     platform: 'node',
-    plugins: [...plugins, listLibraries()],
+    plugins: [...plugins, escapeNonAscii(), listsLibraries && listLibraries()],
     checks: { pluginTimings: false },
     onLog: (level, log, handle) => handle(level === 'warn' ? 'error' : level, log),
   })
@@ -22,10 +35,23 @@ export async function writeBundle(folder, { plugins = [], sourcemap = false, ...
     dir: partial,
     chunkFileNames: 'shared-[name].js',
     cleanDir: true,
-    comments: false,
+    comments,
+    minify,
     sourcemap,
   })
   await bundle.close()
   rmSync(folder, { recursive: true, force: true })
   renameSync(partial, folder)
+}
+
+/** A plugin that keeps a bundle in ASCII. One other character makes V8 hold the whole text with two bytes for each. */
+function escapeNonAscii() {
+  const escape = (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
+  return {
+    name: 'escape-non-ascii',
+    generateBundle(_, files) {
+      for (const file of Object.values(files))
+        if (file.type === 'chunk') file.code = file.code.replaceAll(/[\u0080-\uffff]/g, escape)
+    },
+  }
 }

@@ -22,11 +22,16 @@ for (const map of globSync('packages/*/*/bundle/*/*.map')) {
 }
 
 const recorder = JSON.stringify(join(import.meta.dirname, 'record.cjs'))
+const flags = `--require ${recorder} --conditions=@quorumlite/modules`
 const { status } = spawnSync(
   process.execPath,
   ['node_modules/vitest/vitest.mjs', 'run', '--coverage', ...process.argv.slice(2)],
   {
-    env: { ...env, NODE_OPTIONS: `${env.NODE_OPTIONS ?? ''} --require ${recorder}` },
+    env: {
+      ...env,
+      NODE_OPTIONS: `${env.NODE_OPTIONS ?? ''} ${flags}`,
+      QUORUMLITE_THREAD_OPTIONS: flags,
+    },
     stdio: 'inherit',
   },
 )

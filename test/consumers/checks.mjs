@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freeAddresses } from 'quorumlite'
 import { checkOfflineGuide } from './offline.mjs'
+import { checkPm2 } from './pm2.mjs'
 import { blocksOf } from './project.mjs'
 import { checkContents, ROOT } from './tarballs.mjs'
 
@@ -11,6 +12,9 @@ const TOOLS = {
   jest: 'jest@30.5.2',
   linters: 'publint@0.3.25 @arethetypeswrong/cli@0.18.5',
   next: 'next@16.5.3 react@19.3.1 react-dom@19.3.1',
+  nest: '@nestjs/cli@12.0.15 @nestjs/common@12.7.2 @nestjs/core@12.7.0 @nestjs/typeorm@12.0.3 typeorm@1.1.4 reflect-metadata@0.2.2 rxjs@7.8.2',
+  openTelemetry: '@opentelemetry/api@1.9.0 @opentelemetry/auto-instrumentations-node@0.67.3',
+  pm2: 'pm2@7.0.4',
   nodeTypes: '@types/node@20.19.25',
   oldestTypescript: 'typescript@5.7.3',
   kysely: 'kysely@0.28.18',
@@ -197,6 +201,31 @@ export const CHECKS = {
     })
     project.run('cp scenario.js deployed && cp server.js deployed/all.js')
     works(project, 'node deployed/all.js')
+  },
+
+  nest(project, packages) {
+    const orms = packages.find(({ name }) => name === '@quorumlite/orms')
+    const { dependencies } = JSON.parse(project.read('package.json'))
+    project.configure({ dependencies: { ...dependencies, [orms.name]: `file:${orms.tarball}` } })
+    project.install(TOOLS.nest, TOOLS.nodeTypes)
+    project.copy('nest')
+    const guide = readFileSync(join(ROOT, 'docs/guides/nestjs.md'), 'utf8')
+    project.write('src/main.ts', /^```ts orms\n(.*?)^```$/ms.exec(guide)[1])
+    project.run('npx nest build && npm prune --omit=dev')
+    assert.match(project.run('NODE_ENV=production node dist/main.js'), /name: 'Oslo'/)
+  },
+
+  pm2: (project) => checkPm2(project, TOOLS.pm2),
+
+  opentelemetry(project) {
+    project.install(TOOLS.openTelemetry)
+    project.copy('instrumented')
+    const off =
+      'OTEL_TRACES_EXPORTER=none OTEL_METRICS_EXPORTER=none OTEL_LOGS_EXPORTER=none OTEL_NODE_RESOURCE_DETECTORS=none'
+    const flags = '--import @opentelemetry/auto-instrumentations-node/register --import ./count.js'
+    works(project, `${off} node ${flags} server.js`)
+    works(project, `${off} NODE_OPTIONS='${flags}' node services.js`)
+    assert.equal(project.read('preloads'), 'main\nmain\n')
   },
 
   async watch(project) {

@@ -223,6 +223,7 @@ export class LocalPods implements AsyncDisposable {
       PATH: [...commands, dirname(process.execPath)].join(delimiter),
       HOME: directory,
       NODE_OPTIONS: `--require "${join(import.meta.dirname, 'cluster-dns.cjs')}"`,
+      QUORUMLITE_THREAD_OPTIONS: `--require "${join(import.meta.dirname, 'cluster-dns.cjs')}"`,
       CLUSTER_DNS: join(directory, 'dns.json'),
       AWS_EC2_METADATA_DISABLED: 'true',
     }

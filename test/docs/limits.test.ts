@@ -44,10 +44,13 @@ function settings(table: typeof STABLE_LIMITS | typeof EXPERIMENTAL_LIMITS): str
 
 function defaultOf(name: string, value: number | Ratio): string {
   if (typeof value === 'number') return amount(name)
-  const { factor, of, atLeast } = value
+  const { factor, of, atLeast, atMost } = value
+  const most = atMost < Infinity ? `, at most ${amount(name, atMost)}` : ''
+  if (of.includes('Bytes') && !name.includes('Bytes'))
+    return `${amount(name)}: one for each ${amount(of, 1 / factor)} of \`${of}\`${most}`
   const fraction = Number.isInteger(1 / factor) ? `1/${1 / factor}` : `${factor * 100} %`
   const times = factor < 1 ? `${fraction} of ` : factor > 1 ? `${factor} times ` : ''
-  return `${amount(name)}: ${times}\`${of}\`${atLeast ? `, at least ${amount(name, atLeast)}` : ''}`
+  return `${amount(name)}: ${times}\`${of}\`${atLeast ? `, at least ${amount(name, atLeast)}` : ''}${most}`
 }
 
 function amount(name: string, value = DEFAULT_NODE_LIMITS[name as keyof NodeLimits]): string {

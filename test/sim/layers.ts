@@ -1,6 +1,14 @@
 import type { Layer } from './layer.ts'
 
-export const LAYER_NAMES = ['core', 'leases', 'full', 'formation', 'recovery', 'fleet'] as const
+export const LAYER_NAMES = [
+  'core',
+  'leases',
+  'full',
+  'formation',
+  'deployment',
+  'recovery',
+  'fleet',
+] as const
 export type LayerName = (typeof LAYER_NAMES)[number]
 
 /** Imports only the layer that is needed, since the full layer loads WebAssembly and the whole node. */
@@ -14,6 +22,8 @@ export async function loadLayer(name: LayerName): Promise<Layer> {
       return (await import('./full/layer.ts')).fullLayer
     case 'formation':
       return (await import('./formation/layer.ts')).formationLayer
+    case 'deployment':
+      return (await import('./deployment/layer.ts')).deploymentLayer
     case 'recovery':
       return (await import('./recovery/layer.ts')).recoveryLayer
     case 'fleet':

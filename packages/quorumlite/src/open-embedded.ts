@@ -1,12 +1,11 @@
-// Adds the application's client and `db.local` to a node of this process.
+// Adds the application's client and `db.local` to the node of this machine.
 
 import type { Client } from '@quorumlite/client'
 import { connectEmbedded } from '@quorumlite/client/internal'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
 import {
-  type LocalAccess,
+  createMetricsReader,
   type LocalDatabases,
-  type MonitoredNode,
   type NodeHealth,
   type NodeInfo,
   type ReadMetrics,
@@ -14,25 +13,23 @@ import {
   type StopOptions,
 } from '@quorumlite/node'
 import { createIdentity, type Dialer } from '@quorumlite/transport'
-import { QuorumliteError, spareRefusal } from '@quorumlite/wire'
+import { spareRefusal } from '@quorumlite/wire'
 import { DatabaseHandles } from './database-handles.ts'
 import type { FleetNode } from './fleet/prepare-fleet-node.ts'
 import { createLocalDatabase } from './local/local-database.ts'
-import { observeNodeMetrics } from './open-telemetry-metrics.ts'
 import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from './open-types.ts'
 import { InProcessTransport, knownAddresses } from './process/in-process-transport.ts'
-import { type NodeProcess, startNodeProcess } from './process/node-process.ts'
+import { MachineNode } from './process/machine-node.ts'
 import { secretOf } from './process/service.ts'
 
-/** Implements `open` for one cluster. The options must have been checked. */
+/** Implements `open` for one cluster. The options must have been checked, and have absolute paths. */
 export async function openEmbedded(options: OpenOptions, fleet?: FleetNode): Promise<EmbeddedNode> {
-  const starting = startNodeProcess(options, fleet)
+  const starting = MachineNode.open(options, fleet)
   // The client's identity is created while the node's workers start. An error of that is thrown
   // below, where the node can be stopped.
   const identity = createIdentity()
   identity.catch(() => undefined)
-  const started = await starting
-  const { node } = started
+  const node = await starting
   const connecting = new AbortController()
   let failure: Error | undefined
   // A failure of the node aborts connecting, and is thrown in place of the client's error, which
@@ -42,13 +39,12 @@ export async function openEmbedded(options: OpenOptions, fleet?: FleetNode): Pro
     connecting.abort()
   })
   try {
-    await started.whenReady(options.signal)
     const transport = new InProcessTransport(node, await identity)
     // libp2p is loaded now, so that loading it does not delay a request or a failover.
     if (node.info.members.length > 1) await transport.network()
-    return await connectToNode(started, transport, options, connecting.signal)
+    return await connectToNode(node, transport, options, connecting.signal)
   } catch (cause) {
-    await started.abort()
+    await node.abort()
     throw failure ?? cause
   }
 }
@@ -57,58 +53,40 @@ const DEFAULT_DATABASE = 'main'
 
 /** Adds a client to a running node. Closing the result also closes the node and the transport. */
 export async function connectToNode(
-  started: NodeProcess,
+  node: MachineNode,
   transport: Dialer,
   options: OpenOptions,
   signal: AbortSignal,
 ): Promise<EmbeddedNode> {
-  const { node } = started
-  let stopObserving: (() => void) | undefined
-  const release = (): Promise<void> => {
-    stopObserving?.()
-    return transport.close()
+  const { database = DEFAULT_DATABASE, client: clientOptions = {} } = options
+  const connectOptions = {
+    ...clientOptions,
+    signal: clientOptions.signal ? AbortSignal.any([signal, clientOptions.signal]) : signal,
+    addresses: knownAddresses(node.info),
+    secret: secretOf(options),
+    transport,
+    database,
+  }
+  // A guest gets its reader when it takes the node over.
+  const embedded = {
+    get nodeId() {
+      return node.info.nodeId
+    },
+    get reader() {
+      return node.local.reader
+    },
+    health: () => node.health(),
   }
   try {
-    stopObserving = await observeNodeMetrics(node)
-    const { database = DEFAULT_DATABASE, client: clientOptions = {} } = options
-    const { info } = node
-    const { databases, reader } = await openLocalDatabases(node, options)
-    const connectOptions = {
-      ...clientOptions,
-      signal: clientOptions.signal ? AbortSignal.any([signal, clientOptions.signal]) : signal,
-      addresses: knownAddresses(info),
-      secret: secretOf(options),
+    return new EmbeddedNode(
+      node,
+      await connectEmbedded(connectOptions, embedded),
       transport,
-      database,
-    }
-    const embedded = { nodeId: info.nodeId, health: () => node.health(), reader }
-    const client = await connectEmbedded(connectOptions, embedded)
-    return new EmbeddedNode(started, client, databases, options, release)
+      options,
+    )
   } catch (cause) {
-    await release()
+    await transport.close()
     throw cause
-  }
-}
-
-/**
- * Opens the node's databases for `db.local`. If the node cannot share its memory, it works without
- * local reads, and each of them throws the reason.
- */
-async function openLocalDatabases(
-  node: MonitoredNode,
-  { local }: OpenOptions,
-): Promise<LocalAccess> {
-  try {
-    return await node.openLocalDatabases(local)
-  } catch (cause) {
-    if (!(cause instanceof QuorumliteError) || cause.code !== 'UNAVAILABLE') throw cause
-    const refuse = (): never => {
-      throw cause
-    }
-    return {
-      databases: { connect: refuse, close: () => undefined },
-      reader: { timelineId: undefined, query: () => undefined },
-    }
   }
 }
 
@@ -117,39 +95,34 @@ export class EmbeddedNode implements Quorumlite {
   readonly client: Client
   readonly cluster: Cluster
   readonly db: EmbeddedDatabase
-  readonly http: Quorumlite['http']
-  readonly #process: NodeProcess
-  readonly #node: MonitoredNode
-  readonly localDatabases: LocalDatabases
+  readonly localDatabases: LocalDatabases = {
+    connect: (database) => this.#node.local.databases.connect(database),
+    touch: (database, owner) => this.#node.local.databases.touch?.(database, owner),
+    idOf: (database) => this.#node.local.databases.idOf?.(database),
+    close: () => this.#node.local.databases.close(),
+  }
+  readonly #node: MachineNode
+  readonly #transport: Dialer
   readonly #options: OpenOptions
   readonly #databases = new DatabaseHandles((name) => this.#createDatabase(name))
-  readonly #release: () => Promise<void>
   #closing: Promise<CloseResult> | undefined
 
-  constructor(
-    started: NodeProcess,
-    client: Client,
-    localDatabases: LocalDatabases,
-    options: OpenOptions,
-    release: () => Promise<void>,
-  ) {
-    const { node, httpUrl: url } = started
-    this.#process = started
-    this.http = url === undefined ? undefined : { url }
+  constructor(node: MachineNode, client: Client, transport: Dialer, options: OpenOptions) {
     this.#node = node
-    this.localDatabases = localDatabases
+    this.#transport = transport
     this.#options = options
-    this.#release = release
     this.client = client
     this.cluster = clusterOf(client)
     this.db = this.database(options.database ?? DEFAULT_DATABASE)
-    // Local reads end when the node fails, because its copy gets no more commits, and would
-    // silently become stale.
-    void node.failed.then(() => localDatabases.close())
   }
 
   get node(): NodeInfo {
     return this.#node.info
+  }
+
+  get http(): Quorumlite['http'] {
+    const { httpUrl: url } = this.#node
+    return url === undefined ? undefined : { url }
   }
 
   get failed(): Promise<Error> {
@@ -157,7 +130,11 @@ export class EmbeddedNode implements Quorumlite {
   }
 
   get metrics(): ReadMetrics {
-    return this.#node.metrics
+    const collectMetrics = () => this.client.metrics(this.node.nodeId)
+    return (
+      this.#node.process?.node.metrics ??
+      createMetricsReader({ collectMetrics }, this.#node.monitor)
+    )
   }
 
   health(): NodeHealth {
@@ -178,10 +155,9 @@ export class EmbeddedNode implements Quorumlite {
     const close: Client['close'] = async (drain) => {
       await outer?.close(drain)
       await client.close(drain)
-      this.localDatabases.close()
-      await this.#release()
+      await this.#transport.close()
     }
-    this.#closing ??= this.#process.stop(resolveStopOptions(options), {
+    this.#closing ??= this.#node.stop(resolveStopOptions(options), {
       close,
       get position() {
         return client.position

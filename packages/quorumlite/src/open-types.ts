@@ -20,6 +20,12 @@ import type { LocalDatabase } from './local/local-database.ts'
 export interface OpenOptions extends NodeOptions {
   /** The default database, `db`. Default: `main`, which exists in every cluster. */
   readonly database?: string
+  /**
+   * This process never runs the node: it waits until another process of this machine does, and uses
+   * that. For a short script beside the service, which would otherwise take the node over during a
+   * restart, only to stop it again. Default: false.
+   */
+  readonly guest?: boolean
   /** Defaults of the client: time limit, integers and others. */
   readonly client?: ClientOptions
   /** Options of synchronous reads: `db.local`. */
@@ -116,8 +122,9 @@ export interface Quorumlite extends AsyncDisposable {
    */
   database(name: string): EmbeddedDatabase
   /**
-   * Stops without failing a call. Waits for the pending calls of this process, transfers the
-   * leadership, and waits for those of other clients; each for at most `drainMs`. Later calls of
+   * Stops without failing a call. Waits for the pending calls of this process, lends the node's
+   * vote to a member that stays, transfers the leadership, and waits for the calls of other clients;
+   * each for at most `drainMs`. If another process runs the node, only this client closes. Later calls of
    * {@link close} share the first one.
    *
    * With the option `archive`, it also waits until the archive has all writes, for at most its

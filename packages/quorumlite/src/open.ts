@@ -5,10 +5,12 @@ import { checkOptions, DATABASE_NAME_RULE, type OptionRules, rule } from '@quoru
 import type { FleetOptions } from './fleet/fleet-layout.ts'
 import { openEmbedded } from './open-embedded.ts'
 import type { OpenOptions, Quorumlite } from './open-types.ts'
+import { withAbsolutePaths } from './process/absolute-paths.ts'
 
 export const OPEN_RULES: OptionRules<OpenOptions> = {
   ...NODE_RULES,
   database: DATABASE_NAME_RULE,
+  guest: rule.boolean,
   client: rule.object(CLIENT_RULES),
   local: rule.object<LocalDatabasesOptions>({ timeLimitMs: rule.number(1) }),
   // The fields of `http` are validated later, by the rules in @quorumlite/http.
@@ -33,6 +35,9 @@ export function open(
  * or `bootstrap`, for a cluster of one node. Resolves when there is a leader and this node has
  * caught up. Until then `onWaiting` reports what it waits for.
  *
+ * Several processes of a machine may open the same `dataDir`. One of them runs the node. The others
+ * use it, and one of them takes it over when that process ends.
+ *
  * @throws OptionError for an unknown option or a wrong value, before anything is created
  * @throws QuorumliteError NOT_A_MEMBER for an empty directory without `peers` or `bootstrap`;
  * INVALID_ARGUMENT, LISTEN_FAILED, STORAGE_LOCKED, STORAGE_DAMAGED, WRONG_PEER,
@@ -48,6 +53,7 @@ export function open(
 export function open(options: OpenOptions): Promise<Quorumlite>
 export async function open(options: OpenOptions): Promise<Quorumlite> {
   checkOptions(options, rule.object(OPEN_RULES))
-  if (!options.fleet) return openEmbedded(options)
-  return (await import('./fleet/open-in-fleet.ts')).openInFleet(options)
+  const anchored = withAbsolutePaths(options)
+  if (!options.fleet) return openEmbedded(anchored)
+  return (await import('./fleet/open-in-fleet.ts')).openInFleet(anchored)
 }

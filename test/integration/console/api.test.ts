@@ -226,7 +226,7 @@ test(
   },
 )
 
-test('the tests above have called every operation', () => {
+test('the tests above have called every operation', { tags: ['nightly'] }, () => {
   const all = Object.values(description.paths).flatMap((operations) => Object.values(operations))
   expect([...succeeded].toSorted()).toEqual(all.map(({ operationId }) => operationId).toSorted())
 })

@@ -3,13 +3,13 @@ import { afterEach, expect, test } from 'vitest'
 import { ListedCluster, type ListKind, type Server } from '../../support/listed-cluster.ts'
 
 const KINDS = ['addresses', 'names', 'shared name'] as const
-const JOIN_EXPIRY_MS = 20_000
+const EXPIRY_MS = 20_000
 
 let cluster: ListedCluster
 
 async function start(kind?: ListKind, nodes = 3): Promise<[Server, Server, Server]> {
   cluster = new ListedCluster(
-    { seed: 1, nodes, node: { limits: { joinExpiryMs: JOIN_EXPIRY_MS } } },
+    { seed: 1, nodes, node: { limits: { memberExpiryMs: EXPIRY_MS } } },
     kind,
   )
   await cluster.startAll()
@@ -141,7 +141,7 @@ test('a further node is a standby, and gets the vote of a voter that stays silen
   expect(memberIds()).toEqual([1, 2, 3, 4])
 })
 
-test('a member that never came up expires, and one that had caught up does not', async () => {
+test('members that peers does not list expire, whether or not they have caught up', async () => {
   await start()
   const { inline } = cluster
   inline.crash(await addUnlisted())
@@ -149,10 +149,10 @@ test('a member that never came up expires, and one that had caught up does not',
   await inline.launchNode(i, { peers: cluster.peers })
   await inline.until(() => memberIds().length === 5, 'fifth member')
   inline.crash(i)
-  await inline.clock.advance(JOIN_EXPIRY_MS - 1_000)
+  await inline.clock.advance(EXPIRY_MS - 2_000)
   expect(memberIds()).toEqual([1, 2, 3, 4, 5])
-  await inline.clock.advance(3_000)
-  expect(memberIds()).toEqual([1, 2, 3, 4])
+  await inline.clock.advance(4_000)
+  expect(memberIds()).toEqual([1, 2, 3])
 })
 
 test('a node is refused if the leader reaches it at none of its addresses', async () => {

@@ -103,7 +103,7 @@ test('while a node joins, the status is healthy and shows its progress', async (
   await cluster.run(client.close())
 })
 
-test('a full cluster refuses further nodes', async () => {
+test('in a full cluster, a new node replaces the member that has been away for longest', async () => {
   cluster = await InlineCluster.start({ seed: 1, nodes: 1 })
   const join = { storageId: '', addresses: [], name: '', staysLearner: false, entry: '' }
   const codes: string[] = []
@@ -111,6 +111,8 @@ test('a full cluster refuses further nodes', async () => {
     const client = await RawClient.open(cluster, 0, `candidate-${i}`)
     codes.push(await client.codeOf({ kind: 'join', value: join }))
   }
-  expect(codes.slice(0, -1).every((code) => code === 'joined')).toBe(true)
-  expect(codes.at(-1)).toBe('LIMIT_REACHED')
+  expect(codes.every((code) => code === 'joined')).toBe(true)
+  const { members } = cluster.node(0).server.replica.state
+  expect(members.all()).toHaveLength(MEMBERS_MAX)
+  expect(members.expired()).toEqual([2])
 })

@@ -1,8 +1,8 @@
 // Threads that fail, or that do not end when they are told to. Small scripts take their place.
 
 import { once } from 'node:events'
-import { MessagePort } from 'node:worker_threads'
-import { systemClock, workerEntry } from '@quorumlite/runtime'
+import { MessagePort, Worker } from 'node:worker_threads'
+import { startWorker, systemClock } from '@quorumlite/runtime'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { NodeArchiver } from '../../../packages/quorumlite/src/archive/node-archiver.ts'
 import { serveNodeGateway } from '../../../packages/quorumlite/src/gateway/node-gateway.ts'
@@ -11,7 +11,7 @@ import { send, startGateway } from '../http/gateway-fixture.ts'
 
 vi.mock('@quorumlite/runtime', async (importOriginal) => {
   const runtime = await importOriginal<typeof import('@quorumlite/runtime')>()
-  return { ...runtime, workerEntry: vi.fn<typeof workerEntry>(runtime.workerEntry) }
+  return { ...runtime, startWorker: vi.fn<typeof startWorker>(runtime.startWorker) }
 })
 
 afterEach(() => {
@@ -27,7 +27,9 @@ function toEntry(script: string): URL {
 }
 
 function replaceNextThread(script: string): void {
-  vi.mocked(workerEntry).mockReturnValueOnce(toEntry(script))
+  vi.mocked(startWorker).mockImplementationOnce(
+    (_, options) => new Worker(toEntry(script), options),
+  )
 }
 
 function startGatewayThread(script: string): ReturnType<typeof serveNodeGateway> {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
+import { preloading } from '../../support/preload.ts'
 
 /** No other timer has this delay. */
 const TICK_MS = 47
@@ -15,8 +16,8 @@ test.each([{ flags: [] }, { flags: ['--expose-gc'] }])(
     onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }))
     const { stdout } = await promisify(execFile)(
       process.execPath,
-      [...flags, '--require', './report-timers.cjs', 'service.js', dataDir, `${TICK_MS}`],
-      { cwd: join(import.meta.dirname, 'host-process') },
+      [...flags, 'service.js', dataDir, `${TICK_MS}`],
+      { cwd: join(import.meta.dirname, 'host-process'), ...preloading('./report-timers.cjs') },
     )
     expect(JSON.parse(stdout)).toEqual({
       changes: { import: [], use: [], close: [] },

@@ -6,17 +6,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
+import { preloading } from '../../support/preload.ts'
 
 const RUNTIMES = join(import.meta.dirname, '../../runtimes')
 
 test('a service works without what Bun and Deno lack of Node', async ({ signal }) => {
   const cwd = mkdtempSync(join(tmpdir(), 'quorumlite-runtimes-'))
   onTestFinished(() => rmSync(cwd, { recursive: true, maxRetries: 5 }))
-  const args = [
-    '--require',
-    join(RUNTIMES, 'imitate-gaps.cjs'),
-    join(RUNTIMES, 'project/service.js'),
-  ]
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd, signal })
+  const options = { cwd, signal, ...preloading(join(RUNTIMES, 'imitate-gaps.cjs')) }
+  const args = [join(RUNTIMES, 'project/service.js')]
+  const { stdout } = await promisify(execFile)(process.execPath, args, options)
   expect(stdout).toBe('done\n')
 })

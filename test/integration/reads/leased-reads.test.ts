@@ -8,6 +8,7 @@ import { createSeededRandom } from '@quorumlite/runtime'
 import { freeAddresses, generateSecret } from 'quorumlite'
 import { afterAll, expect, test } from 'vitest'
 import { SEED } from '../../support/seed.ts'
+import { preloading } from '../../support/preload.ts'
 
 /** The test goes on until there have been this many writes, and 50 times as many reads. */
 const WRITES = Number(process.env['QUORUMLITE_LEASE_WRITES'] ?? 0)
@@ -32,7 +33,7 @@ afterAll(async () => {
 function start(own: number): void {
   const options = { ...shared, dataDir: join(directory, `${own}`), listen: [shared.peers[own]] }
   const argument = JSON.stringify({ own, boardFile, fields: FIELDS, options })
-  children[own] = fork(SERVICE, [argument], { execArgv: ['--require', PRELOAD] })
+  children[own] = fork(SERVICE, [argument], { execArgv: [], ...preloading(PRELOAD) })
 }
 
 async function kill(child: ChildProcess): Promise<void> {

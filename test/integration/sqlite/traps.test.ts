@@ -7,6 +7,7 @@ import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { SLOW_STATEMENTS } from '../../../bench/src/hostile/slow-statements.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
+import { preloading } from '../../support/preload.ts'
 
 const require = createRequire(import.meta.url)
 const PLANT = require.resolve('../../../bench/plant-traps.cjs')
@@ -59,8 +60,11 @@ test.each([
   async ({ sql, code, ways }) => {
     const directory = await mkdtemp(join(tmpdir(), 'quorumlite-traps-'))
     onTestFinished(() => rm(directory, { recursive: true, force: true }))
-    const args = ['--require', PLANT, SERVICE, directory, sql]
-    const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 110_000 })
+    const args = [SERVICE, directory, sql]
+    const { stdout } = await promisify(execFile)(process.execPath, args, {
+      timeout: 110_000,
+      ...preloading(PLANT),
+    })
     const errors = Object.fromEntries(ways.map((way) => [way, code]))
     if (code === 'INTERRUPTED') errors['write'] = 'NOT_EXECUTED'
     expect(JSON.parse(stdout)).toEqual({ errors, staleReads: 0 })

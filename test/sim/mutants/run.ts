@@ -6,6 +6,7 @@ import { CORE_MUTANTS } from './core.ts'
 import { DRAFT_MUTANTS } from './drafts.ts'
 import { PAGE_STREAM_MUTANTS } from './page-streams.ts'
 import { FLEET_MUTANTS } from './fleet.ts'
+import { DEPLOYMENT_MUTANTS } from './deployment.ts'
 import { FORMATION_MUTANTS } from './formation.ts'
 import { FULL_MUTANTS } from './full.ts'
 import { CONCURRENT_TRANSACTION_MUTANTS } from './concurrent-transactions.ts'
@@ -31,6 +32,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DRAFT_MUTANTS,
   ...PAGE_STREAM_MUTANTS,
   ...FORMATION_MUTANTS,
+  ...DEPLOYMENT_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...FLEET_MUTANTS,
   ...SYNC_MUTANTS,

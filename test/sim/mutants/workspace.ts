@@ -41,6 +41,7 @@ const SEEDS_MAX = {
   leases: 20_000,
   full: 1_500,
   formation: 1_500,
+  deployment: 1_500,
   recovery: 1_500,
   fleet: 1_500,
 }
@@ -152,7 +153,9 @@ export class MutantWorkspace implements Disposable {
     const options = { layer, seeds: SEEDS_MAX[layer], seed: first, jobs, 'seconds-limit': limit }
     const args = Object.entries(options).flatMap(([name, value]) => [`--${name}`, String(value)])
     const command = ['test/sim/dist/sim/main.js', ...args, '--fail-fast']
-    const child = spawn(process.execPath, command, { cwd: this.#copy })
+    // The bug is only in the compiled modules, and not in the bundles of the entry points.
+    const env = { ...process.env, NODE_OPTIONS: '--conditions=@quorumlite/modules' }
+    const child = spawn(process.execPath, command, { cwd: this.#copy, env })
     let errors = ''
     let output = ''
     child.stderr.setEncoding('utf8').on('data', (text: string) => (errors += text))

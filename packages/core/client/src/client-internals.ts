@@ -78,6 +78,7 @@ export interface DatabaseOrigin extends Pick<
   readonly background: BackgroundReads
   /** Ends when the client begins to close. */
   readonly closing: Deadline
+  readonly beforeClose: RemoteClient['beforeClose']
 }
 
 /**
@@ -100,6 +101,7 @@ export function originOf(database: Database): DatabaseOrigin {
     view,
     background: view.background(),
     closing: client.closeBegun,
+    beforeClose: (finish) => client.beforeClose(finish),
     clock,
     integers,
     timeoutMs,

@@ -142,13 +142,15 @@ async function createClient(
 
   using deadline = new Deadline({ clock, timeoutMs, signal: options.signal, parent: lifetime })
   try {
-    await reads.tryNodes(undefined, deadline, (connection) => router.discover(connection, deadline))
+    await reads.tryNodes(undefined, deadline, async (connection) => {
+      await router.discover(connection, deadline)
+      void members.run(connection)
+    })
   } catch (error) {
     const cause = router.connectionErrors ?? error
     await client.close()
     throw deadline.reason?.code === 'TIMEOUT' ? noAnswer(timeoutMs, cause) : error
   }
-  void members.run()
   return client
 }
 

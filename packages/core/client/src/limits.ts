@@ -133,6 +133,11 @@ export const CONNECT_TO_FOLLOWERS_DELAY_MS = 1000
 /** The interval at which the list of members is refreshed. */
 export const MEMBERS_REFRESH_MS = 30_000
 /**
+ * When the node that announces new members is lost, another one is asked after this time. The
+ * failover of the application's calls comes first.
+ */
+export const FOLLOW_AGAIN_MS = 500
+/**
  * The interval at which the list of members is refreshed while only one member is known, or none
  * answers.
  */

@@ -80,6 +80,7 @@ const CLIENTS = new WeakMap<ClientContext, RemoteClient>()
 export class RemoteClient extends RemoteDatabase implements Client {
   readonly #options: RemoteClientOptions
   readonly closeBegun: Deadline
+  readonly #beforeClose = new Set<(drainMs: number) => Promise<void>>()
   #closing: Promise<void> | undefined
 
   /** `shared`: the client of which this one is a view. See `forwarding`. */
@@ -299,6 +300,16 @@ export class RemoteClient extends RemoteDatabase implements Client {
     )
   }
 
+  /**
+   * Lets `finish` make its last calls when the client is about to close, unless the result is
+   * disposed before. It must not reject.
+   */
+  beforeClose(finish: (drainMs: number) => Promise<void>): Disposable {
+    if (this.#closing) void finish(0)
+    this.#beforeClose.add(finish)
+    return { [Symbol.dispose]: () => void this.#beforeClose.delete(finish) }
+  }
+
   async close(options: CloseOptions = {}): Promise<void> {
     checkCallOptions(options)
     this.#closing ??= this.#close(options.drainMs ?? 0)
@@ -351,6 +362,8 @@ export class RemoteClient extends RemoteDatabase implements Client {
   async #close(drainMs: number): Promise<void> {
     const { calls, writes, commits, sessions, pool, lifetime, ownTransport } = this.#options
     const reason = new QuorumliteError('CLOSED', 'the client was closed')
+    const finishing = [...this.#beforeClose].map((finish) => finish(drainMs))
+    if (finishing.length > 0) await Promise.all(finishing)
     this.closeBegun.end(reason)
     await calls.close(reason, drainMs)
     if (this.context.routing) return this.context.routing.close()

@@ -114,6 +114,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
       ...nearLimits(statuses),
       ...lowRedundancy(nodes, leader),
       ...criticalDomains(tolerates),
+      ...unlistedMajority(leader),
     ],
     ...(leader && { leaderId: leader.nodeId }),
     term,
@@ -331,6 +332,14 @@ function criticalDomains(tolerates: FaultTolerance): string[] {
     const what = domain === '' ? 'the nodes without a failure domain' : `failure domain '${domain}'`
     return `the loss of ${what} stops all writes`
   })
+}
+
+function unlistedMajority(leader: NodeStatus | undefined): string[] {
+  if (!leader?.unlistedVoters?.length) return []
+  return [
+    `nodes ${leader.unlistedVoters.join(', ')} have the majority, but peers does not list them: ` +
+      'start the listed nodes again, or update peers. If those come back with empty disks, they need joinOnly',
+  ]
 }
 
 function equal(a: Uint8Array, b: Uint8Array): boolean {

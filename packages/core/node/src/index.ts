@@ -43,6 +43,7 @@ export {
   createMetricsReader,
   createNodeEngine,
   loadInlineNode,
+  machineBytes,
   openInlineNode,
   openNode,
   verifyDirectory,

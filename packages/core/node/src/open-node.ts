@@ -15,12 +15,14 @@ import {
 } from './api/options.ts'
 import { resolveStopOptions, type StopOptions } from './api/stop-options.ts'
 import type { InlineNode, InlinePlatform } from './host/inline-node.ts'
+import { assertPermitted } from './host/process-restrictions.ts'
 import { openWorkerNode } from './host/worker-node.ts'
 import type { NodeServerEvents } from './lifecycle/node-server.ts'
 import type { DirectoryVerification, VerifyOptions } from './lifecycle/verify-directory.ts'
 import { HealthMonitor } from './monitoring/health-monitor.ts'
 import { NodeLog } from './monitoring/node-log.ts'
 import { withoutUsage } from './monitoring/principal-usage.ts'
+import { setDataAside } from './stopped-node.ts'
 
 const BLOCKED = {
   ready: false,
@@ -44,9 +46,8 @@ export async function openNode(
   options: NodeOptions,
   beforeFounding?: BeforeFounding,
 ): Promise<MonitoredNode> {
-  // If the container has no memory limit, `constrainedMemory` returns 0 or a huge number.
-  const machineBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity)
-  const checked = resolveNodeOptions(options, hostname(), availableParallelism(), machineBytes)
+  const checked = resolveNodeOptions(options, hostname(), availableParallelism(), machineBytes())
+  assertPermitted(checked.dataDir)
   const resolved = await withFunctions(checked, options)
   // Refuses a malformed secret before the directory is created. A secret file is not read here,
   // because it need not exist yet.
@@ -94,6 +95,7 @@ export async function openNode(
     return toPrometheusText(options.exposeUsage ? all : withoutUsage(all))
   })
   const stopNode = node.stop.bind(node)
+  const announceStop = node.announceStop.bind(node)
   let stopping: Promise<void> | undefined
   const stop = async (stopOptions: StopOptions): Promise<void> => {
     monitor.beginStop()
@@ -110,9 +112,18 @@ export async function openNode(
     health,
     metrics,
     whenReady: (signal?: AbortSignal) => monitor.whenReady(signal),
-    announceStop: () => monitor.beginStop(),
+    announceStop: () => {
+      monitor.beginStop()
+      announceStop()
+    },
     stop: async (stopOptions?: StopOptions) => (stopping ??= stop(resolveStopOptions(stopOptions))),
   })
+}
+
+/** The memory of the container, or of the machine if there is no container with a limit. */
+export function machineBytes(): number {
+  // Without a limit, `constrainedMemory` returns 0 or a huge number.
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity)
 }
 
 /** Imports and checks the module of the option `functions`. @throws OptionError */
@@ -158,6 +169,16 @@ async function startNode(
   try {
     return await start()
   } catch (error) {
+    if ((error as QuorumliteError).details?.mayRejoin) {
+      if (resolved.peers.length === 0) {
+        const hint = 'Start it with the option peers. It then sets its data aside, and joins again.'
+        throw new QuorumliteError('REMOVED', (error as Error).message, { hint })
+      }
+      // The set-aside directory also records, durably, that this node may never found a cluster.
+      const message = `this node was removed while it was away, and joins again. Its former data is in ${await setDataAside(resolved.dataDir)}, and can be deleted`
+      onEvent({ kind: 'rejoining', message })
+      return start()
+    }
     if (!fillDirectory) throw error
   }
   // The health server continues meanwhile, so that a supervisor does not take the node for dead.
@@ -206,7 +227,10 @@ export async function verifyDirectory(
 }
 
 /** Implements `node.metrics()`. */
-export function createMetricsReader(node: Node, monitor: HealthMonitor): ReadMetrics {
+export function createMetricsReader(
+  node: Pick<Node, 'collectMetrics'>,
+  monitor: HealthMonitor,
+): ReadMetrics {
   const read = async (format?: string): Promise<unknown> => {
     if (format !== undefined && format !== 'prometheus') {
       throw new QuorumliteError('INVALID_ARGUMENT', "the format of metrics is 'prometheus' or none")

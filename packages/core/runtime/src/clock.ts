@@ -27,6 +27,8 @@ export interface Clock {
    * with it.
    */
   wallMs(): number
+  /** The processor time that all threads of the process have used. Absent in simulations. */
+  cpuMs?(): number
   /**
    * Runs `callback` once, at least `delayMs` from now. Timers of the same time fire in the order in
    * which they were set.
@@ -46,6 +48,10 @@ const TIMEOUT_MS_MAX = 2 ** 31 - 1
 export const systemClock: Clock = {
   nowMs: () => performance.now(),
   wallMs: () => Date.now(),
+  cpuMs() {
+    const { user, system } = process.cpuUsage()
+    return (user + system) / 1000
+  },
   setTimer: (delayMs, callback) => new SystemTimer(delayMs, callback),
   setImmediate(callback) {
     const immediate = setImmediate(callback)

@@ -1,7 +1,14 @@
-import { fsync } from 'node:fs'
-import { mkdir, open } from 'node:fs/promises'
+import { fdatasync, fsync } from 'node:fs'
+import { type FileHandle, mkdir, open } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { promisify } from 'node:util'
+
+/** Makes an open file durable. With `data`, metadata that reading does not need may stay behind. */
+export function syncFile(file: FileHandle, what: 'all' | 'data' = 'all'): Promise<void> {
+  // Node's permission model allows only the methods of a handle, and Yarn's Plug'n'Play has only the functions.
+  if (process.permission) return what === 'all' ? file.sync() : file.datasync()
+  return promisify(what === 'all' ? fsync : fdatasync)(file.fd)
+}
 
 /** Makes the names of new files in a directory durable. */
 export async function syncDirectory(location: string): Promise<void> {
@@ -9,7 +16,7 @@ export async function syncDirectory(location: string): Promise<void> {
   if (process.platform === 'win32') return
   const directory = await open(location, 'r')
   try {
-    await promisify(fsync)(directory.fd)
+    await syncFile(directory)
   } finally {
     await directory.close()
   }
@@ -18,13 +25,16 @@ export async function syncDirectory(location: string): Promise<void> {
 /**
  * Creates a directory and its missing parents, for their owner only, and makes their names durable.
  * Otherwise a power failure could remove them together with the files that were synced in them.
+ * Returns the paths that it has created, the deepest first.
  */
 export async function createDirectory(
   location: string,
   sync: (parent: string) => Promise<void> = syncDirectory,
-): Promise<void> {
+): Promise<string[]> {
   const last = resolve(location)
   const first = await mkdir(last, { recursive: true, mode: 0o700 })
-  if (first === undefined) return
-  for (let made = last; made.length >= first.length; made = dirname(made)) await sync(dirname(made))
+  const made: string[] = []
+  for (let path = last; first && path.length >= first.length; path = dirname(path)) made.push(path)
+  for (const path of made) await sync(dirname(path))
+  return made
 }

@@ -3,11 +3,13 @@
 // without a free one the host's own file operations, DNS lookups and compression would stand still
 // too.
 
+import { randomFill } from 'node:crypto'
+
 /**
  * The kinds of disk operation. All but `untimed` are timed, which means that they count for the
  * detection of a stalled disk.
  * - `append`: an append to the journal. It is never queued, since the journal writes one record at
- *   a time.
+ *   a time, in a thread of its own.
  * - `write`, `read`: one short call.
  * - `untimed`: an operation that may take long on a healthy disk, such as a compaction, or that
  *   uses another disk.
@@ -20,14 +22,40 @@ export type DiskOperation = 'append' | 'write' | 'read' | 'untimed'
  */
 const RUNNING_MAX = 2
 
+/** Resolves when a thread of the pool is free. It does not use the disk. */
+export function probeThreadPool(): Promise<void> {
+  return new Promise((resolve) => randomFill(new Uint8Array(1), () => resolve()))
+}
+
 export class DiskQueue {
+  readonly #probePool: (() => Promise<void>) | undefined
+  #isProbing = false
   readonly #queued: (() => void)[] = []
   /** Numbers of the timed operations that are queued or running, the oldest first. */
   readonly #unfinished = new Set<number>()
   #running = 0
   #lastNumber = 0
   #appends = 0
+  #runningAppends = 0
   #writes = 0
+
+  /** @param probePool absent if the operations do not run in libuv's pool */
+  constructor(probePool?: () => Promise<void>) {
+    this.#probePool = probePool
+  }
+
+  /**
+   * Whether the unfinished operations may only be waiting for the pool, which the service keeps
+   * busy. That is no fault of the disk, and commits go on meanwhile. It is true while the probe
+   * that an earlier call has started still waits, so it has to be asked at intervals.
+   */
+  waitsForPool(): boolean {
+    if (this.#isProbing) return this.#runningAppends === 0
+    if (!this.#probePool || this.#unfinished.size === 0) return false
+    this.#isProbing = true
+    void this.#probePool().then(() => (this.#isProbing = false))
+    return false
+  }
 
   /**
    * A number that changes when the disk makes progress: when the oldest timed operation ends, or
@@ -51,17 +79,18 @@ export class DiskQueue {
   async run<T>(kind: DiskOperation, start: () => Promise<T>): Promise<T> {
     const number = ++this.#lastNumber
     if (kind !== 'untimed') this.#unfinished.add(number)
-    if (kind !== 'append') {
-      if (this.#running < RUNNING_MAX) this.#running++
-      else await new Promise<void>((resolve) => this.#queued.push(resolve))
-    }
+    if (kind === 'append') this.#runningAppends++
+    else if (this.#running < RUNNING_MAX) this.#running++
+    else await new Promise<void>((resolve) => this.#queued.push(resolve))
     try {
       return await start()
     } finally {
       this.#unfinished.delete(number)
       if (kind === 'write') this.#writes++
-      if (kind === 'append') this.#appends++
-      else this.#passThread()
+      if (kind === 'append') {
+        this.#appends++
+        this.#runningAppends--
+      } else this.#passThread()
     }
   }
 

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { BlockStore, GarbageCollector } from '@quorumlite/pages'
 
 import { BackgroundTasks } from './background-tasks.ts'
-import { DiskQueue } from './disk-queue.ts'
+import { DiskQueue, probeThreadPool } from './disk-queue.ts'
 import { readFailed } from './errors.ts'
 import { type SharedStorage, LevelReplicaStorage } from './replica-storage.ts'
 import type { JournalFiles } from './journal/journal-file-types.ts'
@@ -45,6 +45,8 @@ export interface StorageParts {
   readonly files: JournalFiles
   /** Absent if the caller has passed its own databases instead of a directory. */
   readonly directories?: StorageDirectories
+  /** The lock of the directory, which is released last. */
+  readonly lock?: Disposable
 }
 
 /** The parts that `recover` opens before it can construct the storage. */
@@ -54,6 +56,7 @@ interface OpenedParts extends Pick<SharedStorage, 'level' | 'sequencer' | 'block
   readonly blockRows: RowStore
   readonly directories: StorageDirectories | undefined
   readonly closeBlocks: () => Promise<void>
+  readonly lock: Disposable | undefined
 }
 
 export class LevelNodeStorage implements NodeStorage {
@@ -61,6 +64,7 @@ export class LevelNodeStorage implements NodeStorage {
   readonly replica: LevelReplicaStorage
   readonly #shared: SharedStorage
   readonly #closeBlocks: () => Promise<void>
+  readonly #lock: Disposable | undefined
   #owner: DirectoryOwner
   /**
    * Like `#owner`, but including changes that are not durable yet. Each write of the directory row
@@ -70,7 +74,17 @@ export class LevelNodeStorage implements NodeStorage {
   #closing: Promise<void> | undefined
 
   private constructor(
-    { disk, level, sequencer, blocks, blockRows, files, directories, closeBlocks }: OpenedParts,
+    {
+      disk,
+      level,
+      sequencer,
+      blocks,
+      blockRows,
+      files,
+      directories,
+      closeBlocks,
+      lock,
+    }: OpenedParts,
     { owner, journal: recovered, replica }: RecoveredStorage,
     { segmentBytes, logCacheBytes }: RecoveryOptions,
   ) {
@@ -103,6 +117,7 @@ export class LevelNodeStorage implements NodeStorage {
       syncDirectories: async () => directories && disk.run('write', () => directories.syncAll()),
     }
     this.#closeBlocks = closeBlocks
+    this.#lock = lock
     this.#owner = owner
     this.#latestOwner = owner
     this.replica = new LevelReplicaStorage(this.#shared, replica)
@@ -113,10 +128,10 @@ export class LevelNodeStorage implements NodeStorage {
    * to close `parts.level`.
    */
   static async recover(parts: StorageParts, options: RecoveryOptions): Promise<LevelNodeStorage> {
-    const { files, directories } = parts
+    const { files, directories, lock } = parts
     const recovered = await recoverStorage(parts.level, files, options)
     const { lastWrite, owner, replica } = recovered
-    const disk = new DiskQueue()
+    const disk = new DiskQueue(directories && probeThreadPool)
     const level = queuedRowStore(parts.level, disk)
     const sequencer = new WriteSequencer(level, lastWrite)
     const blockLevel = await parts.blocks.open(lastWrite > 0)
@@ -133,7 +148,17 @@ export class LevelNodeStorage implements NodeStorage {
         await blockLevel.close()
         await parts.blocks.onClosed()
       }
-      const opened = { disk, level, sequencer, blocks, blockRows, files, directories, closeBlocks }
+      const opened = {
+        disk,
+        level,
+        sequencer,
+        blocks,
+        blockRows,
+        files,
+        directories,
+        closeBlocks,
+        lock,
+      }
       const storage = new LevelNodeStorage(opened, recovered, options)
       if (lastWrite === 0) await storage.#writeDirectory()
       return storage
@@ -195,6 +220,7 @@ export class LevelNodeStorage implements NodeStorage {
   }
 
   async #close(): Promise<void> {
+    using _lock = this.#lock
     const { level, sequencer, journal, tasks } = this.#shared
     await tasks.stop()
     await journal.close()

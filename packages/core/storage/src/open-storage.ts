@@ -13,7 +13,7 @@ import { corrupted, openFailed } from './errors.ts'
 import { journalDirectory } from './journal/directory-files.ts'
 import { SEGMENT_BYTES } from './journal/journal.ts'
 import { verifyLevelDirectory } from './leveldb/leveldb-directory.ts'
-import { assertNotOpenHere, trackWhileOpen } from './directory-lock.ts'
+import { lockDirectory } from './directory-lock.ts'
 import {
   type BlockLocation,
   LevelNodeStorage,
@@ -61,6 +61,7 @@ export async function openStorage(options: StorageOptions): Promise<NodeStorage>
   } catch (error) {
     // An error of close() would hide the cause.
     await level.close().catch(() => {})
+    parts.lock?.[Symbol.dispose]()
     if ('level' in options) await options.blocks.close().catch(() => {})
     throw openFailed(location, error)
   }
@@ -137,16 +138,17 @@ async function openDirectory({
   location,
   beforeBlocksOpen,
 }: DirectoryOptions): Promise<StorageParts> {
-  await assertNotOpenHere(location)
   const journal = journalLocation(location)
+  let lock: Disposable | undefined
   try {
     await createDirectory(journal)
+    lock = await lockDirectory(location)
     await verifyLevelDirectory(location)
   } catch (error) {
+    lock?.[Symbol.dispose]()
     throw openFailed(location, error)
   }
   const level = openLevelDirectory(location)
-  trackWhileOpen(location, level)
   const blocks = blockDirectory(blocksLocation(location), beforeBlocksOpen)
   const locations = { rows: location, blocks: blocksLocation(location), journal }
   const directories: StorageDirectories = {
@@ -155,7 +157,7 @@ async function openDirectory({
       for (const each of Object.values(locations)) await syncDirectory(each)
     },
   }
-  return { level, blocks, files: journalDirectory(journal), directories }
+  return { level, blocks, files: journalDirectory(journal), directories, lock }
 }
 
 /**

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { FAN_OUT } from '@quorumlite/pages'
 import { QuorumliteError } from '@quorumlite/wire'
 
-import { assertNotOpenHere } from './directory-lock.ts'
+import { lockDirectory } from './directory-lock.ts'
 import { corrupted, locked, openFailed } from './errors.ts'
 import { fingerprint, inspectLevelFiles } from './leveldb/leveldb-directory.ts'
 import { journalDirectory } from './journal/directory-files.ts'
@@ -77,11 +77,11 @@ export async function inspectStorage(
   location: string,
   options: InspectionOptions = {},
 ): Promise<StorageInspection> {
-  await assertNotOpenHere(location)
   const names = await readdir(location).catch((error: unknown) => {
     throw notThere(location, error)
   })
   if (!names.some((name) => /^CURRENT$|\.(ldb|sst|log)$/.test(name))) throw notThere(location)
+  using _lock = await lockDirectory(location)
   const findings = new Findings()
   const report = findings.add
   const { onProgress } = options

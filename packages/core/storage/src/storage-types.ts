@@ -121,6 +121,8 @@ export interface NodeEnd {
   readonly code: ErrorCode
   readonly message: string
   readonly hint: string
+  /** Set if the policy has removed the node, which may then join again by itself. */
+  readonly mayRejoin?: boolean
   /** If a node of another timeline has made this node stop: the timeline of that node. */
   readonly timeline?: Timeline
 }

@@ -156,4 +156,9 @@ export interface Dialer extends Pick<Transport, 'peerId' | 'open' | 'resolve' | 
    * is one.
    */
   readonly inProcessNodeId?: number | undefined
+  /**
+   * True while that node runs in another process of this machine. Queries then go there by default,
+   * since they cannot run in the calling thread.
+   */
+  readonly isGuest?: boolean
 }

@@ -382,6 +382,7 @@ export interface ClientRequestAlternatives {
   readonly changeRole: ChangeRoleRequest
   readonly removeNode: RemoveNodeRequest
   readonly transferLeadership: TransferLeadershipRequest
+  readonly handOverVotes: HandOverVotesRequest
   readonly importChunk: ImportChunk
   readonly waitFor: WaitForRequest
   readonly export: ExportRequest
@@ -774,6 +775,8 @@ export interface StatusRequest {
    * is delayed as if no leader were known.
    */
   readonly unreachableLeaderId: number
+  /** From now on, the node sends this stream a status with the id 0 whenever the members change. */
+  readonly followsMembers?: boolean | undefined
 }
 
 export declare const StatusRequest: MessageCodec<StatusRequest>
@@ -828,6 +831,16 @@ export interface TransferLeadershipRequest {
 }
 
 export declare const TransferLeadershipRequest: MessageCodec<TransferLeadershipRequest>
+
+/**
+ * A member that is stopping asks the leader to give the votes of stopping members to others. The
+ * answer comes when the cluster needs this member no more than it has to. From protocol 6 on.
+ */
+export interface HandOverVotesRequest {
+  readonly nodeId: number
+}
+
+export declare const HandOverVotesRequest: MessageCodec<HandOverVotesRequest>
 
 /**
  * Has the leader append an EraseResults, and is answered with its position. From protocol 5 on, like
@@ -935,6 +948,8 @@ export interface Failure {
   readonly rowIndex?: number | undefined
   /** DATABASE_MOVED: the cluster to ask. */
   readonly cluster?: string | undefined
+  /** REMOVED: the policy has removed the node, and not an operator. So it may join again by itself. */
+  readonly mayRejoin?: boolean | undefined
 }
 
 export declare const Failure: MessageCodec<Failure>
@@ -1152,6 +1167,8 @@ export interface NodeStatus {
    * resolve the conflict.
    */
   readonly conflicts?: readonly string[] | undefined
+  /** The voters that the node's option `peers` does not list, if they are a majority. */
+  readonly unlistedVoters?: readonly number[] | undefined
   /** The names of the node's SQL functions in JavaScript, and a hash of the file that exports them. */
   readonly functions?: readonly string[] | undefined
   readonly functionsDigest?: string | undefined
@@ -1329,6 +1346,8 @@ export interface NodeDescription {
   readonly forks?: readonly TimelineFork[] | undefined
   /** The state of the node's timeline. Absent until the node is a member. */
   readonly state?: TimelineState | undefined
+  /** Only when a member describes itself to an empty node, to invite it: the member's option `peers`. */
+  readonly peers?: readonly string[] | undefined
 }
 
 export declare const NodeDescription: MessageCodec<NodeDescription>
@@ -1724,6 +1743,8 @@ export interface RelayRequest {
   readonly clientPeer: string
   /** Set by the relay: where its client has connected from. */
   readonly clientAddress: string
+  /** Only on the local socket of a data directory: see local-socket.ts of @quorumlite/transport. */
+  readonly socketKey?: string | undefined
 }
 
 export declare const RelayRequest: MessageCodec<RelayRequest>
@@ -1733,6 +1754,8 @@ export interface Refusal {
   readonly code: string
   readonly message: string
   readonly hint: string
+  /** See `Failure`. */
+  readonly mayRejoin?: boolean | undefined
 }
 
 export declare const Refusal: MessageCodec<Refusal>
@@ -1922,6 +1945,8 @@ export interface RaftFrame {
   readonly leaseGuardMs?: number | undefined
   /** A frame with this field has no other messages. It is sent from cluster version 4 on. */
   readonly lease?: LeaseMessage | undefined
+  /** The sender is about to stop, so it should get neither a vote nor the leadership. */
+  readonly isStopping?: boolean | undefined
 }
 
 export declare const RaftFrame: MessageCodec<RaftFrame>
@@ -2453,6 +2478,13 @@ export interface Member {
   readonly failureDomain?: string | undefined
   /** Whether the node is a spare: a learner that gets no entries. Read it with `roleOf`. */
   readonly spare?: boolean | undefined
+  /**
+   * The member that has lent this one its vote when it stopped. Like the next field, this only
+   * guides the role policy, so it does no harm that release 0.4 forgets it.
+   */
+  readonly holdsVoteOf?: number | undefined
+  /** Set for a member without a vote that does not answer: since when, by the log clock. */
+  readonly awaySinceMs?: number | undefined
 }
 
 export declare const Member: MessageCodec<Member>
@@ -2463,6 +2495,10 @@ export interface MemberChange {
   readonly voterTarget: number
   readonly roleSettings?: RoleSettings | undefined
   readonly roleChanges?: readonly RoleChange[] | undefined
+  /** The change removes the member, and it is the policy that does so, and not an operator. */
+  readonly mayRejoin?: boolean | undefined
+  /** An operator has removed this node after the policy had, so it may no longer join by itself. */
+  readonly staysOut?: number | undefined
 }
 
 export declare const MemberChange: MessageCodec<MemberChange>
@@ -2566,6 +2602,8 @@ export interface ReplicatedState {
   readonly voterTarget: number
   readonly roleSettings?: RoleSettings | undefined
   readonly roleChanges?: readonly RoleChange[] | undefined
+  /** Those of `removedNodes` that the policy has removed. Their machines may join again. */
+  readonly expiredNodes?: readonly number[] | undefined
   readonly drafts?: readonly DraftState[] | undefined
   /** The adoptions of drafts. For each database they are in the order of the log. */
   readonly adoptions?: readonly Adoption[] | undefined

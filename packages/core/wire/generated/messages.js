@@ -2323,6 +2323,8 @@ export const ClientRequest = {
       ListAccessRequest.encode(m.body.value, w.uint32(402).fork(), q + 1).ldelim()
     if (m.body.kind === 'setPolicy')
       SetPolicyRequest.encode(m.body.value, w.uint32(562).fork(), q + 1).ldelim()
+    if (m.body.kind === 'handOverVotes')
+      HandOverVotesRequest.encode(m.body.value, w.uint32(570).fork(), q + 1).ldelim()
     if (m.body.kind === 'metrics')
       MetricsRequest.encode(m.body.value, w.uint32(722).fork(), q + 1).ldelim()
     if (m.body.kind === 'activity')
@@ -2621,6 +2623,18 @@ export const ClientRequest = {
             m.body?.kind === 'transferLeadership' ? m.body.value : undefined,
           )
           m.body = { kind: 'transferLeadership', value }
+          continue
+        }
+        case 71: {
+          if (u !== 2) break
+          const value = HandOverVotesRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'handOverVotes' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'handOverVotes', value }
           continue
         }
         case 27: {
@@ -5120,6 +5134,7 @@ export const StatusRequest = {
         : m.unreachableLeaderId !== 0)
     )
       w.uint32(24).uint64(m.unreachableLeaderId)
+    if (m.followsMembers != null && m.followsMembers !== false) w.uint32(32).bool(m.followsMembers)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -5162,6 +5177,12 @@ export const StatusRequest = {
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
             m.unreachableLeaderId = v
           else m.unreachableLeaderId = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.followsMembers = v
+          else delete m.followsMembers
           continue
         }
       }
@@ -5564,6 +5585,64 @@ export const TransferLeadershipRequest = {
       r.len = c
     }
     m = g || TransferLeadershipRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          else m.nodeId = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const HandOverVotesRequest = {
+  create: () => ({ nodeId: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.nodeId != null &&
+      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
+    )
+      w.uint32(8).uint64(m.nodeId)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || HandOverVotesRequest.create()
     while (r.pos < c) {
       var s = r.pos
       var t = r.tag()
@@ -6272,6 +6351,7 @@ export const Failure = {
     if (m.statementIndex != null) w.uint32(72).uint32(m.statementIndex)
     if (m.rowIndex != null) w.uint32(80).uint32(m.rowIndex)
     if (m.cluster != null && m.cluster !== '') w.uint32(90).string(m.cluster)
+    if (m.mayRejoin != null && m.mayRejoin !== false) w.uint32(96).bool(m.mayRejoin)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -6361,6 +6441,12 @@ export const Failure = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.cluster = v
           else delete m.cluster
+          continue
+        }
+        case 12: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.mayRejoin = v
+          else delete m.mayRejoin
           continue
         }
       }
@@ -7722,6 +7808,9 @@ export const NodeStatus = {
     if (m.conflicts != null && m.conflicts.length) {
       for (var i = 0; i < m.conflicts.length; ++i) w.uint32(810).string(m.conflicts[i])
     }
+    if (m.unlistedVoters != null && m.unlistedVoters.length) {
+      w.uint32(818).uint64s(m.unlistedVoters)
+    }
     if (m.stall != null && m.stall !== '') w.uint32(882).string(m.stall)
     if (m.hasReadLease != null && m.hasReadLease !== false) w.uint32(888).bool(m.hasReadLease)
     if (m.functions != null && m.functions.length) {
@@ -7957,6 +8046,17 @@ export const NodeStatus = {
           if (u !== 2) break
           if (!(m.conflicts && m.conflicts.length)) m.conflicts = []
           m.conflicts.push(r.stringVerify())
+          continue
+        }
+        case 102: {
+          if (u === 2) {
+            if (!(m.unlistedVoters && m.unlistedVoters.length)) m.unlistedVoters = []
+            r.uint64s(m.unlistedVoters)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.unlistedVoters && m.unlistedVoters.length)) m.unlistedVoters = []
+          m.unlistedVoters.push(r.uint64())
           continue
         }
         case 170: {
@@ -8955,6 +9055,9 @@ export const NodeDescription = {
         TimelineFork.encode(m.forks[i], w.uint32(810).fork(), q + 1).ldelim()
     }
     if (m.state != null) TimelineState.encode(m.state, w.uint32(818).fork(), q + 1).ldelim()
+    if (m.peers != null && m.peers.length) {
+      for (var i = 0; i < m.peers.length; ++i) w.uint32(826).string(m.peers[i])
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -9024,6 +9127,12 @@ export const NodeDescription = {
         case 102: {
           if (u !== 2) break
           m.state = TimelineState.decode(r, r.size(), undefined, q + 1, m.state)
+          continue
+        }
+        case 103: {
+          if (u !== 2) break
+          if (!(m.peers && m.peers.length)) m.peers = []
+          m.peers.push(r.stringVerify())
           continue
         }
       }
@@ -11526,6 +11635,7 @@ export const RelayRequest = {
     )
       w.uint32(8).uint64(m.nodeId)
     if (m.clientPeer != null && m.clientPeer !== '') w.uint32(18).string(m.clientPeer)
+    if (m.socketKey != null && m.socketKey !== '') w.uint32(82).string(m.socketKey)
     if (m.clientAddress != null && m.clientAddress !== '') w.uint32(1042).string(m.clientAddress)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
@@ -11570,6 +11680,12 @@ export const RelayRequest = {
           else m.clientAddress = ''
           continue
         }
+        case 10: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.socketKey = v
+          else delete m.socketKey
+          continue
+        }
       }
       r.skipType(u, q, t)
       if (!r.discardUnknown) {
@@ -11595,6 +11711,7 @@ export const Refusal = {
     if (m.code != null && m.code !== '') w.uint32(10).string(m.code)
     if (m.message != null && m.message !== '') w.uint32(18).string(m.message)
     if (m.hint != null && m.hint !== '') w.uint32(26).string(m.hint)
+    if (m.mayRejoin != null && m.mayRejoin !== false) w.uint32(32).bool(m.mayRejoin)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -11636,6 +11753,12 @@ export const Refusal = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.hint = v
           else m.hint = ''
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.mayRejoin = v
+          else delete m.mayRejoin
           continue
         }
       }
@@ -12734,6 +12857,7 @@ export const RaftFrame = {
     if (m.awaitsCommits != null && m.awaitsCommits !== false) w.uint32(888).bool(m.awaitsCommits)
     if (m.leaseGuardMs != null && m.leaseGuardMs !== 0) w.uint32(896).uint32(m.leaseGuardMs)
     if (m.lease != null) LeaseMessage.encode(m.lease, w.uint32(906).fork(), q + 1).ldelim()
+    if (m.isStopping != null && m.isStopping !== false) w.uint32(912).bool(m.isStopping)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -12792,6 +12916,12 @@ export const RaftFrame = {
           if (u !== 2) break
           m.lease = LeaseMessage.decode(r, r.size(), undefined, q + 1, m.lease)
 
+          continue
+        }
+        case 114: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.isStopping = v
+          else delete m.isStopping
           continue
         }
       }
@@ -16371,6 +16501,20 @@ export const Member = {
     if (m.staysSpare != null && m.staysSpare !== false) w.uint32(560).bool(m.staysSpare)
     if (m.failureDomain != null && m.failureDomain !== '') w.uint32(570).string(m.failureDomain)
     if (m.spare != null && m.spare !== false) w.uint32(576).bool(m.spare)
+    if (
+      m.holdsVoteOf != null &&
+      (typeof m.holdsVoteOf === 'object'
+        ? m.holdsVoteOf.low || m.holdsVoteOf.high
+        : m.holdsVoteOf !== 0)
+    )
+      w.uint32(584).uint64(m.holdsVoteOf)
+    if (
+      m.awaySinceMs != null &&
+      (typeof m.awaySinceMs === 'object'
+        ? m.awaySinceMs.low || m.awaySinceMs.high
+        : m.awaySinceMs !== 0)
+    )
+      w.uint32(592).uint64(m.awaySinceMs)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -16462,6 +16606,18 @@ export const Member = {
           else delete m.spare
           continue
         }
+        case 73: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.holdsVoteOf = v
+          else delete m.holdsVoteOf
+          continue
+        }
+        case 74: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.awaySinceMs = v
+          else delete m.awaySinceMs
+          continue
+        }
       }
       r.skipType(u, q, t)
       if (!r.discardUnknown) {
@@ -16492,6 +16648,12 @@ export const MemberChange = {
       for (var i = 0; i < m.roleChanges.length; ++i)
         RoleChange.encode(m.roleChanges[i], w.uint32(570).fork(), q + 1).ldelim()
     }
+    if (m.mayRejoin != null && m.mayRejoin !== false) w.uint32(576).bool(m.mayRejoin)
+    if (
+      m.staysOut != null &&
+      (typeof m.staysOut === 'object' ? m.staysOut.low || m.staysOut.high : m.staysOut !== 0)
+    )
+      w.uint32(584).uint64(m.staysOut)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -16537,6 +16699,18 @@ export const MemberChange = {
           if (u !== 2) break
           if (!(m.roleChanges && m.roleChanges.length)) m.roleChanges = []
           m.roleChanges.push(RoleChange.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 72: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.mayRejoin = v
+          else delete m.mayRejoin
+          continue
+        }
+        case 73: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.staysOut = v
+          else delete m.staysOut
           continue
         }
       }
@@ -17151,6 +17325,9 @@ export const ReplicatedState = {
       for (var i = 0; i < m.roleChanges.length; ++i)
         RoleChange.encode(m.roleChanges[i], w.uint32(570).fork(), q + 1).ldelim()
     }
+    if (m.expiredNodes != null && m.expiredNodes.length) {
+      w.uint32(578).uint64s(m.expiredNodes)
+    }
     if (m.drafts != null && m.drafts.length) {
       for (var i = 0; i < m.drafts.length; ++i)
         DraftState.encode(m.drafts[i], w.uint32(1762).fork(), q + 1).ldelim()
@@ -17311,6 +17488,17 @@ export const ReplicatedState = {
           if (u !== 2) break
           if (!(m.roleChanges && m.roleChanges.length)) m.roleChanges = []
           m.roleChanges.push(RoleChange.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 72: {
+          if (u === 2) {
+            if (!(m.expiredNodes && m.expiredNodes.length)) m.expiredNodes = []
+            r.uint64s(m.expiredNodes)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.expiredNodes && m.expiredNodes.length)) m.expiredNodes = []
+          m.expiredNodes.push(r.uint64())
           continue
         }
         case 220: {

@@ -288,6 +288,12 @@ export const ERROR_CODES = {
     hint: 'Later messages are delivered. Remove the cause, and set `error` of this row in quorumlite_outbox to null to try again. Or delete the row.',
   },
 
+  // Running on one instance.
+  LEASE_LOST: {
+    retryable: true,
+    hint: 'Another instance may run the function now. Call runExclusively again to wait for the next turn. What it has committed stays. If a busy event loop or a long transaction is the cause, raise leaseMs.',
+  },
+
   // Nodes and their disks.
   DISK_FULL: {
     retryable: false,
@@ -305,7 +311,10 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'Another version of quorumlite wrote this. Run that one, or one that can read it. Nothing is corrupt.',
   },
-  STORAGE_LOCKED: { retryable: false, hint: 'Another process has this data directory open.' },
+  STORAGE_LOCKED: {
+    retryable: false,
+    hint: 'Another process has this data directory open. Processes can share its node through open(), unless they are in containers with separate networks.',
+  },
   LISTEN_FAILED: {
     retryable: false,
     hint: 'Use an address of this machine and a free port, or stop the process that has the port. Ports below 1024 may need privileges.',

@@ -29,6 +29,8 @@ export interface ErrorDetails {
   readonly sequenceNumber?: number
   /** In a fleet: for OUTCOME_UNKNOWN the cluster of the write, for DATABASE_MOVED the one to ask. */
   readonly cluster?: string
+  /** REMOVED: the node was away for too long. At its next start it joins again by itself. */
+  readonly mayRejoin?: boolean
 }
 
 export interface QuorumliteErrorOptions {

@@ -48,6 +48,7 @@ export function errorToFailure(error: unknown): Failure {
     statementIndex: details.statementIndex,
     rowIndex: details.rowIndex,
     ...(details.cluster && { cluster: details.cluster }),
+    ...(details.mayRejoin && { mayRejoin: true }),
   }
 }
 
@@ -74,6 +75,7 @@ export function failureToError(failure: Failure): QuorumliteError {
     ...(failure.statementIndex !== undefined && { statementIndex: failure.statementIndex }),
     ...(failure.rowIndex !== undefined && { rowIndex: failure.rowIndex }),
     ...(failure.cluster && { cluster: failure.cluster }),
+    ...(failure.mayRejoin && { mayRejoin: true }),
     ...(failure.leaderId !== 0 && { leaderId: failure.leaderId }),
     ...(failure.leaderAddresses.length > 0 && { leaderAddresses: failure.leaderAddresses }),
   }

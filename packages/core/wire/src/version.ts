@@ -30,6 +30,9 @@ export const CLUSTER_VERSION: number = CLUSTER_VERSION_MIN + CLUSTER_FORMATS.len
 /** From this version on, a cluster of a fleet records its drops, and can be fenced. */
 export const FENCING_CLUSTER_VERSION = 5
 
+/** From this version on, absent members are removed, because all nodes know how to join again. */
+export const EXPIRY_CLUSTER_VERSION = 5
+
 export interface VersionRange {
   readonly version: number
   readonly versionMin: number
@@ -135,4 +138,5 @@ const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {
   observe: 6,
   recordDrop: 6,
   leaveFleet: 6,
+  handOverVotes: 6,
 }

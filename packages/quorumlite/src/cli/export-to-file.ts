@@ -1,9 +1,8 @@
-import { existsSync, fsync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { link, lstat, open, rename, rm, writeFile, type FileHandle } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { promisify } from 'node:util'
 import type { Database, ExportOptions } from '@quorumlite/client'
-import { syncDirectory } from '@quorumlite/runtime'
+import { syncDirectory, syncFile } from '@quorumlite/runtime'
 import { QuorumliteError, toFileError } from '@quorumlite/wire'
 
 export interface ExportFileOptions extends ExportOptions {
@@ -53,7 +52,7 @@ export async function exportToFile(
         bytes += chunk.length
         onProgress?.(bytes, bytesTotal)
       }
-      await promisify(fsync)(output.fd)
+      await syncFile(output)
     } finally {
       ownsName = await hasName(output, partial)
       await output.close()

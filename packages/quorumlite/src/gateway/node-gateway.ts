@@ -3,7 +3,7 @@
 // application, and a synchronous client in the application gets its answer.
 
 import { LISTEN_RULES, limitsOf, SETTINGS_RULES } from '@quorumlite/http'
-import type { Node } from '@quorumlite/node'
+import { machineBytes, type Node } from '@quorumlite/node'
 import { withResolvers } from '@quorumlite/runtime'
 import { checkOption, QuorumliteError, rule } from '@quorumlite/wire'
 import type { OpenOptions } from '../open-types.ts'
@@ -18,6 +18,8 @@ const EXIT_MS = 8000
 const HEAP_BASE_MIB = 128
 /** The gateway's memory budget counts estimates, so the heap limit allows this multiple of it. */
 const HEAP_PER_BUDGET = 1.5
+/** By default, the gateway's budget is at most this share of the memory of the container. */
+const MACHINE_RATIO = 1 / 8
 const YOUNG_GENERATION_MIB = 24
 
 /**
@@ -37,7 +39,16 @@ export async function serveNodeGateway(
   const node = withResolvers<Node>()
   const listening = withResolvers<string>()
   const attached = withResolvers<void>()
-  let http = { ...options, database: options.database ?? database }
+  // In a small container, the default budget of the gateway would leave too little for the node.
+  const budgetBytes = Math.min(
+    limitsOf({}).memoryBytesMax,
+    Math.floor(machineBytes() * MACHINE_RATIO),
+  )
+  const limits = {
+    ...options.limits,
+    memoryBytesMax: options.limits?.memoryBytesMax ?? budgetBytes,
+  }
+  let http = { ...options, limits, database: options.database ?? database }
   let hasListened = false
   const report = (it: GatewayReport): void => {
     if (it.kind === 'log') return log?.[it.level](it.fields, it.message)
@@ -46,7 +57,7 @@ export async function serveNodeGateway(
     http = { ...http, listen: http.listen.replace(/\d+$/, it.url.split(':').at(-1)!) }
     listening.resolve(it.url)
   }
-  const budgetMib = limitsOf(options).memoryBytesMax / 2 ** 20
+  const budgetMib = limits.memoryBytesMax / 2 ** 20
   const resourceLimits = {
     maxOldGenerationSizeMb: HEAP_BASE_MIB + Math.ceil(HEAP_PER_BUDGET * budgetMib),
     maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB,

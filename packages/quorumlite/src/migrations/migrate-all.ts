@@ -227,4 +227,4 @@ function mayBeOutage({ code, retryable }: QuorumliteError): boolean {
 }
 
 const FIND_TABLE =
-  "select 1 from sqlite_schema where type = 'table' and name not glob 'sqlite_*' limit 1"
+  "select 1 from sqlite_schema where type = 'table' and name not glob 'sqlite_*' and name <> 'quorumlite_lease' limit 1"

@@ -12,7 +12,12 @@ import {
 } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 
-export type LocalNode = Pick<Node, 'info' | 'failed' | 'connect'>
+/** The node of this machine. */
+export interface LocalNode extends Pick<Node, 'info' | 'failed'> {
+  /** True while it runs in another process. */
+  readonly isGuest?: boolean
+  connect(peerId: string): Channel | Promise<Channel>
+}
 
 /**
  * Whether each node has failed. `node.failed` gets only one callback for each node: one for each
@@ -27,7 +32,7 @@ function watchFailure(node: LocalNode): void {
 }
 
 /**
- * Connects a client to the node in its own process directly, and to all other nodes over the
+ * Connects a client to the node of its own machine directly, and to all other nodes over the
  * network. libp2p is loaded when it is first needed, which is never in a cluster of one node.
  */
 export class InProcessTransport implements Dialer {
@@ -48,6 +53,10 @@ export class InProcessTransport implements Dialer {
 
   get inProcessNodeId(): number | undefined {
     return HAS_FAILED.get(this.#node) ? undefined : this.#node.info.nodeId
+  }
+
+  get isGuest(): boolean {
+    return this.#node.isGuest ?? false
   }
 
   /** Starts libp2p at the first call. @throws QuorumliteError CLOSED */

@@ -4,37 +4,62 @@
 import type { Client } from '@quorumlite/client'
 import {
   type MonitoredNode,
+  NODE_RULES,
   openNode,
   resolveStopOptions,
   type StopOptions,
 } from '@quorumlite/node'
+import { checkOption } from '@quorumlite/wire'
 import type { NodeArchiver } from '../archive/node-archiver.ts'
 import type { FleetNode } from '../fleet/prepare-fleet-node.ts'
 import type { CloseResult, OpenOptions } from '../open-types.ts'
+import { Ownership } from './directory-owner.ts'
 import type { NodeService } from './service.ts'
 
 interface Services {
   readonly writers: readonly NodeService[]
   readonly archiver?: NodeArchiver | undefined
   readonly httpUrl?: string | undefined
+  readonly ownership?: Ownership
 }
 
 /**
  * Resolves when the node is a member of its cluster, with or without a leader. The code of a
  * service is loaded only if its option is given.
  *
- * @param prepared the result of `prepareFleetNode`, if the caller has needed it already
+ * @param options with absolute paths
+ * @returns undefined if another process runs the node of this directory
  * @throws as `open`
  */
-export async function startNodeProcess(
-  options: OpenOptions,
-  prepared?: FleetNode,
-): Promise<NodeProcess> {
-  const { database: _, client: _client, local: _local, fleet: layout, ...rest } = options
-  const { http: ownHttp, archive: ownArchive, ...nodeOptions } = rest
+export async function startNodeProcess(options: OpenOptions): Promise<NodeProcess | undefined> {
+  checkOption('dataDir', options.dataDir, NODE_RULES.dataDir)
   const fleet =
-    prepared ??
-    (layout && (await (await import('../fleet/prepare-fleet-node.ts')).prepareFleetNode(options)))
+    options.fleet &&
+    (await (await import('../fleet/prepare-fleet-node.ts')).prepareFleetNode(options))
+  const ownership = await Ownership.claim({ ...options, ...fleet?.layout.node })
+  if (!ownership) return undefined
+  try {
+    return await startAsOwner(options, fleet, ownership)
+  } catch (cause) {
+    ownership.abandon()
+    throw cause
+  }
+}
+
+async function startAsOwner(
+  options: OpenOptions,
+  fleet: FleetNode | undefined,
+  ownership: Ownership,
+): Promise<NodeProcess> {
+  const {
+    database: _,
+    client: _client,
+    local: _local,
+    fleet: _fleet,
+    guest: _guest,
+    ...rest
+  } = options
+  const { http: ownHttp, archive: ownArchive, ...nodeOptions } = rest
   const { archive, http } = fleet ?? { archive: ownArchive, http: ownHttp }
   const archiver =
     archive && new (await import('../archive/node-archiver.ts')).NodeArchiver(archive, options)
@@ -49,7 +74,14 @@ export async function startNodeProcess(
   })
   for (const service of writers) await service.attach(node)
   archiver?.attach(node)
-  return new NodeProcess(node, { writers, archiver, httpUrl: gateway?.url })
+  const httpUrl = gateway?.url
+  ownership.describe = () => ({ health: node.health(), info: node.info, httpUrl })
+  const started = new NodeProcess(node, { writers, archiver, httpUrl, ownership })
+  // A node that has failed is of no use to the guests, and one of them can start it again.
+  void Promise.all([node.failed, ownership.whenWanted])
+    .then(() => started.abort())
+    .catch(() => undefined)
+  return started
 }
 
 /** A running node, and the services beside it. */
@@ -84,21 +116,21 @@ export class NodeProcess {
     options: StopOptions,
     client?: Pick<Client, 'close' | 'position'>,
   ): Promise<CloseResult> {
-    const { writers, archiver } = this.#services
+    const { writers, archiver, ownership } = this.#services
     const { drainMs } = resolveStopOptions(options)
     // A load balancer has to learn of the stop before the gateway refuses connections.
     this.node.announceStop()
     await Promise.all([client?.close({ drainMs }), ...writers.map((it) => it.close(drainMs))])
     // The archiver stops after all that writes, so that it uploads the last writes of this process.
     const archiveError = await archiver?.close(drainMs, client?.position)
-    await this.node.stop(options)
+    await this.node.stop(options).finally(() => ownership?.release())
     return archiveError ? { archiveError } : {}
   }
 
-  /** Ends a process whose start has failed. It has no writes that the archive could lack. */
+  /** Ends a node that has failed, or whose start has. It does not wait for the archive. */
   async abort(): Promise<void> {
-    const { writers, archiver } = this.#services
+    const { writers, archiver, ownership } = this.#services
     await Promise.all([archiver?.abort(), ...writers.map((it) => it.close(0))])
-    await this.node.stop()
+    await this.node.stop().finally(() => ownership?.release())
   }
 }

@@ -1,14 +1,19 @@
 // The host's side of a service: it starts its thread, restarts it, and ends it.
 
-import { MessageChannel, type MessagePort, type ResourceLimits, Worker } from 'node:worker_threads'
+import {
+  MessageChannel,
+  type MessagePort,
+  type ResourceLimits,
+  type Worker,
+} from 'node:worker_threads'
 import type { Node } from '@quorumlite/node'
 import {
   backoffMs,
   onAbort,
   sleep,
+  startWorker,
   systemClock,
   type Timer,
-  workerEntry,
 } from '@quorumlite/runtime'
 import { type ServiceContext, type ServiceTask, stopOf } from './service.ts'
 import {
@@ -122,14 +127,9 @@ function startThread(name: ServiceName, task: ServiceTask, limits?: ResourceLimi
     task: asksForCredentials ? { ...task, archive: { ...archive, credentials: undefined } } : task,
     asksForCredentials,
   }
-  // Workers run built files, also if a test runs this file from its source. They must then not
-  // inherit the Node.js condition with which that test resolves packages to their sources.
-  const entry = new URL('../../dist/process/service-thread-entry.js', import.meta.url)
-  return new Worker(workerEntry(entry), {
-    workerData,
-    ...(limits && { resourceLimits: limits }),
-    ...(import.meta.url.endsWith('.ts') && { execArgv: [] }),
-  })
+  // Workers run built files, also if a test runs this file from its source.
+  const entry = new URL('../../lib/service-thread-entry.js', import.meta.url)
+  return startWorker(entry, { workerData, ...(limits && { resourceLimits: limits }) })
 }
 
 async function sendCredentials({ archive }: ServiceTask, port: MessagePort): Promise<void> {

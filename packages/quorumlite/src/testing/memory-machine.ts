@@ -24,6 +24,7 @@ import { createSimulatedDisk, SimulatedScratchDisk } from '@quorumlite/testing'
 import { openSecretRing } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { connectToNode } from '../open-embedded.ts'
+import { MachineNode } from '../process/machine-node.ts'
 import { NodeProcess } from '../process/node-process.ts'
 import type { OpenOptions, Quorumlite } from '../open-types.ts'
 import { type MemoryNetwork, nodePeerId } from './memory-network.ts'
@@ -111,7 +112,7 @@ export class MemoryMachine {
         inProcessNodeId: node.info.nodeId,
       })
       return (this.#service = await connectToNode(
-        new NodeProcess(node),
+        await MachineNode.of(new NodeProcess(node), this.#options),
         transport,
         this.#options,
         life.signal,
@@ -158,7 +159,10 @@ export class MemoryMachine {
       health: () => monitor.health,
       metrics: createMetricsReader(node, monitor),
       whenReady: () => monitor.whenReady(),
-      announceStop: () => monitor.beginStop(),
+      announceStop: () => {
+        monitor.beginStop()
+        if (!life.signal.aborted) node.server.announceStop()
+      },
       stop: async (stopOptions?: StopOptions) => {
         // A killed node is not drained: its clock has stopped, so it would never finish.
         if (life.signal.aborted) return

@@ -28,7 +28,7 @@ const policies: fc.Arbitrary<MembershipPolicy> = fc
     replaceAfterMs: LOST_MS,
     size: 3,
     supersededMs: 2_000,
-    provisionalMs: Infinity,
+    expiryMs: Infinity,
   }))
 
 /** Node 1 leads. Most members are stable, since improvements wait for that. */
@@ -65,6 +65,7 @@ function apply(members: Members, step: MembershipStep): Members {
   return members.flatMap((member) => {
     if (step.kind === 'confirm')
       return member.nodeId === step.nodeId ? { ...member, provisional: false } : member
+    if (step.kind !== 'assign') return member
     const to = [step, step.replaces].find((each) => each?.nodeId === member.nodeId)?.to
     if (!to) return member
     if (to === 'none') return []

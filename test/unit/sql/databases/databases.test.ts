@@ -242,9 +242,10 @@ describe('dropping', () => {
 })
 
 describe('memory', () => {
-  test('is freed for a commit by ending the oldest snapshots; the worker fails if that is not enough', async () => {
+  test('is freed for a commit by ending the oldest snapshots, and then grows; the worker fails if that is not enough', async () => {
     using leader = await openLeader()
-    using follower = await openWorker({ limits: { sliceRowsMax: 2 }, memoryLimitBytes: 3 << 20 })
+    const limits = { sliceRowsMax: 2, committedMemoryBytesMax: 48 << 20 }
+    using follower = await openWorker({ limits, memoryLimitBytes: 3 << 20 })
     follower.createDatabase()
     const apply = async (text: string): Promise<void> => {
       const { executed } = await leader.run(text)
@@ -268,8 +269,10 @@ describe('memory', () => {
     expect(kinds[0]).toBe('refused')
     expect(kinds.lastIndexOf('refused')).toBeLessThan(kinds.indexOf('rows'))
     expect(kinds.at(-1)).toBe('rows')
-    for (let i = 0; i < 20 && !follower.failure; i++)
+    let megabytes = 0
+    for (; megabytes < 60 && !follower.failure; megabytes++)
       await apply('INSERT INTO t VALUES (NULL, randomblob(1000000))')
+    expect(megabytes).toBeGreaterThan(10)
     expect(follower.failure?.code).toBe('NODE_FAILED')
   })
 })

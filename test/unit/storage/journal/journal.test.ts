@@ -191,15 +191,15 @@ describe('segments', () => {
       const disk = createDisk()
       const storage = await openStorage({ ...disk.open(), ...SMALL })
       const group = storage.replica
-      const append = (index: number): Promise<void> =>
-        group.append({ entries: [{ index, term: 1, type: 0, data: new Uint8Array(500) }] })
+      const append = (index: number, bytes = 500): Promise<void> =>
+        group.append({ entries: [{ index, term: 1, type: 0, data: new Uint8Array(bytes) }] })
       await append(1)
-      // The next entry waits until the next segment and its directory row are written.
+      // The segment cannot grow enough for the next entry, so that waits until the next segment and its directory row are written.
       let syncs = 0
       disk.onStep = ({ kind }) => {
         if (kind === 'sync' && ++syncs === fails) disk.failNextSync('EIO')
       }
-      const isAcknowledged = await append(2).then(
+      const isAcknowledged = await append(2, 8 * SMALL.segmentBytes).then(
         () => true,
         () => false,
       )
@@ -214,12 +214,13 @@ describe('segments', () => {
     const disk = createDisk()
     const storage = await openStorage({ ...disk.open(), segmentBytes: 4096 })
     const group = storage.replica
-    const append = (index: number): Promise<void> =>
+    const append = (index: number, bytes = 3950): Promise<void> =>
       group.append({
         hardState: { term: index, vote: 1, commit: index },
-        entries: [{ index, term: index, type: 0, data: new Uint8Array(3950) }],
+        entries: [{ index, term: index, type: 0, data: new Uint8Array(bytes) }],
       })
-    await append(1)
+    // The first segment cannot grow any further.
+    await append(1, 8 * 4096)
     await checkpointAt(group, 1)
     // The only record of the second segment, which becomes the first one.
     await group.append({ hardState: { term: 2, vote: 1, commit: 1 } })

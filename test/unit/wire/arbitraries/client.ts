@@ -157,6 +157,7 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
     changeRole: fc.record({ nodeId: natural, role, force: flag }),
     removeNode: fc.record({ nodeId: natural, force: flag }),
     transferLeadership: fc.record({ nodeId: natural }),
+    handOverVotes: fc.record({ nodeId: natural }),
     importChunk: fc.record(
       { upload: natural, offset: natural, data: bytes, database: text },
       { requiredKeys: ['upload', 'offset', 'data'] },

@@ -175,6 +175,11 @@ export class ClusterTopology {
     return false
   }
 
+  /** Whether the leader has recorded that this member does not answer. */
+  isAway(nodeId: number): boolean {
+    return Boolean(this.#members.get(nodeId)?.awaySinceMs)
+  }
+
   isMember(nodeId: number): boolean {
     return this.#members.has(nodeId)
   }

@@ -90,6 +90,11 @@ export class ConnectionPool {
     return this.#options.transport.inProcessNodeId
   }
 
+  /** The node of this machine, while it runs in another process. */
+  get hostNodeId(): number | undefined {
+    return this.#options.transport.isGuest ? this.inProcessNodeId : undefined
+  }
+
   get(nodeId: number): NodeConnection | undefined {
     return this.#connections.get(nodeId) ?? this.#relayed.get(nodeId)
   }
@@ -310,7 +315,7 @@ export class ConnectionPool {
     const onSilent = (silent: NodeConnection): void => {
       for (const listener of this.#silenceListeners) listener(silent)
     }
-    const { meter } = this.#options
+    const { meter, topology } = this.#options
     const connection = new NodeConnection({
       channel,
       nodeId,
@@ -318,6 +323,7 @@ export class ConnectionPool {
       protocol,
       clock,
       onSilent,
+      onMembers: (status) => topology.learnStatus(status),
       meter,
     })
     connections.set(nodeId, connection)

@@ -82,7 +82,9 @@ export class MajorityWatch {
     const { topology, pool } = this.#options
     const { voters, leaderReportedMs } = topology
     if (leaderReportedMs === undefined || leaderReportedMs >= startedMs) return undefined
-    const isDown = (id: number): boolean => !pool.get(id) && pool.errors.isDown(topology.target(id))
+    // The node of a guest's machine is only between two processes, however long its start takes.
+    const isDown = (id: number): boolean =>
+      id !== pool.hostNodeId && !pool.get(id) && pool.errors.isDown(topology.target(id))
     const up = voters.filter((id) => !isDown(id)).length
     const majority = Math.floor(voters.length / 2) + 1
     if (up >= majority) return undefined

@@ -1,5 +1,6 @@
 import type { Clock } from '@quorumlite/runtime'
 import {
+  FOLLOW_AGAIN_MS,
   LONE_MEMBER_REFRESH_MS,
   MEMBERS_REFRESH_MS,
   CONNECT_TO_FOLLOWERS_DELAY_MS,
@@ -8,7 +9,8 @@ import {
 import { Deadline } from '../timing/deadline.ts'
 import type { ClusterTopology } from './cluster-topology.ts'
 import type { ConnectionPool } from './connection-pool.ts'
-import type { Router } from './request-router.ts'
+import type { NodeConnection } from './node-connection.ts'
+import { FOLLOW_MEMBERS, type Router } from './request-router.ts'
 
 /** Keeps the list of members up to date, and a connection to each of them open. */
 export class MemberRefresh {
@@ -17,6 +19,9 @@ export class MemberRefresh {
   readonly #router: Router
   readonly #clock: Clock
   readonly #lifetime: Deadline
+  /** The connection on which a node has last been asked to announce new members. */
+  #followed: NodeConnection | undefined
+  readonly #watched = new WeakSet<NodeConnection>()
 
   constructor(
     topology: ClusterTopology,
@@ -32,8 +37,9 @@ export class MemberRefresh {
     this.#lifetime = lifetime
   }
 
-  /** Runs until the client is closed. */
-  async run(): Promise<void> {
+  /** Runs until the client is closed. `discovered` is the connection of `Router.discover`. */
+  async run(discovered: NodeConnection): Promise<void> {
+    this.#follow(discovered)
     const connectToFollowers = (): Promise<void> => this.#connectToFollowers()
     this.#lifetime.sleep(CONNECT_TO_FOLLOWERS_DELAY_MS).then(connectToFollowers, () => undefined)
     let succeeded = true
@@ -71,11 +77,26 @@ export class MemberRefresh {
         this.#pool.get(leaderId) ??
         this.#pool.open[0] ??
         (await this.#router.any(new Set(), deadline))
-      await this.#router.status(connection, deadline)
+      await this.#router.status(connection, deadline, FOLLOW_MEMBERS)
+      this.#follow(connection)
       return true
     } catch {
       return false
     }
+  }
+
+  /** When the node that announces new members is gone, another one is asked to do that. */
+  #follow(connection: NodeConnection): void {
+    this.#followed = connection
+    if (this.#watched.has(connection)) return
+    this.#watched.add(connection)
+    connection.onClosed(() => {
+      if (this.#followed !== connection) return
+      this.#lifetime.sleep(FOLLOW_AGAIN_MS).then(
+        () => this.refresh(),
+        () => undefined,
+      )
+    })
   }
 
   /**

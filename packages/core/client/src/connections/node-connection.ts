@@ -13,6 +13,7 @@ import {
   SequentialIdMap,
   malformed,
   type LogPosition,
+  type NodeStatus,
   QuorumliteError,
   type RecordedResult,
   requireKnownRequest,
@@ -50,6 +51,8 @@ export interface NodeConnectionOptions {
   readonly clock: Clock
   /** Called when the node is late with its answer to a probe. */
   readonly onSilent: (connection: NodeConnection) => void
+  /** Called with a status that the node sends unasked, because the members have changed. */
+  readonly onMembers?: (status: NodeStatus) => void
   /** Set in a gateway, whose clients read large results in turns. */
   readonly meter?: ResultMeter | undefined
 }
@@ -97,6 +100,7 @@ export class NodeConnection {
   readonly uploads: UploadSlots = new UploadSlots()
   readonly #channel: Channel
   readonly #clock: Clock
+  readonly #onMembers: NodeConnectionOptions['onMembers']
   readonly #pending = new SequentialIdMap<PendingRequest>()
   readonly #closedListeners: (() => void)[] = []
   #nextId = 1
@@ -127,6 +131,7 @@ export class NodeConnection {
     const { channel, nodeId, address, protocol, clock, onSilent, meter } = options
     this.#channel = channel
     this.#clock = clock
+    this.#onMembers = options.onMembers
     this.nodeId = nodeId
     this.address = address
     this.protocol = protocol
@@ -391,6 +396,7 @@ export class NodeConnection {
   #deliver({ id, body }: ClientResponse): void {
     const pending = this.#pending.get(id)
     if (!pending) {
+      if (id === 0 && body.kind === 'status') return this.#onMembers?.(body.value)
       // The request was cancelled, or sent without waiting for an answer.
       if (id > 0 && id < this.#nextId) return
       throw malformed(`an answer to request ${id}, which was never sent`)

@@ -21,6 +21,9 @@ import {
 import { shuffled } from './shuffled.ts'
 import { isPermanent } from './target-errors.ts'
 
+/** The request for a status after which the node announces new members on this connection. */
+export const FOLLOW_MEMBERS: StatusRequest = { withoutDatabases: true, followsMembers: true }
+
 /** Chooses the node for a request: the leader for writes, any node for reads. */
 export class Router {
   readonly #topology: ClusterTopology
@@ -73,6 +76,7 @@ export class Router {
 
   /** The connection that `reader` would return, if one is open. */
   openReader(readFrom: ReadFrom | undefined, deadline: Deadline): NodeConnection | undefined {
+    if (this.#pool.hostNodeId) readFrom ??= 'any'
     if (readFrom === 'leader') return this.openLeader(deadline)
     if (typeof readFrom === 'number') return this.#pool.get(readFrom)
     const topology = this.#topology
@@ -93,6 +97,7 @@ export class Router {
     failed: ReadonlySet<number>,
     deadline: Deadline,
   ): Promise<NodeConnection> {
+    if (this.#pool.hostNodeId) readFrom ??= 'any'
     if (readFrom === 'leader') return this.leader(deadline)
     if (typeof readFrom === 'number') return this.node(readFrom, deadline)
     const ownId = readFrom === 'any' ? this.#pool.inProcessNodeId : undefined
@@ -159,6 +164,9 @@ export class Router {
   async node(nodeId: number, deadline: Deadline): Promise<NodeConnection> {
     const connection = this.#pool.get(nodeId)
     if (connection) return connection
+    // The node may have joined a moment ago, which only the leader is sure to know.
+    if (!this.#topology.isMember(nodeId))
+      await this.withLeader(deadline, (leader) => this.status(leader, deadline))
     if (!this.#topology.isMember(nodeId)) {
       throw new QuorumliteError('NOT_A_MEMBER', `no member of the cluster has node id ${nodeId}`)
     }
@@ -168,7 +176,8 @@ export class Router {
   /** Tries all nodes in random order until one answers; those in `avoid` last. */
   async any(avoid: ReadonlySet<number>, deadline: Deadline): Promise<NodeConnection> {
     for (let attempt = 0; ; attempt++) {
-      const isAvoided = ({ nodeId }: Target): boolean => nodeId !== undefined && avoid.has(nodeId)
+      const isAvoided = ({ nodeId }: Target): boolean =>
+        nodeId !== undefined && (avoid.has(nodeId) || this.#topology.isAway(nodeId))
       const all = shuffled(this.#pool.targets(), this.#random)
       let permanent: Error | undefined
       for (const target of all.toSorted((a, b) => Number(isAvoided(a)) - Number(isAvoided(b)))) {
@@ -234,10 +243,10 @@ export class Router {
 
   /**
    * Learns the members and the leader from one node. It trusts that node's report, because asking
-   * the others would take a connection to each.
+   * the others would take a connection to each. The node then reports new members by itself.
    */
   async discover(connection: NodeConnection, deadline: Deadline): Promise<void> {
-    const { leaderId, term } = await this.status(connection, deadline)
+    const { leaderId, term } = await this.status(connection, deadline, FOLLOW_MEMBERS)
     if (this.#topology.isCredible(leaderId, term)) this.#topology.setLeader(leaderId)
   }
 

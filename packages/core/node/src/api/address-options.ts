@@ -16,6 +16,12 @@ export interface AddressOptions {
    */
   readonly size?: number
   /**
+   * The node joins a running cluster, and never founds one. Set this after the first deployment,
+   * wherever new instances begin with empty disks: if they see only each other at first, they would
+   * otherwise found a second cluster. See docs/guides/deployment.md. Default: false.
+   */
+  readonly joinOnly?: boolean
+  /**
    * Founds a cluster of one node in an empty directory, for development and tests. To add nodes
    * later, open the node with `peers` instead.
    */
@@ -45,7 +51,7 @@ export type ResolvedAddressOptions = Required<AddressOptions>
  * @throws OptionError if the options do not fit together
  */
 export function resolveAddressOptions(options: AddressOptions): ResolvedAddressOptions {
-  const { bootstrap = false, size } = options
+  const { bootstrap = false, joinOnly = false, size } = options
   const peers = toMultiaddrs('peers', options.peers)
   if (bootstrap && peers.length > 0) {
     throw new OptionError(
@@ -56,6 +62,7 @@ export function resolveAddressOptions(options: AddressOptions): ResolvedAddressO
   if (peers.length > MEMBERS_MAX)
     throw new OptionError('peers', `has more than ${MEMBERS_MAX} entries`)
   if (size !== undefined && peers.length === 0) throw new OptionError('size', 'needs peers')
+  if (joinOnly && peers.length === 0) throw new OptionError('joinOnly', 'needs peers')
   checkOption('size', size, rule.integer(peers.length, MEMBERS_MAX))
   const advertise = toMultiaddrs('advertise', options.advertise)
   for (const [option, addresses] of Object.entries({ peers, advertise })) {
@@ -69,7 +76,14 @@ export function resolveAddressOptions(options: AddressOptions): ResolvedAddressO
   // A single host name may stand for several machines, and at first may resolve only to the machine
   // that asks. So it does not tell the size of the cluster.
   const isSizeKnown = peers.length > 1 || !peers.some(hasHostName)
-  return { peers, size: size ?? (isSizeKnown ? peers.length : 0), bootstrap, listen, advertise }
+  return {
+    peers,
+    size: size ?? (isSizeKnown ? peers.length : 0),
+    joinOnly,
+    bootstrap,
+    listen,
+    advertise,
+  }
 }
 
 function toMultiaddrs(option: string, addresses: readonly string[] = []): string[] {

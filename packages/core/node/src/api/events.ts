@@ -26,6 +26,7 @@ export type NodeEvent =
   | RepairFailedEvent
   | SnapshotFailedEvent
   | AddressProblemEvent
+  | RejoiningEvent
   | TimelineConflictEvent
   | RoleChangedEvent
   | SecretsEvent
@@ -53,6 +54,7 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   repairFailed: 'error',
   snapshotFailed: 'warn',
   addressProblem: 'warn',
+  rejoining: 'warn',
   timelineConflict: 'error',
   roleChanged: 'info',
   secretsUnreadable: 'warn',
@@ -226,6 +228,15 @@ export interface SnapshotFailedEvent {
  */
 export interface AddressProblemEvent {
   readonly kind: 'addressProblem'
+  readonly message: string
+}
+
+/**
+ * The cluster has removed this node while it was away. It has set its data aside, and joins as a new
+ * member.
+ */
+export interface RejoiningEvent {
+  readonly kind: 'rejoining'
   readonly message: string
 }
 

@@ -48,8 +48,13 @@ export interface Node extends AsyncDisposable {
    */
   endRemoteWrites(drainMs: number): Promise<void>
   /**
-   * Prepares for `stop`, so that no call of a client fails: transfers the leadership, and waits for
-   * open transactions and reads.
+   * Tells the other members that this node is about to stop, while it still serves requests. On a
+   * `MonitoredNode`, `health().ready` is false from now on. `drain` does this too.
+   */
+  announceStop(): void
+  /**
+   * Prepares for `stop`, so that no call of a client fails: hands over the vote and the leadership,
+   * and waits for open transactions and reads.
    *
    * @throws QuorumliteError only with `leave`, if the node may still be a member
    */
@@ -63,11 +68,6 @@ export interface Node extends AsyncDisposable {
 
 /** The node that `openNode` returns: a `Node` with health, metrics and a log. */
 export interface MonitoredNode extends Node {
-  /**
-   * Makes `health().ready` false from now on, while the node still serves requests. `stop` does
-   * this too.
-   */
-  announceStop(): void
   /**
    * Drains the node, then stops it. Later calls wait for the first one.
    *

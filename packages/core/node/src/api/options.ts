@@ -179,6 +179,9 @@ export interface ResolvedNodeOptions extends ResolvedAddressOptions {
 /** The file in the data directory that holds the secret, unless the option `secret` is given. */
 export const SECRET_FILE = 'cluster.secret'
 
+/** The file in the data directory that holds the private key of the node. */
+export const KEY_FILE = 'node.key'
+
 export const FIRST_KEY_GENERATION = 1
 
 const READER_THREADS_MAX = 16
@@ -191,6 +194,7 @@ export const NODE_RULES: OptionRules<NodeOptions> = {
   ),
   peers: rule.array(ADDRESS_RULE),
   size: rule.integer(1, MEMBERS_MAX),
+  joinOnly: rule.boolean,
   bootstrap: rule.boolean,
   listen: rule.array(ADDRESS_RULE),
   advertise: rule.array(ADDRESS_RULE),

@@ -28,6 +28,16 @@ export const LIMITS_RULE: OptionRule = ruleOf(STABLE_LIMITS, {
  * for the service and the file cache.
  */
 const MACHINE_RATIO = 1 / 4
+const MIB = 1024 * 1024
+/** What the threads of a node, their code and their heaps take, together with a small service. */
+const FIXED_BYTES = 192 * MIB
+/**
+ * The share of the rest that `memoryBytesMax` gets by default. Sorts, long writes and messages have
+ * limits that follow from it, and take about as much again.
+ */
+const AVAILABLE_RATIO = 0.4
+/** With less memory, even the lowest defaults would let one query get the process killed. */
+const MACHINE_BYTES_MIN = 256 * MIB
 
 export const DEFAULT_NODE_LIMITS: NodeLimits = resolveNodeLimits()
 
@@ -43,19 +53,35 @@ export function resolveNodeLimits(
 ): NodeLimits {
   const values: Record<string, number> = { ...stable, ...experimental }
   const machineShare = Math.floor(machineBytes * MACHINE_RATIO)
-  if (stable.memoryBytesMax === undefined && machineShare < STABLE_LIMITS.pageMemoryBytes[2]!) {
-    values['pageMemoryBytes'] ??= machineShare
-  }
   const valueOf = (it: number | Ratio): number =>
-    typeof it === 'number' ? it : Math.max(it.atLeast, Math.ceil(it.factor * values[it.of]!))
+    typeof it === 'number'
+      ? it
+      : Math.min(Math.max(it.atLeast, Math.ceil(it.factor * values[it.of]!)), it.atMost)
+  if (stable.memoryBytesMax === undefined) {
+    values['memoryBytesMax'] = defaultMemoryBytes(machineBytes, stable.pageMemoryBytes)
+    values['pageMemoryBytes'] ??= Math.min(machineShare, valueOf(STABLE_LIMITS.pageMemoryBytes[0]))
+  }
   for (const [name, [byDefault]] of Object.entries({ ...STABLE_LIMITS, ...EXPERIMENTAL_LIMITS })) {
     values[name] ??= valueOf(byDefault)
   }
   for (const [name, value] of Object.entries(FIXED_LIMITS)) values[name] = valueOf(value)
+  if (stable.memoryBytesMax === undefined)
+    values['committedMemoryBytesMax'] = STABLE_LIMITS.memoryBytesMax[2]!
   const limits = values as NodeLimits
   const aboveImport = rule.atLeast(limits.importBytesMax + 1, 'importBytesMax + 1')
   checkOption('limits.experimental.pendingBytesMax', limits.pendingBytesMax, aboveImport)
   return limits
+}
+
+/** @throws OptionError if the container or machine is too small for any default */
+function defaultMemoryBytes(machineBytes: number, pageMemoryBytes = 0): number {
+  if (machineBytes < MACHINE_BYTES_MIN) {
+    const problem = `has no default, because this container or machine has only ${Math.floor(machineBytes / MIB)} MiB of memory. Give it at least ${MACHINE_BYTES_MIN / MIB} MiB, and better 512. To run in less, at the risk that a query gets the process killed, set this limit`
+    throw new OptionError('limits.memoryBytesMax', problem)
+  }
+  const [, min, max] = STABLE_LIMITS.memoryBytesMax
+  const wanted = Math.max((machineBytes - FIXED_BYTES) * AVAILABLE_RATIO, (pageMemoryBytes * 4) / 3)
+  return Math.min(Math.max(Math.floor(wanted / MIB) * MIB, min), max!)
 }
 
 /**

@@ -120,8 +120,12 @@ export class AddressTracker {
 
   #onFound(node: FoundNode): void {
     const { phase, clusterId, timeline, self: member, address } = node
-    const { self, network, timelines } = this.#options
-    if (phase !== 'member') return
+    const { self, discovery, network, replica, timelines } = this.#options
+    if (phase !== 'member') {
+      // A cluster without a leader could not accept the node.
+      if (replica.raft.leader !== 0) void discovery.invite(node)
+      return
+    }
     const where = formatAddress(address)
     if (!Buffer.from(clusterId, 'hex').equals(self.clusterId)) {
       this.#report(where, `the listed node at ${where} belongs to another cluster, with other data`)

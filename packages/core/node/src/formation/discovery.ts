@@ -34,6 +34,9 @@ import {
 } from './peer-call.ts'
 import { describeTimeline } from './timeline-state.ts'
 
+/** An empty node remembers this many members that have invited it. One that answers is enough. */
+const INVITERS_MAX = 3
+
 /** Returns a multiaddr for each IP address of a host name. */
 export type ResolveAddress = (address: string) => Promise<readonly string[]>
 
@@ -84,6 +87,8 @@ export class Discovery {
   #own: Endpoint | undefined
   /** The answers of the last survey, by endpoint. */
   #answers = new Map<string, FoundNode>()
+  /** The addresses of the last members that have invited this node, by their peer ids. */
+  readonly #inviters = new Map<string, readonly string[]>()
 
   constructor(
     caller: Caller,
@@ -193,6 +198,20 @@ export class Discovery {
     return answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
   }
 
+  /** Tells an empty node of this member, so that it joins this cluster, and founds no second one. */
+  async invite({ address }: FoundNode): Promise<void> {
+    const request = encodeNodeDescription({ ...this.#describe(), peers: this.#options.peers })
+    const call = { address, protocol: DISCOVERY_PROTOCOL, side: ANONYMOUS, request }
+    // The next survey finds the node again if this has failed.
+    await callPeer(this.#caller, call).catch(() => undefined)
+  }
+
+  /** Returns the members that have invited this node, if they still answer. */
+  async askInviters(): Promise<FoundNode[]> {
+    const answers = await this.askAll([...this.#inviters.values()].flat())
+    return answers.filter(({ phase }) => phase === 'member')
+  }
+
   /** Describes this node to another one. The storage must already have an identity. */
   describeMember(): MemberDescription {
     return this.#describe() as MemberDescription
@@ -250,9 +269,24 @@ export class Discovery {
       this.#storage.identity &&
       refuseOutdatedNode(Math.max(this.foundingVersion, CLUSTER_VERSION_MIN), version)
     await acceptCall(this.#caller, channel, admit)
-    channel.onFrame(() => undefined)
+    channel.onFrame((frame) => this.#onInvitation(channel, frame))
     channel.send(encodeNodeDescription(this.#describe()))
     await channel.close()
+  }
+
+  #onInvitation(channel: Channel, frame: Uint8Array): void {
+    if (this.#storage.identity) return
+    try {
+      const { self, peers = [] } = decodeNodeDescription(frame)
+      // Another cluster with the same secret, as in a fleet, may reach this node at an outdated address.
+      if (peers.toSorted().join() !== this.#options.peers.toSorted().join()) return
+      this.#inviters.delete(channel.remotePeer)
+      this.#inviters.set(channel.remotePeer, self.addresses)
+      const [oldest] = this.#inviters.keys()
+      if (this.#inviters.size > INVITERS_MAX) this.#inviters.delete(oldest!)
+    } catch (cause) {
+      channel.abort(cause as Error)
+    }
   }
 
   #describe(): NodeDescription {

@@ -12,6 +12,9 @@
 // A directory never becomes empty again, because a wiped one has a new id. So at the moment of the
 // founder's claim no listed node had a cluster, and all earlier claims have failed. A later founder
 // sees this claim, or a member. Writing the identity is the only durable step.
+//
+// That says nothing of members that `peers` does not list. They invite the empty nodes that they find
+// at listed addresses, but may come too late. Only the option `joinOnly` rules a second cluster out.
 
 import { sleep } from '@quorumlite/runtime'
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
@@ -30,6 +33,7 @@ export interface FormationOptions {
   readonly discovery: Discovery
   readonly storage: NodeStorage
   readonly size: number
+  readonly joinOnly: boolean
   readonly signal: AbortSignal | undefined
   readonly onWaiting: (reason: string) => void
   /**
@@ -91,8 +95,13 @@ async function assertMayBeFounded({ assertMayFound, caller }: FormationOptions):
   }
 }
 
-async function plan({ discovery, size }: FormationOptions): Promise<FormationStep> {
-  return planFormation(await discovery.survey(), discovery.self, size)
+async function plan({ discovery, size, joinOnly }: FormationOptions): Promise<FormationStep> {
+  const { nodes, failures } = await discovery.survey()
+  const inviters = nodes.some(({ phase }) => phase === 'member')
+    ? []
+    : await discovery.askInviters()
+  const survey = { nodes: [...nodes, ...inviters], failures }
+  return planFormation(survey, discovery.self, size, joinOnly)
 }
 
 async function claim(

@@ -32,7 +32,12 @@ export interface Wait {
  * @param size the number of founders; 0 if it is not known
  * @throws QuorumliteError if all other addresses fail for a reason that waiting does not solve
  */
-export function planFormation(survey: Survey, self: Applicant, size: number): FormationStep {
+export function planFormation(
+  survey: Survey,
+  self: Applicant,
+  size: number,
+  joinOnly = false,
+): FormationStep {
   const { failures } = survey
   const others = survey.nodes.filter((node) => !isSameNode(node.self, self))
   const members = others.filter(({ phase }) => phase === 'member')
@@ -42,6 +47,10 @@ export function planFormation(survey: Survey, self: Applicant, size: number): Fo
   if (cause && others.length === 0 && failures.every(({ error }) => !error.retryable)) {
     const message = `no address of peers can be used: ${describeFailures(failures)}`
     throw new QuorumliteError(cause.code, message, { cause, hint: cause.hint })
+  }
+  if (joinOnly) {
+    const silent = cause ? ` (${describeFailures(failures)})` : ''
+    return wait(`no listed node has a cluster, and with joinOnly this node founds none${silent}`)
   }
   if (cause) return wait(`not all listed nodes answer: ${describeFailures(failures)}`)
   if (others.length === survey.nodes.length) {

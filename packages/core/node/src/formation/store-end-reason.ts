@@ -31,5 +31,6 @@ export function wasRemoved({ end }: NodeIdentity): boolean {
 function toEnd(cause: unknown): NodeEnd | undefined {
   if (cause instanceof TimelineEndError) return cause.end
   if (!(cause instanceof QuorumliteError) || cause.code !== 'REMOVED') return undefined
-  return { code: cause.code, message: cause.message, hint: cause.hint }
+  const { code, message, hint, details } = cause
+  return { code, message, hint, ...(details.mayRejoin && { mayRejoin: true }) }
 }

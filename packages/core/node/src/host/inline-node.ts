@@ -125,6 +125,10 @@ export class InlineNode implements Node {
     return Promise.resolve(this.#local)
   }
 
+  announceStop(): void {
+    this.server.announceStop()
+  }
+
   endRemoteWrites(drainMs: number): Promise<void> {
     return this.server.endRemoteWrites(drainMs)
   }

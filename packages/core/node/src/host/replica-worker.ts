@@ -48,6 +48,7 @@ export type HostCommand =
   | { readonly kind: 'endRemoteWrites'; readonly drainMs: number }
   /** Ends the wait for other nodes. */
   | { readonly kind: 'abortStart' }
+  | { readonly kind: 'announceStop' }
   | { readonly kind: 'drain'; readonly options: ResolvedStopOptions }
   | { readonly kind: 'stop' }
 
@@ -167,6 +168,7 @@ export function startReplicaWorker({
     if (command.kind === 'stop' || command.kind === 'abortStart') starting.abort()
     if (command.kind === 'abortStart') return
     const server = await started
+    if (command.kind === 'announceStop') return server?.announceStop()
     if (command.kind === 'endRemoteWrites') {
       await server?.endRemoteWrites(command.drainMs)
       return host.post({ kind: 'remoteWritesEnded' })

@@ -1,6 +1,6 @@
-import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads'
+import { MessageChannel, type Worker, type MessagePort } from 'node:worker_threads'
 import { type OpenBlocks, openBlocks } from '@quorumlite/pages'
-import { createThreadPort, onAbort, systemClock, workerEntry } from '@quorumlite/runtime'
+import { createThreadPort, onAbort, startWorker, systemClock } from '@quorumlite/runtime'
 import { type FunctionModule, importFunctions, Publications, startSqlWorker } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import { errorToFailure, QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
@@ -18,6 +18,7 @@ import { CallingThreadReader } from './calling-thread-reader.ts'
 import { QueryTally } from './query-tally.ts'
 import { SharedTimeline } from './shared-timeline.ts'
 import { installationFault } from './installed-files.ts'
+import { restrictionFault } from './process-restrictions.ts'
 import { openSharedMemoryDatabases } from './local-databases.ts'
 import type { HostCommand, HostReport, ReplicaWorkerData } from './replica-worker.ts'
 import { openPortChannel } from './thread-channel.ts'
@@ -167,6 +168,10 @@ class WorkerNode implements Node {
     this.#hostPort.postMessage([{ kind: 'abortStart' } satisfies HostCommand])
   }
 
+  announceStop(): void {
+    this.#hostPort.postMessage([{ kind: 'announceStop' } satisfies HostCommand])
+  }
+
   async endRemoteWrites(drainMs: number): Promise<void> {
     const ended = new Promise<void>((resolve) => (this.#onRemoteWritesEnded = resolve))
     this.#hostPort.postMessage([{ kind: 'endRemoteWrites', drainMs } satisfies HostCommand])
@@ -230,7 +235,12 @@ class WorkerNode implements Node {
         this.#info = report.info
         return onReady()
       case 'failed':
-        return this.#fail(failureToError(report.failure))
+        return this.#fail(
+          failureToError({
+            ...report.failure,
+            ...restrictionFault(failureToError(report.failure)),
+          }),
+        )
       case 'drained':
         return this.#onDrained(report.failure && failureToError(report.failure))
       case 'stopped':
@@ -274,7 +284,7 @@ class WorkerNode implements Node {
       this.#fail(
         new QuorumliteError('NODE_FAILED', `a worker exited: ${cause.message}`, {
           cause,
-          ...installationFault(cause),
+          ...(restrictionFault(cause) ?? installationFault(cause)),
         }),
       )
     }
@@ -297,10 +307,8 @@ const RESOURCE_LIMITS = {
 
 /** Starts the replica worker from its built bundle, even if a test runs this file from source. */
 function startReplicaWorker(data: ReplicaWorkerData): Worker {
-  const entry = workerEntry(
-    new URL('../../bundle/replica-worker/replica-worker-entry.js', import.meta.url),
-  )
-  return new Worker(entry, {
+  const entry = new URL('../../bundle/replica-worker/replica-worker-entry.js', import.meta.url)
+  return startWorker(entry, {
     workerData: data,
     transferList: [data.sqlPort, data.hostPort],
     resourceLimits: RESOURCE_LIMITS,

@@ -10,7 +10,12 @@ import {
   storeSecrets,
 } from '@quorumlite/transport'
 import { QuorumliteError, type TokenUse } from '@quorumlite/wire'
-import { SECRET_FILE, SEED_SCRATCH_DIRECTORY, type ResolvedNodeOptions } from '../api/options.ts'
+import {
+  KEY_FILE,
+  SECRET_FILE,
+  SEED_SCRATCH_DIRECTORY,
+  type ResolvedNodeOptions,
+} from '../api/options.ts'
 import type { NodeKeyFiles } from '../keys/key-rotation.ts'
 import type { TokenUseFile } from '../server/access/token-uses.ts'
 
@@ -25,7 +30,6 @@ export const SEED_DIRECTORY = 'restoring'
 export const OWN_SEED_DIRECTORY = 'restoring-at-start'
 /** `recover --rejoin` moves the data of a node into a directory with this prefix and a number. */
 export const SET_ASIDE_PREFIX = 'set-aside-'
-export const KEY_FILE = 'node.key'
 const NEXT_KEY_FILE = 'node.key.next'
 const TOKEN_USES_FILE = 'token-uses.json'
 

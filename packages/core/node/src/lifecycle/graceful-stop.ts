@@ -1,7 +1,7 @@
 // What a node does before an orderly stop.
 
 import { sleep } from '@quorumlite/runtime'
-import { errorToFailure, failureToError, QuorumliteError } from '@quorumlite/wire'
+import { encodeRaftFrame, errorToFailure, failureToError, QuorumliteError } from '@quorumlite/wire'
 import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { notLeader } from '../replica/raft/not-leader.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
@@ -11,6 +11,7 @@ import type { StreamListener } from '../server/stream-listener.ts'
 
 const POLL_MS = 10
 const RETRY_MS = 100
+const RETRY_SOON_MS = 20
 /**
  * A former leader keeps running for this time while its successor begins. It redirects clients, and
  * counts towards the majority of the first commits. If both nodes share a machine, its shutdown
@@ -21,8 +22,8 @@ const HANDOVER_MS = 100
 const FLUSH_MS = 1_000
 
 /**
- * Hands over the leadership, lets clients finish their work, and with `leave` removes the node from
- * the cluster. Returns early if the replica fails.
+ * Hands over the vote and the leadership, lets clients finish their work, and with `leave` removes
+ * the node from the cluster. Returns early if the replica fails.
  *
  * @throws QuorumliteError only with `leave`, if the node may still be a member
  */
@@ -32,10 +33,14 @@ export async function stopGracefully(
   network: PeerNetwork,
   { drainMs, leave, leaveTimeoutMs }: ResolvedStopOptions,
 ): Promise<void> {
+  const wasLeader = replica.raft.role === 'leader'
   // The waits below use timers of the replica, which never fire once it is closed. So each wait is
   // raced with this promise.
   const closed = new Promise<QuorumliteError>((resolve) => replica.beforeClose(resolve))
-  const failure = await Promise.race([closed, drainClients(replica, listener, drainMs)])
+  announceStop(replica, network)
+  const failure =
+    (await Promise.race([closed, handOverVote(replica, network, drainMs)])) ??
+    (await Promise.race([closed, drainClients(replica, listener, drainMs, wasLeader)]))
   if (!leave) {
     // After a checkpoint, the next start has no log to replay. It is not awaited here, because
     // stopping the replica waits for it.
@@ -49,6 +54,14 @@ export async function stopGracefully(
     cause,
     hint: `Keep its directory until 'quorumlite remove ${replica.nodeId}' has succeeded.`,
   })
+}
+
+/** Tells all members that this node is about to stop. Each later frame repeats that. */
+export function announceStop({ nodeId, messages, stalls }: Replica, network: PeerNetwork): void {
+  if (messages.isStopping(nodeId)) return
+  messages.noteStopping(nodeId)
+  const frame = { messages: [], stalledMs: Math.ceil(stalls.stall?.ms ?? 0), isStopping: true }
+  for (const peer of network.peerNodeIds) network.send(peer, encodeRaftFrame(frame))
 }
 
 /** Implements `Node.endRemoteWrites`. Ends early if the replica fails. */
@@ -68,13 +81,59 @@ export async function endRemoteWrites(
   await Promise.race([new Promise((resolve) => replica.beforeClose(resolve)), wait()])
 }
 
+/**
+ * Waits, for at most `drainMs`, until the leader has lent this node's vote to a member that stays, if
+ * there is one. A node without a vote waits too: it may just have been chosen, or the others may not
+ * know yet that it has lost its vote.
+ */
+async function handOverVote(
+  replica: Replica,
+  network: PeerNetwork,
+  drainMs: number,
+): Promise<undefined> {
+  const { nodeId, raft, state, messages, membership, leadership, stalls, clock } = replica
+  const deadlineMs = clock.nowMs() + drainMs
+  const isUseful = (): boolean => {
+    const { voters } = state.confState
+    const members = state.members.all().map((member) => member.nodeId)
+    if (clock.nowMs() >= deadlineMs || stalls.stall || membership.spare.isActive) return false
+    if (members.every((id) => voters.includes(id))) return false
+    const staysOne = [...network.peerNodeIds].some(
+      (id) => network.isConnected(id) && !messages.isStopping(id),
+    )
+    return staysOne && (raft.leader !== 0 || leadership.transfers.reachesMajority())
+  }
+  while (isUseful()) {
+    const { leader } = raft
+    let outcome: 'done' | 'failed' | undefined
+    askToHandOver(replica, network).then(
+      () => (outcome = 'done'),
+      (error: QuorumliteError) => (outcome = error.code === 'UPGRADE_REQUIRED' ? 'done' : 'failed'),
+    )
+    // A leader that is frozen does not answer, so the next one is asked as soon as it is known.
+    const isOver = (): boolean => outcome !== undefined || raft.leader !== leader || !isUseful()
+    while (!isOver()) await sleep(clock, POLL_MS)
+    if (outcome !== 'done') await sleep(clock, RETRY_SOON_MS)
+    // A leader cannot give up its own vote. Its successor does that in the next round.
+    else if (leader !== nodeId || !leadership.transfers.hasStayingSuccessor) return
+    else await leadership.transfers.resign(Math.max(deadlineMs - clock.nowMs(), 0))
+  }
+}
+
+async function askToHandOver(replica: Replica, network: PeerNetwork): Promise<void> {
+  const { nodeId, raft, state, membership, clock } = replica
+  if (raft.leader === 0) throw notLeader(raft, state)
+  if (raft.leader === nodeId) return membership.reconciler.handOverVotes()
+  await requestPeer({ network, clock }, raft.leader, { kind: 'handOverVotes', value: { nodeId } })
+}
+
 async function drainClients(
   { raft, leadership, writes, clock }: Replica,
   listener: StreamListener,
   drainMs: number,
+  wasLeader: boolean,
 ): Promise<undefined> {
   const deadlineMs = clock.nowMs() + drainMs
-  const wasLeader = raft.role === 'leader'
   await leadership.transfers.resign(drainMs)
   listener.refuseNewWork()
   if (wasLeader && raft.role !== 'leader') await sleep(clock, Math.min(HANDOVER_MS, drainMs))

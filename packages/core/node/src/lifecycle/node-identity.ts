@@ -7,7 +7,7 @@ import {
   QuorumliteError,
   toRoleFields,
 } from '@quorumlite/wire'
-import { type ResolvedNodeOptions, FIRST_KEY_GENERATION } from '../api/options.ts'
+import { type ResolvedNodeOptions, FIRST_KEY_GENERATION, KEY_FILE } from '../api/options.ts'
 import { assertNoOtherCluster } from '../formation/recovered-start.ts'
 import { formCluster, type FormationOptions } from '../formation/form-cluster.ts'
 import {
@@ -17,7 +17,7 @@ import {
 } from '../formation/founding-state.ts'
 import { TimelineEndError, wasRemoved } from '../formation/store-end-reason.ts'
 import { awaitsFirstStart } from '../formation/timeline-state.ts'
-import { KEY_FILE } from './data-directory.ts'
+import { expired } from '../replica/membership/decommission.ts'
 
 /**
  * Runs before the first write of a start, so that a refused directory stays as it is. The checkpoint
@@ -41,6 +41,8 @@ export function assertCanStart(
   { dataDir, bootstrap, peers }: ResolvedNodeOptions,
   { identity }: NodeStorage,
 ): void {
+  // `openNode` sets the data aside after this error, and starts the node again.
+  if (identity?.end?.mayRejoin) throw expired()
   // A removed node may start, because the other voters may still need its vote: see `Decommission`.
   if (identity?.end && !wasRemoved(identity)) throw new TimelineEndError(identity.end)
   if (!identity && !bootstrap && peers.length === 0) {

@@ -1,4 +1,4 @@
-import { createScopedClock, type Port } from '@quorumlite/runtime'
+import { createScopedClock, type DirectorySocket, type Port } from '@quorumlite/runtime'
 import { directoryScratchDisk, type SqlCommand, type SqlReport } from '@quorumlite/sql'
 import type { Channel, Transport } from '@quorumlite/transport'
 import { toLocalAuditEvent } from '../api/audit-event.ts'
@@ -26,7 +26,7 @@ import { LoginRegistry } from '../server/access/login-registry.ts'
 import { TokenUses } from '../server/access/token-uses.ts'
 import { UploadDisk } from '../server/quotas/upload-disk.ts'
 import { StreamListener } from '../server/stream-listener.ts'
-import { endRemoteWrites, stopGracefully } from './graceful-stop.ts'
+import { announceStop, endRemoteWrites, stopGracefully } from './graceful-stop.ts'
 import {
   assertCanStart,
   assertReadableState,
@@ -63,6 +63,7 @@ export class NodeServer {
   readonly listener: StreamListener
   readonly #resources: PlatformResources
   readonly #network: PeerNetwork
+  readonly #guests: DirectorySocket | undefined
   #stopping: Promise<void> | undefined
   #isClosed = false
 
@@ -72,12 +73,14 @@ export class NodeServer {
     listener: StreamListener,
     resources: PlatformResources,
     network: PeerNetwork,
+    guests: DirectorySocket | undefined,
   ) {
     this.info = info
     this.replica = replica
     this.listener = listener
     this.#resources = resources
     this.#network = network
+    this.#guests = guests
   }
 
   /**
@@ -124,7 +127,7 @@ export class NodeServer {
   ): Promise<NodeServer> {
     const { options, platform, clock, storage, transport, key, metrics } = resources
     const { random, readFreeBytes } = platform
-    const { size } = options
+    const { size, joinOnly } = options
     const { signal } = events
     const { onEvent, onHealth } = measureReports(metrics, events)
     const audit = new AuditLog(clock, metrics, onEvent)
@@ -139,7 +142,16 @@ export class NodeServer {
       if (!options.bootstrap) await platform.assertMayFound?.(options)
       await events.assertMayFound?.(isFounder)
     }
-    const formation = { caller, discovery, storage, size, signal, onWaiting, assertMayFound }
+    const formation = {
+      caller,
+      discovery,
+      storage,
+      size,
+      joinOnly,
+      signal,
+      onWaiting,
+      assertMayFound,
+    }
     const identity = await establishIdentity(formation, options)
     if (awaitsFirstStart(storage)) {
       const details = {
@@ -159,6 +171,7 @@ export class NodeServer {
     const logins = new LoginRegistry(clock, resources.tokenUses)
     let replica: Replica | undefined
     let timelines: TimelineGuard | undefined
+    let announcer: StreamListener | undefined
     try {
       replica = await openReplica({
         nodeId,
@@ -203,6 +216,7 @@ export class NodeServer {
         onMembersChanged: (view) => {
           network.setMembers(view.members)
           void storeMembers(storage, view.members.all())
+          clock.setImmediate(() => announcer?.announceMembers())
         },
         onFailed: (cause) => {
           void storeEnd(storage, cause).then(() => events.onFailure(cause))
@@ -223,6 +237,7 @@ export class NodeServer {
         onEvent,
         readActiveMs: platform.readActiveMs,
       })
+      announcer = listener
       replica.beforeClose((reason) => listener.close(reason))
       if (wasRemoved(identity)) listener.refuseNewWork()
       await listener.listen()
@@ -242,6 +257,10 @@ export class NodeServer {
       void reloadSecrets(key, storage.disk, clock, onEvent)
       await replica.start()
       resources.tokenUses.start(replica.state)
+      const guests = await platform.listenLocally?.(
+        options.dataDir,
+        (channel) => void listener.serve(channel, false),
+      )
       const info: NodeInfo = {
         nodeId: identity.nodeId,
         peerId: transport.peerId,
@@ -249,7 +268,7 @@ export class NodeServer {
         clusterId: identity.clusterId,
         members: replica.members.all(),
       }
-      return new NodeServer(info, replica, listener, resources, network)
+      return new NodeServer(info, replica, listener, resources, network, guests)
     } catch (cause) {
       await replica?.stop()
       await network.close()
@@ -261,6 +280,10 @@ export class NodeServer {
   /** Serves a client of this process, which proves the cluster secret like any other. */
   async serveLocal(channel: Channel): Promise<void> {
     await this.listener.serve(channel, true)
+  }
+
+  announceStop(): void {
+    announceStop(this.replica, this.#network)
   }
 
   endRemoteWrites(drainMs: number): Promise<void> {
@@ -293,6 +316,7 @@ export class NodeServer {
   async #stop(): Promise<void> {
     const { clock, storage, platform, tokenUses } = this.#resources
     const { stalls } = this.replica
+    this.#guests?.close()
     await stalls.unlessStalled(this.replica.stop(), ['disk', 'SQL worker'], platform.clock)
     await this.#network.close()
     clock.close()

@@ -11,6 +11,7 @@ import {
 import type { OpenReader, ScratchDisk } from '@quorumlite/sql'
 import type { NodeStorage } from '@quorumlite/storage'
 import {
+  listenLocally,
   loadOrCreateIdentity,
   openLibp2pTransport,
   STRANGER_LIMITS,
@@ -19,7 +20,7 @@ import {
   type SecretRing,
   withoutPeer,
 } from '@quorumlite/transport'
-import type { ResolvedNodeOptions } from '../api/options.ts'
+import { KEY_FILE, type ResolvedNodeOptions } from '../api/options.ts'
 import type { ResolveAddress } from '../formation/discovery.ts'
 import type { NodeKeyFiles } from '../keys/key-rotation.ts'
 import type { ProcessMemory } from '../monitoring/memory-monitor.ts'
@@ -29,7 +30,6 @@ import { threadPoolCompression, type Compression } from '../replica/snapshot/com
 import type { TokenUseFile, TokenUses } from '../server/access/token-uses.ts'
 import {
   assertNoDataSetAside,
-  KEY_FILE,
   listSetAside,
   loadClusterSecret,
   openNodeStorage,
@@ -58,6 +58,8 @@ export interface Platform {
   readonly openReader?: OpenReader
   /** Where the node keeps its read lease. Absent if no host thread reads under it. */
   readonly sharedLease?: SharedLease
+  /** Accepts the client streams of other processes on this machine. Absent if there are none. */
+  readonly listenLocally?: typeof listenLocally
   readonly openTransport: (options: ResolvedNodeOptions) => Promise<Transport>
   /**
    * Returns the files of the node's private key, for rotations. Absent if the transport has no key.
@@ -121,6 +123,7 @@ export const systemPlatform: Platform = {
       announce: advertise.map(withoutPeer),
       strangerLimits: STRANGER_LIMITS,
     }),
+  listenLocally,
   resolveAddress,
   keyFiles: nodeKeyFiles,
   tokenUseFile,

@@ -99,6 +99,11 @@ export class HealthMonitor {
       })
       return
     }
+    this.stopReporting()
+  }
+
+  /** Drops the report of a wait that is due. */
+  stopReporting(): void {
     this.#reportTimer?.cancel()
     this.#reportTimer = undefined
   }

@@ -44,7 +44,7 @@ export interface ApplyProgress {
 
 export interface StallDetectorOptions {
   readonly nodeId: number
-  readonly disk: Pick<DiskQueue, 'progress'>
+  readonly disk: Pick<DiskQueue, 'progress'> & Partial<Pick<DiskQueue, 'waitsForPool'>>
   readonly sql: Pick<SqlClient, 'on' | 'send' | 'pending'>
   /**
    * A counter in shared memory that the SQL worker raises while it runs a statement. Undefined if
@@ -162,7 +162,8 @@ export class StallDetector {
   #observe(progress: ApplyProgress): void {
     const { disk, sql, steps, timing } = this.#options
     const { commitIndex, appliedIndex, publishedIndex, pageTransfers } = progress
-    this.#disk.tick(disk.progress)
+    const waitsForPool = disk.waitsForPool?.() ?? false
+    this.#disk.tick(waitsForPool ? undefined : disk.progress)
 
     const hasWork = sql.pending > 0 || appliedIndex > publishedIndex || this.#isPinging
     this.#silence.tick(hasWork ? this.#reports : undefined)
@@ -174,7 +175,7 @@ export class StallDetector {
     // answered the ping is running a long statement, or is stalled itself. Entries are applied only
     // when they are on disk, and one append of a backlog can take many journal records.
     const waitsForAppend = publishedIndex >= progress.durableIndex && disk.progress !== undefined
-    const waitsForOtherPart = this.#isPinging || this.#disk.ms > 0 || waitsForAppend
+    const waitsForOtherPart = this.#isPinging || this.#disk.ms > 0 || waitsForPool || waitsForAppend
     if (!isBehind || progress.isReplacingDatabases) this.#apply.tick(undefined)
     else this.#apply.tick(publishedIndex + pageTransfers, waitsForOtherPart)
 

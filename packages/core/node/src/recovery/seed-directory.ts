@@ -17,8 +17,8 @@ import { FOUNDING_TERM, TIMELINE_GAP } from '../replica/replica.ts'
 import { AccessTable } from '../replica/state-machine/access-table.ts'
 import { DatabaseCatalog } from '../replica/state-machine/database-catalog.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
+import { KEY_FILE } from '../api/options.ts'
 import {
-  KEY_FILE,
   OWN_SEED_DIRECTORY,
   SEED_DIRECTORY,
   STORAGE_DIRECTORY,

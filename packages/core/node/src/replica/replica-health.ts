@@ -1,7 +1,7 @@
 import type { RawNode } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
 import type { PublishedIndex } from '@quorumlite/sql'
-import { formatAddress } from '@quorumlite/transport'
+import { formatAddress, type Peer } from '@quorumlite/transport'
 import { type Member, roleOf } from '@quorumlite/wire'
 import type { NodeHealth } from '../api/node.ts'
 import type { StallDetector } from '../monitoring/stall-detector.ts'
@@ -153,14 +153,23 @@ export class ReplicaHealth {
     for (const group of [voters, votersOutgoing]) {
       const missing = network.peers
         .filter(({ nodeId }) => group.includes(nodeId) && !network.isConnected(nodeId))
-        .map(({ nodeId, addresses }) => `node ${nodeId} (${formatAddress(addresses[0] ?? '')})`)
+        .map(describePeer)
       if (missing.length > 0 && missing.length * 2 >= group.length) {
         return `there is no majority without ${missing.join(', ')}. ${remedy}`
       }
+    }
+    // The votes may have been handed on after this node had stopped.
+    const absent = network.peers.filter(({ nodeId }) => !network.isConnected(nodeId))
+    if (absent.some(({ nodeId }) => !voters.includes(nodeId))) {
+      return `no leader is known yet. If this lasts, the votes may be with ${absent.map(describePeer).join(', ')}. ${remedy}`
     }
     if (voters.includes(raft.id)) return 'no leader is known yet'
     // This node is no voter. It may not know the voters yet, and since it sends them nothing, it
     // may not notice that their connections are dead. So the advice is given in any case.
     return `no leader is known yet. If this lasts, the majority may be down. ${remedy}`
   }
+}
+
+function describePeer({ nodeId, addresses }: Peer): string {
+  return `node ${nodeId} (${formatAddress(addresses[0] ?? '')})`
 }

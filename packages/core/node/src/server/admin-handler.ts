@@ -8,7 +8,16 @@ import type { Responder } from './responder.ts'
 
 type Body = Extract<
   ClientRequest['body'],
-  { kind: 'status' | 'join' | 'changeRole' | 'setPolicy' | 'removeNode' | 'transferLeadership' }
+  {
+    kind:
+      | 'status'
+      | 'join'
+      | 'changeRole'
+      | 'setPolicy'
+      | 'removeNode'
+      | 'transferLeadership'
+      | 'handOverVotes'
+  }
 >
 
 /**
@@ -44,7 +53,7 @@ export function handleAdminRequest(
 }
 
 async function changeCluster(
-  { membership, leadership, state, reads }: Replica,
+  { membership, leadership, messages, state, reads }: Replica,
   remotePeer: string,
   body: Exclude<Body, { kind: 'status' }>,
   responder: Responder,
@@ -69,6 +78,12 @@ async function changeCluster(
       break
     case 'transferLeadership':
       await leadership.transfers.transfer(body.value.nodeId)
+      break
+    case 'handOverVotes':
+      // The request may have overtaken the frame in which the node announces its stop.
+      if (state.members.get(body.value.nodeId)?.peerId === remotePeer)
+        messages.noteStopping(body.value.nodeId)
+      await membership.reconciler.handOverVotes()
       break
   }
   responder.send({ kind: 'done', value: { position: reads.positionAt(state.appliedIndex) } })

@@ -6,6 +6,7 @@ import {
   errorToFailure,
   limitExceeded,
   type ClientRequest,
+  type NodeStatus,
 } from '@quorumlite/wire'
 import type { ArchiveMonitor } from '../monitoring/archive-monitor.ts'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
@@ -88,6 +89,7 @@ export class ClientConnection implements ActiveClient {
   #isCancelled = false
   #metricsInFlight = 0
   #isDraining = false
+  #followsMembers = false
 
   constructor({
     id,
@@ -187,6 +189,15 @@ export class ClientConnection implements ActiveClient {
     return this.#reads.isBusy || this.#responses.isSendingParts
   }
 
+  /** Sends the status, which has the current members, if the client has asked for that. */
+  announceMembers(status: () => NodeStatus): void {
+    // A spare does not know whether a token is still valid.
+    const isRefused =
+      this.#login.principal !== SECRET_HOLDER && this.#replica.membership.spare.isActive
+    if (this.#followsMembers && !isRefused && !this.#login.hasEnded)
+      this.#responses.sendUnasked({ kind: 'status', value: status() })
+  }
+
   refuseNewWork(): void {
     this.#isDraining = true
   }
@@ -224,7 +235,10 @@ export class ClientConnection implements ActiveClient {
       return this.#channel.abort(cause as Error)
     }
     this.#noteForwarded(request)
-    if (request.body.kind === 'status') this.#transactions.keepAlive()
+    if (request.body.kind === 'status') {
+      this.#transactions.keepAlive()
+      this.#followsMembers ||= request.body.value.followsMembers === true
+    }
     this.#metrics?.onRequest(request.body.kind, responder)
     try {
       this.#admitOfPrincipal(request, responder)
@@ -411,6 +425,7 @@ export class ClientConnection implements ActiveClient {
       case 'setPolicy':
       case 'removeNode':
       case 'transferLeadership':
+      case 'handOverVotes':
         return handleAdminRequest(
           this.#replica,
           this.#quotas,
@@ -497,6 +512,7 @@ const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'setPolicy',
   'removeNode',
   'transferLeadership',
+  'handOverVotes',
   'purgeNode',
 ])
 

@@ -286,6 +286,13 @@ export class ResponseStream implements WriteOrigin {
     return this.#drained
   }
 
+  /** Sends a response with the id 0, unless the client has left earlier responses unread. */
+  sendUnasked(body: ResponseBody): void {
+    const { channel, login } = this.#options
+    if (this.#drained) return
+    channel.send(encodeClientResponse({ id: 0, body: redact(body, login.principal) }), 'free')
+  }
+
   /**
    * Sends a large result in parts, as fast as the client reads them. Other responses can be sent
    * between the parts.

@@ -6,7 +6,7 @@ import {
   type Transport,
   JOIN_PROTOCOL,
 } from '@quorumlite/transport'
-import { failureToError } from '@quorumlite/wire'
+import { failureToError, type NodeStatus } from '@quorumlite/wire'
 import type { NodeEventListener } from '../api/events.ts'
 import { ArchiveMonitor } from '../monitoring/archive-monitor.ts'
 import { type CallingThreadQueries, RequestMetrics } from '../monitoring/request-metrics.ts'
@@ -57,6 +57,7 @@ export class StreamListener {
   readonly #fleet: FleetHandler
   #nextStreamId: number
   #callingThreadQueries = 0
+  #announced: ReadonlySet<string> = new Set()
   #isDraining = false
   #refusesRemoteWork = false
   #closed: Error | undefined
@@ -179,6 +180,21 @@ export class StreamListener {
     if (this.#isDraining || (this.#refusesRemoteWork && !isInProcess)) connection.refuseNewWork()
     this.#connections.add(connection)
     void connection.ended.then(() => this.#connections.delete(connection))
+  }
+
+  /**
+   * Tells the clients that follow the members of a new member or address. An idle client would
+   * otherwise lose the cluster when all the members that it knows are replaced at once.
+   */
+  announceMembers(): void {
+    const { replica } = this.#options
+    const addresses = replica.members.all().flatMap((member) => member.addresses)
+    const hasNews = addresses.some((address) => !this.#announced.has(address))
+    this.#announced = new Set(addresses)
+    if (!hasNews) return
+    let status: NodeStatus | undefined
+    const describe = (): NodeStatus => (status ??= replica.status({ withoutDatabases: true }))
+    for (const connection of this.#connections) connection.announceMembers(describe)
   }
 
   /** Whether no transaction or read is open, and no large result is being sent. */

@@ -25,6 +25,8 @@ const PAGE_MEMORY_RATIO = { min: 1 / 4, max: 3 / 4 }
  * It holds the caches of three connections.
  */
 const REST_BYTES = 48 << 20
+/** The limit of the memory rises in steps of this size, if a commit of another node needs more. */
+const RAISE_BYTES = 16 << 20
 /** After an allocation has failed, this share of the page memory is evicted. */
 const FREED_RATIO = 1 / 8
 /**
@@ -122,6 +124,20 @@ export class PageMemory implements MemoryReclaimer {
         return work()
       } catch (error) {
         if (!isOutOfMemory(error) || !this.#freeMemory()) throw error
+      }
+    }
+  }
+
+  retryCommitted<T>(work: () => T): T {
+    const { engine, limits } = this.#options
+    for (;;) {
+      try {
+        return this.retry(work)
+      } catch (error) {
+        if (!isOutOfMemory(error)) throw error
+        const { limitBytes } = engine.memoryUsage()
+        engine.setMemoryLimit(Math.min(limitBytes + RAISE_BYTES, limits.committedMemoryBytesMax))
+        if (engine.memoryUsage().limitBytes <= limitBytes) throw error
       }
     }
   }

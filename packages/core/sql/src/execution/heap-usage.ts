@@ -41,6 +41,8 @@ export interface MemoryReclaimer {
    * free.
    */
   retry<T>(work: () => T): T
+  /** As `retry`, for a commit of another node. It may raise the limit, up to `committedMemoryBytesMax`. */
+  retryCommitted<T>(work: () => T): T
 }
 
 export function heapCapacity(engine: Pick<Engine, 'memoryUsage'>): HeapCapacity {

@@ -1,5 +1,4 @@
-import { Worker } from 'node:worker_threads'
-import { systemClock, createThreadPort, workerEntry } from '@quorumlite/runtime'
+import { systemClock, createThreadPort, startWorker } from '@quorumlite/runtime'
 import type { ReaderSetup, StartedReader, StartedThread } from './reader-threads.ts'
 
 /** Threads get a large stack, because SQLite recurses on deeply nested SQL. */
@@ -15,7 +14,9 @@ export function startThread<Command, Report>(
   entry: URL,
   setup: unknown,
 ): StartedThread<Command, Report> {
-  const worker = new Worker(workerEntry(entry), {
+  const worker = startWorker(entry, {
+    // The SQL worker, which starts this thread, has a compiler only if there are functions.
+    importsUserCode: true,
     workerData: setup,
     resourceLimits: RESOURCE_LIMITS,
   })

@@ -1,5 +1,5 @@
-import { Worker, type MessagePort } from 'node:worker_threads'
-import { workerEntry } from '@quorumlite/runtime'
+import type { MessagePort, Worker } from 'node:worker_threads'
+import { startWorker } from '@quorumlite/runtime'
 import type { SqlOptions } from './sql-options.ts'
 
 /** The data that the SQL worker is started with. */
@@ -19,8 +19,9 @@ export interface SqlWorkerData {
  */
 export function startSqlWorker(data: SqlWorkerData, resourceLimits: object): Worker {
   // Workers run built files, also when a test runs this file from its source.
-  const entry = workerEntry(new URL('../../bundle/sql-worker/sql-worker-entry.js', import.meta.url))
-  return new Worker(entry, {
+  const entry = new URL('../../bundle/sql-worker/sql-worker-entry.js', import.meta.url)
+  return startWorker(entry, {
+    importsUserCode: data.options.functions !== undefined,
     workerData: data,
     transferList: [data.port, data.localPort],
     resourceLimits,

@@ -225,7 +225,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   /** Applies the commit of another node. */
   apply(pages: Uint8Array): void {
     assert(!this.isSpeculative && !this.holder, 'speculative commits are aborted before')
-    this.services.memory.retry(() => this.store.apply(pages))
+    this.services.memory.retryCommitted(() => this.store.apply(pages))
     this.#speculation.reset()
   }
 
@@ -233,7 +233,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   stageFragment(pages: Uint8Array, first: boolean): void {
     if (first) this.store.dropStaged()
     this.#isStaging = true
-    this.services.memory.retry(() => this.store.stageFragment(pages))
+    this.services.memory.retryCommitted(() => this.store.stageFragment(pages))
   }
 
   discardStaged(): void {
@@ -244,7 +244,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   /** Publishes the staged fragments as one commit. */
   applyStaged(header: Uint8Array): void {
     assert(!this.isSpeculative && !this.holder, 'speculative commits are aborted before')
-    this.services.memory.retry(() => this.store.applyStaged(header))
+    this.services.memory.retryCommitted(() => this.store.applyStaged(header))
     this.#isStaging = false
     this.#speculation.reset()
   }
@@ -448,8 +448,9 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
           }),
         )
         running.protect()
-        if (outcome.needsThread) this.#move(task)
-        else this.conclude(task, outcome)
+        if (!outcome.needsThread) this.conclude(task, outcome)
+        else if (task.runsAgain || !shortWrites.wasStarved) this.#move(task)
+        else this.#queue.putBack(Object.assign(task, { runsAgain: true }))
         return this.#writer.endRequest()
       }
       case 'import':

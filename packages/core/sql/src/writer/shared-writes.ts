@@ -62,7 +62,8 @@ export class SharedWrites {
     // A write that failed is marked to run alone. Otherwise it would undo the writes before it
     // again in each time slice.
     const failed = failedAt === undefined ? undefined : queue.taskOf(failedAt)!.task
-    if (failed?.kind === 'execute') Object.assign(failed, { runsAlone: true, needsThread: isLong })
+    if (failed?.kind === 'execute')
+      Object.assign(failed, { runsAlone: true, needsThread: isLong && !shortWrites.wasStarved })
     if (first) {
       queue.shift(1 + others.length)
       this.#host.reportExecuted(first.requestId, { result: first.result, failed: false }, others)

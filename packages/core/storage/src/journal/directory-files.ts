@@ -1,19 +1,13 @@
 // Journal segments as files of a directory.
 
-import { close, constants, fdatasync, openSync, readSync, write, writeSync, fsync } from 'node:fs'
+import { close, openSync, readSync, writeSync } from 'node:fs'
 import { open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 
-import { syncDirectory } from '@quorumlite/runtime'
+import { syncDirectory, syncFile } from '@quorumlite/runtime'
 import type { JournalFile, JournalFiles } from './journal-file-types.ts'
+import { SyncedFile } from './write-thread.ts'
 
-/**
- * On Linux, O_DSYNC makes write and sync one call of the thread pool. Other systems lack the flag,
- * or do not flush the disk's cache with it.
- */
-const SYNCED_WRITE_FLAG: number | undefined =
-  process.platform === 'linux' ? constants.O_DSYNC : undefined
 /**
  * New files are synced in steps of this size, so that other writes to the disk are not delayed for
  * long.
@@ -41,6 +35,8 @@ export function journalDirectory(
 class DirectoryFiles implements JournalFiles {
   readonly #location: string
   readonly #readOnly: boolean
+  /** The memory through which writes reach their thread. Only one file is written at a time. */
+  #shared: Uint8Array = new Uint8Array(0)
 
   constructor(location: string, readOnly: boolean) {
     this.#location = location
@@ -111,9 +107,9 @@ class DirectoryFiles implements JournalFiles {
           const length = Math.min(ZERO_PAGE.length, stepEnd - offset)
           offset += writeSync(file.fd, ZERO_PAGE, 0, length, offset)
         }
-        await promisify(fdatasync)(file.fd)
+        await syncFile(file, 'data')
       }
-      await promisify(fsync)(file.fd)
+      await syncFile(file)
     } finally {
       await file.close()
     }
@@ -125,7 +121,14 @@ class DirectoryFiles implements JournalFiles {
   }
 
   open(number: number): JournalFile {
-    return new SegmentFile(this.#path(number), this.#readOnly)
+    return new SegmentFile(this.#path(number), this.#readOnly, (bytes) => this.#share(bytes))
+  }
+
+  #share(bytes: Uint8Array): Uint8Array {
+    if (this.#shared.length < bytes.length)
+      this.#shared = new Uint8Array(new SharedArrayBuffer(2 ** Math.ceil(Math.log2(bytes.length))))
+    this.#shared.set(bytes)
+    return this.#shared.subarray(0, bytes.length)
   }
 
   #path(number: number): string {
@@ -139,26 +142,20 @@ class DirectoryFiles implements JournalFiles {
 
 class SegmentFile implements JournalFile {
   readonly #file: number
+  /** Undefined if the journal was opened for reading. */
+  readonly #writer: SyncedFile | undefined
+  readonly #share: (bytes: Uint8Array) => Uint8Array
   #isClosed = false
 
-  constructor(path: string, readOnly: boolean) {
-    const flags = readOnly ? constants.O_RDONLY : constants.O_RDWR | (SYNCED_WRITE_FLAG ?? 0)
-    this.#file = openSync(path, flags)
+  constructor(path: string, readOnly: boolean, share: (bytes: Uint8Array) => Uint8Array) {
+    this.#file = openSync(path, 'r')
+    this.#writer = readOnly ? undefined : new SyncedFile(path)
+    this.#share = share
   }
 
-  write(bytes: Uint8Array, offset: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const settle = (error: Error | null): void => (error ? reject(error) : resolve())
-      const writeFrom = (done: number): void => {
-        write(this.#file, bytes, done, bytes.length - done, offset + done, (error, written) => {
-          if (error) reject(error)
-          else if (done + written < bytes.length) writeFrom(done + written)
-          else if (SYNCED_WRITE_FLAG === undefined) fdatasync(this.#file, settle)
-          else resolve()
-        })
-      }
-      writeFrom(0)
-    })
+  async write(bytes: Uint8Array, offset: number): Promise<void> {
+    if (!this.#writer) throw new Error('the journal was opened for reading')
+    await this.#writer.write(this.#share(bytes), offset)
   }
 
   readSync(offset: number, length: number): Uint8Array {
@@ -175,7 +172,7 @@ class SegmentFile implements JournalFile {
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    // All writes were synced, so an error of close() does not matter.
+    this.#writer?.close()
     close(this.#file, () => undefined)
   }
 }

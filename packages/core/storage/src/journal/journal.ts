@@ -27,6 +27,11 @@ export const SEGMENT_BYTES: number = 8 * 1024 * 1024
 const REUSABLE_FILES_MAX = 2
 /** Appends are split so that a segment has space for at least this many records. */
 const RECORDS_PER_SEGMENT_MIN = 8
+/**
+ * While the next segment is not ready, the current one grows, up to this multiple of its size.
+ * Creating a segment needs libuv's pool, which the service may keep busy.
+ */
+const SEGMENT_GROWTH_MAX = 8
 
 export interface WrittenRecord extends RecordLocation {
   readonly number: number
@@ -53,6 +58,7 @@ export class Journal {
   #reader: { readonly segment: number; readonly file: JournalFile } | undefined
   /** Resolves to the number of the next segment when it can be written. */
   #nextSegment: Promise<number> | undefined
+  #isPreparing = false
   #lastAppend: Promise<unknown> = Promise.resolve()
   #lastTrim: Promise<unknown> = Promise.resolve()
   /**
@@ -168,7 +174,8 @@ export class Journal {
   async #writerFor(byteLength: number): Promise<SegmentWriter> {
     const { segmentInUse, end, lastPage } = this.#recovered
     this.#writer ??= new SegmentWriter(segmentInUse, this.#files.open(segmentInUse), end, lastPage)
-    const fits = this.#writer.end + byteLength <= this.#segmentBytes
+    const bytesMax = this.#segmentBytes * (this.#isPreparing ? SEGMENT_GROWTH_MAX : 1)
+    const fits = this.#writer.end + byteLength <= bytesMax
     if (this.#writer.end === 0 || (fits && this.#writer.number !== this.#endedSegment)) {
       return this.#writer
     }
@@ -195,8 +202,10 @@ export class Journal {
   #prepareNextSegment(): void {
     if (this.#nextSegment !== undefined) return
     this.#nextSegment = this.#createNextSegment()
+    this.#isPreparing = true
     // An error is handled by #takeNextSegment.
-    this.#nextSegment.catch(() => undefined)
+    const onSettled = (): void => void (this.#isPreparing = false)
+    this.#nextSegment.then(onSettled, onSettled)
   }
 
   async #createNextSegment(): Promise<number> {

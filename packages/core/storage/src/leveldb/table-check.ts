@@ -3,8 +3,8 @@
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
-import { Worker } from 'node:worker_threads'
 
+import { startWorker } from '@quorumlite/runtime'
 import { findTableCorruption } from './leveldb-table.ts'
 
 /**
@@ -55,7 +55,7 @@ let buffer = Buffer.alloc(0)
  */
 async function* checkInThread(files: readonly string[]): AsyncGenerator<TableCheck> {
   const entry = new URL('../../dist/leveldb/table-check-entry.js', import.meta.url)
-  const worker = new Worker(entry, { workerData: files })
+  const worker = startWorker(entry, { workerData: files })
   const arrived: TableCheck[] = []
   let ended = false
   let wake: () => void = () => undefined

@@ -76,13 +76,12 @@ export function expectFrame<K extends keyof HandshakeFrames>(
   kind: K,
 ): HandshakeFrames[K] {
   if (frame.kind === 'refusal') {
-    const { code, message, hint } = frame.value
+    const { code, message, hint, mayRejoin } = frame.value
     const known = isErrorCode(code)
-    throw new RefusedByPeer(
-      known ? code : 'INTERNAL',
-      known ? message : `${code}: ${message}`,
-      hint === '' ? {} : { hint },
-    )
+    throw new RefusedByPeer(known ? code : 'INTERNAL', known ? message : `${code}: ${message}`, {
+      ...(hint && { hint }),
+      ...(mayRejoin && { details: { mayRejoin } }),
+    })
   }
   if (frame.kind !== kind) {
     throw new QuorumliteError('MALFORMED', `received '${frame.kind}' instead of '${kind}'`)
@@ -123,8 +122,9 @@ class RefusedByPeer extends QuorumliteError {}
 /** Sends the reason to the other side and closes the channel. */
 function refuse(channel: Channel, error: unknown): void {
   if (error instanceof QuorumliteError && !(error instanceof RefusedByPeer)) {
-    const { code, message, hint } = error
-    channel.send(encodeHandshakeFrame({ kind: 'refusal', value: { code, message, hint } }))
+    const { code, message, hint, details } = error
+    const value = { code, message, hint, mayRejoin: details.mayRejoin }
+    channel.send(encodeHandshakeFrame({ kind: 'refusal', value }))
   }
   // This listener discards any further frames.
   channel.onFrame(() => {})

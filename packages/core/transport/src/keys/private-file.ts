@@ -2,11 +2,9 @@
 // written atomically.
 
 import { randomUUID } from 'node:crypto'
-import { fsync } from 'node:fs'
 import { chmod, chown, link, open, readFile, realpath, rename, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
-import { promisify } from 'node:util'
-import { syncDirectory } from '@quorumlite/runtime'
+import { syncDirectory, syncFile } from '@quorumlite/runtime'
 import { QuorumliteError, looksLikeKey } from '@quorumlite/wire'
 
 /**
@@ -96,7 +94,7 @@ async function writeAtomically(
   })
   try {
     await handle.writeFile(bytes)
-    await promisify(fsync)(handle.fd)
+    await syncFile(handle)
     await handle.close()
     await publish(temporary)
   } finally {

@@ -140,7 +140,9 @@ export class PeerConnections {
       )
     }
     if (this.#isRemoved(nodeId)) {
-      return new QuorumliteError('REMOVED', `node ${nodeId} was removed from the cluster`)
+      const details = { mayRejoin: this.#options.mayRejoin?.(nodeId) ?? false }
+      const message = `node ${nodeId} was removed from the cluster`
+      return new QuorumliteError('REMOVED', message, { details })
     }
     return this.#connections.get(nodeId)?.checkIdentity(remote)
   }

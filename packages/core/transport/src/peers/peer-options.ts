@@ -51,5 +51,7 @@ export interface PeerConnectionsOptions {
    * `setPeers`.
    */
   readonly isRemoved?: (nodeId: number) => boolean
+  /** Whether a removed node is told that it may join again by itself. */
+  readonly mayRejoin?: (nodeId: number) => boolean
   readonly events: PeerConnectionEvents
 }

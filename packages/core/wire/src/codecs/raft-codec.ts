@@ -16,6 +16,8 @@ export interface RaftFrame {
   readonly messages: readonly Message[]
   /** Set while the sender is stalled: for how long it has made no progress. */
   readonly stalledMs?: number
+  /** The sender is about to stop. */
+  readonly isStopping?: boolean
   /** The sender wants the commit index without delay. */
   readonly awaitsCommits?: boolean
   /** For how much longer a read lease may last that the next leader has to wait for. */
@@ -29,10 +31,10 @@ export interface RaftFrame {
  * entries are not encoded: they follow from that of their message.
  */
 export function encodeRaftFrame(frame: RaftFrame): Uint8Array {
-  const { stalledMs = 0, awaitsCommits = false, leaseGuardMs = 0 } = frame
+  const { stalledMs = 0, isStopping = false, awaitsCommits = false, leaseGuardMs = 0 } = frame
   const messages = frame.messages.map(writeMessage)
   const lease = frame.lease && { body: frame.lease }
-  const fields = { messages, stalledMs, awaitsCommits, leaseGuardMs, lease }
+  const fields = { messages, stalledMs, isStopping, awaitsCommits, leaseGuardMs, lease }
   return encodeMessage(pb.RaftFrame, fields)
 }
 
@@ -41,7 +43,13 @@ export function encodeRaftFrame(frame: RaftFrame): Uint8Array {
  * reaches `RAFT_FRAME_BYTES`, so that it never exceeds the frame limit.
  */
 export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
-  const { messages, stalledMs = 0, awaitsCommits = false, leaseGuardMs = 0 } = frame
+  const {
+    messages,
+    stalledMs = 0,
+    isStopping = false,
+    awaitsCommits = false,
+    leaseGuardMs = 0,
+  } = frame
   const frames: Uint8Array[] = []
   let start = 0
   let bytes = 0
@@ -52,6 +60,7 @@ export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
       encodeRaftFrame({
         messages: messages.slice(start, end),
         stalledMs,
+        isStopping,
         awaitsCommits,
         leaseGuardMs,
       }),
@@ -64,7 +73,7 @@ export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
 
 /** The data of the decoded entries are views of `bytes`, so copy whatever is kept. */
 export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
-  const { messages, stalledMs, awaitsCommits, leaseGuardMs, lease } = decodeMessage(
+  const { messages, stalledMs, isStopping, awaitsCommits, leaseGuardMs, lease } = decodeMessage(
     pb.RaftFrame,
     bytes,
   )
@@ -72,6 +81,7 @@ export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
     messages: messages.map(readMessage),
   }
   if (stalledMs) frame.stalledMs = stalledMs
+  if (isStopping) frame.isStopping = isStopping
   if (awaitsCommits) frame.awaitsCommits = awaitsCommits
   if (leaseGuardMs) frame.leaseGuardMs = leaseGuardMs
   if (lease?.body) frame.lease = lease.body

@@ -19,6 +19,7 @@ export interface Ratio {
   readonly factor: number
   readonly of: string
   readonly atLeast: number
+  readonly atMost: number
 }
 
 type Value = number | Ratio
@@ -34,7 +35,7 @@ const PAGE_RECORD_BYTES = 8 + PAGE_BYTES
 const COMMIT_PAGES = Math.floor((TRANSACTION_BYTES_MAX - COMMIT_HEADER.bytes) / PAGE_RECORD_BYTES)
 
 export const STABLE_LIMITS = {
-  /** Memory for pages, transactions and connections. A follower with less than its leader can run out. */
+  /** Memory for pages, transactions and connections. The default is less in a container or machine below 10 GiB. */
   memoryBytesMax: [4 * GIB, 32 * MIB, 4 * GIB] as Setting,
   /** Memory for pages; others are read from disk. Without either memory limit, at most 1/4 of the RAM. */
   pageMemoryBytes: [times(3 / 4, 'memoryBytesMax'), 16 * PAGE_BYTES, 3 * GIB] as Setting,
@@ -45,7 +46,7 @@ export const STABLE_LIMITS = {
   /** Run time of a write by a client with a token. For other clients, their own timeout is the limit. */
   longWriteTimeLimitMs: [60_000, 1, DAY] as Setting,
   /** Number of long writes that run at a time, each in a thread. Further ones wait. */
-  writeThreads: [4, 1, 6] as Setting,
+  writeThreads: [times(1 / (256 * MIB), 'memoryBytesMax', 1, 4), 1, 6] as Setting,
   /** The most time that a transaction can ask for, unless it is `long`. It blocks other writes to its database. */
   transactionTotalMs: [600_000, 1, DAY] as Setting,
   /** Replaces `transactionTotalMs` for all transactions of clients with a token, if it is lower. */
@@ -62,6 +63,8 @@ export const STABLE_LIMITS = {
   snapshotBytesPerSecond: [128 * MIB, 32 * KIB] as Setting,
   /** A statement that spends at least this long in SQLite is logged with its plan. */
   slowStatementMs: [100, 1, Infinity] as Setting,
+  /** A member without a vote, and without an address of its own in `peers`, is removed after this time of silence. */
+  memberExpiryMs: [HOUR, 1] as Setting,
   /** The cluster version does not rise above this, so that an upgrade can be rolled back. */
   clusterVersionMax: [CLUSTER_VERSION, CLUSTER_VERSION_MIN, CLUSTER_VERSION] as Setting,
 }
@@ -75,7 +78,7 @@ export const EXPERIMENTAL_LIMITS = {
   snapshotBytesMax: [times(1 / 4, 'pageMemoryBytes', MIB), MIB, 4 * GIB] as Setting,
   /** Memory of the SQLite connections of one thread. Above it, the least recently used ones are closed. */
   connectionMemoryBytes: [times(1 / 8, 'pageMemoryBytes', 64 * MIB), 64 * KIB, 2 * GIB] as Setting,
-  /** Memory of all reader threads together, for sorting and caches. Each write thread may have as much, or 128 MiB. */
+  /** Memory of all reader threads together, for sorting and caches. Each write thread may have as much, or up to 128 MiB. */
   readerMemoryBytesMax: [times(1 / 4, 'memoryBytesMax', 64 * MIB), 64 * MIB, 4 * GIB] as Setting,
   /** Size of the temporary tables and indexes of a transaction that is not `long`. */
   temporaryBytesMax: [times(1 / 16, 'memoryBytesMax'), 64 * KIB, 4 * GIB] as Setting,
@@ -89,7 +92,11 @@ export const EXPERIMENTAL_LIMITS = {
   /** Number of streams of pages on a node. Each keeps the pages of a checkpoint on disk. */
   pageStreamsMax: [16, 1] as Setting,
   /** Size of the result of a write, or of a statement in a transaction. The node holds it in memory. */
-  resultBytesMax: [128 * MIB, MIB, RESULT_BYTES_MAX] as Setting,
+  resultBytesMax: [
+    times(1 / 8, 'memoryBytesMax', 16 * MIB, 128 * MIB),
+    MIB,
+    RESULT_BYTES_MAX,
+  ] as Setting,
   /** Total size of the responses that clients have not read yet. */
   unreadBytesMax: [times(1 / 32, 'memoryBytesMax', 32 * MIB), MIB] as Setting,
   /** A stream is closed if its client leaves responses unread for this time. */
@@ -99,9 +106,16 @@ export const EXPERIMENTAL_LIMITS = {
   /** Number of writes that wait at the leader. All writes of one session have to fit. */
   pendingWritesMax: [16_384, OUTSTANDING_REQUESTS_MAX] as Setting,
   /** Total size of the waiting writes. It must exceed `importBytesMax`, or one large write keeps others out. */
-  pendingBytesMax: [2 * TRANSACTION_BYTES_MAX, 1] as Setting,
+  pendingBytesMax: [
+    times(1 / 2, 'memoryBytesMax', 64 * MIB, 2 * TRANSACTION_BYTES_MAX),
+    1,
+  ] as Setting,
   /** Size of a large write, which is uploaded into memory. Database files go to disk instead. */
-  importBytesMax: [TRANSACTION_BYTES_MAX, 1, TRANSACTION_BYTES_MAX] as Setting,
+  importBytesMax: [
+    times(1 / 4, 'memoryBytesMax', 32 * MIB, TRANSACTION_BYTES_MAX),
+    1,
+    TRANSACTION_BYTES_MAX,
+  ] as Setting,
   /** The scratch files of a write may take this, and 8 times the size limit of its database. */
   scratchBaseBytes: [32 * MIB, 0] as Setting,
   /** Files of one principal with a token on the leader's disk, until they are loaded. */
@@ -144,8 +158,6 @@ export const EXPERIMENTAL_LIMITS = {
   scrubCycleMs: [600_000, 0] as Setting,
   /** Interval at which the free disk space is checked. */
   diskCheckMs: [1_000, 1, DAY] as Setting,
-  /** A node that has joined and never caught up is removed after this time of silence. */
-  joinExpiryMs: [HOUR, 1] as Setting,
 }
 
 /** Limits that no option can set. Tests lower them, to reach them sooner. */
@@ -171,6 +183,11 @@ export const FIXED_LIMITS = {
   relayedStreamsPerPrincipalMax: 128,
   outstandingRequestsMax: OUTSTANDING_REQUESTS_MAX as Value,
   uploadsPerStreamMax: UPLOADS_PER_STREAM_MAX as Value,
+  /**
+   * The memory may grow to this for a commit of another node, which cannot be refused. It is higher
+   * than `memoryBytesMax` if that has its default, because the leader may have a larger machine.
+   */
+  committedMemoryBytesMax: times(1, 'memoryBytesMax') as Value,
   /** The number of sessions that one request may keep alive. */
   keptSessionsMax: 1_024,
   /** Timeout of reads and administrative requests that have none of their own. */
@@ -280,6 +297,6 @@ export type NodeLimits = Numbers<
 
 export type LimitName = keyof NodeLimits | (typeof CONSTANT_LIMITS)[number] | 'databaseBytesMax'
 
-function times(factor: number, of: string, atLeast = 0): Ratio {
-  return { factor, of, atLeast }
+function times(factor: number, of: string, atLeast = 0, atMost: number = Infinity): Ratio {
+  return { factor, of, atLeast, atMost }
 }

@@ -1,6 +1,8 @@
-import { closeSync, fsync, ftruncateSync, openSync, read, readSync, writeSync } from 'node:fs'
+import { closeSync, ftruncateSync, openSync, read, readSync, writeSync } from 'node:fs'
+import { open } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import type { Page } from '@quorumlite/client'
+import { syncFile } from '@quorumlite/runtime'
 import { COMMIT_HEADER, PAGE_BYTES } from '@quorumlite/wire'
 import type { LtxPage } from '../ltx/ltx-encoder.ts'
 import { hashPage } from '../ltx/page-hash.ts'
@@ -26,6 +28,7 @@ const ZEROS = Buffer.alloc(PAGE_BYTES)
  * promise.
  */
 export class PageFile implements Disposable {
+  readonly #path: string
   readonly #fd: number
   readonly #dirty = new Map<number, Buffer>()
   readonly #run = Buffer.allocUnsafe(BATCH_PAGES * PAGE_BYTES)
@@ -40,6 +43,7 @@ export class PageFile implements Disposable {
 
   /** Creates the file, or empties it. Only its owner may read it. */
   constructor(path: string) {
+    this.#path = path
     this.#fd = openSync(path, 'w+', 0o600)
   }
 
@@ -156,7 +160,8 @@ export class PageFile implements Disposable {
    */
   async finish(): Promise<void> {
     writeSync(this.#fd, Uint8Array.of(1, 1), 0, 2, 18)
-    await promisify(fsync)(this.#fd)
+    const file = await open(this.#path, 'r+')
+    await syncFile(file).finally(() => file.close())
   }
 
   [Symbol.dispose](): void {

@@ -1,10 +1,8 @@
 import { randomUUID } from 'node:crypto'
-import { fsync } from 'node:fs'
 import * as fs from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { promisify } from 'node:util'
-import { createDirectory, syncDirectory } from '@quorumlite/runtime'
+import { createDirectory, syncDirectory, syncFile } from '@quorumlite/runtime'
 import { QuorumliteError, throwIfAborted } from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
 import type { WriterOptions } from '../api/options.ts'
@@ -78,7 +76,7 @@ export class DirectoryStore implements ObjectStore {
         if (timeMs !== undefined)
           await fs.utimes(partial, new Date(timeMs), new Date(timeMs)).catch(unlessUnsupported)
         // The file handles of Yarn's Plug'n'Play have neither `utimes` nor `sync`.
-        await promisify(fsync)(file.fd)
+        await syncFile(file)
       } finally {
         await file.close()
       }

@@ -39,8 +39,8 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Transfers the leadership to the voter `target` or, if that is 0, to the voter with the highest
-   * match index. First waits for open transactions, then holds new writes back and waits for those
+   * Transfers the leadership to the voter `target` or, if that is 0, to the best one of
+   * `votersByProgress`. First waits for open transactions, then holds new writes back and waits for those
    * in flight. Each wait takes at most `transferDrainMs`. If the transfer fails, this node
    * continues as the leader.
    */
@@ -75,7 +75,7 @@ export class LeadershipTransfer {
     // This node stays until the successor has committed an entry. The successor may need its vote,
     // and without a response of this node it would have to wait for the end of all read leases.
     const isDecided = (): boolean =>
-      (raft.leader !== 0 && raft.hasCommittedInTerm) || !this.#reachesMajority()
+      (raft.leader !== 0 && raft.hasCommittedInTerm) || !this.reachesMajority()
     await adminQueue.waitUntil(isDecided, timing.electionTimeoutMs)
   }
 
@@ -113,14 +113,24 @@ export class LeadershipTransfer {
     return leads() ? 'the target did not take over in time' : undefined
   }
 
-  /** Returns the connected voters that could take over, the best first. Empty on a follower. */
+  /**
+   * Returns the connected voters that could take over, the best first. Those that are stopping are
+   * left out if there is another one. Empty on a follower.
+   */
   #successors(): number[] {
-    return votersByProgress(this.#options).filter((nodeId) =>
-      this.#options.network.isConnected(nodeId),
-    )
+    const { network, messages } = this.#options
+    const connected = votersByProgress(this.#options).filter((id) => network.isConnected(id))
+    const staying = connected.filter((id) => !messages.isStopping(id))
+    return staying.length > 0 ? staying : connected
   }
 
-  #reachesMajority(): boolean {
+  /** Whether this node leads, and a voter that is not stopping could take over. */
+  get hasStayingSuccessor(): boolean {
+    return this.#successors().some((id) => !this.#options.messages.isStopping(id))
+  }
+
+  /** Whether this node is connected to a majority of the voters, or completes one. */
+  reachesMajority(): boolean {
     const { raft, state, network } = this.#options
     const { voters } = state.confState
     return (
@@ -131,19 +141,22 @@ export class LeadershipTransfer {
 
 /**
  * The other voters that are reachable and not stalled, the one with the highest match index first.
+ * Those that would soon pass the leadership on come last: they are stopping, or hold a lent vote.
  */
 export function votersByProgress({
   raft,
-  state: { confState },
+  state: { confState, members },
   messages,
 }: Pick<LeadershipTransferOptions, 'raft' | 'state' | 'messages'>): number[] {
+  const rankOf = (id: number): number =>
+    messages.isStopping(id) ? 2 : members.get(members.get(id)?.holdsVoteOf ?? 0) ? 1 : 0
   return raft
     .status()
     .peers.filter(
       ({ id, recentlyActive }) => id !== raft.id && recentlyActive && confState.voters.includes(id),
     )
     .filter(({ id }) => messages.stalledMsOf(id) === 0)
-    .toSorted((a, b) => b.match - a.match)
+    .toSorted((a, b) => rankOf(a.id) - rankOf(b.id) || b.match - a.match)
     .map(({ id }) => id)
 }
 

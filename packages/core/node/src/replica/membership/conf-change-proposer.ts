@@ -68,13 +68,21 @@ export class ConfChangeProposer {
   put(
     record: Member,
     assignments: readonly Assignment[] = [],
-    policy: Partial<Pick<MemberChange, 'voterTarget' | 'roleSettings'>> = {},
+    policy: Partial<
+      Pick<MemberChange, 'voterTarget' | 'roleSettings' | 'mayRejoin' | 'staysOut'>
+    > = {},
   ): Promise<void> {
     const { state, clock } = this.#options
     const { voterTarget } = state.members
-    const role = assignments.find(({ nodeId }) => nodeId === record.nodeId)?.to
+    const { to: role, holdsVoteOf = 0 } =
+      assignments.find(({ nodeId }) => nodeId === record.nodeId) ?? {}
     const provisional = record.provisional && role !== 'voter'
-    const member = { ...record, provisional, ...(role && { spare: role === 'spare' }) }
+    const member = {
+      ...record,
+      provisional,
+      ...(role && { spare: role === 'spare' }),
+      ...(role === 'voter' && { holdsVoteOf, awaySinceMs: 0 }),
+    }
     const roleChanges = assignments.map(({ nodeId, to, reason }): RoleChange => {
       const known = state.members.get(nodeId)
       const from = known ? roleOf(known, state.confState.voters) : 'none'

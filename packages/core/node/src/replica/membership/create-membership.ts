@@ -9,8 +9,14 @@ import { type SpareModeOptions, SpareMode } from './spare-mode.ts'
 /** Changes the members and their roles on the leader, and follows this node's own role. */
 export interface Membership {
   readonly changes: MembershipChanges
+  readonly reconciler: MembershipReconciler
   readonly spare: SpareMode
   readonly decommission: Decommission
+  /**
+   * Returns the voters that this node's option `peers` does not list, if they are a majority. The
+   * listed nodes could then lose their disks, and found a second cluster while the first one runs.
+   */
+  unlistedMajority(): number[]
   tick(): void
 }
 
@@ -23,8 +29,18 @@ export function createMembership(
   { nodeId, clock, timing, limits, onFailure }: ReplicaContext,
   others: Collaborators<Options, 'observer' | 'proposer'>,
 ): Membership {
-  const { raft, state, network, messages, published, adminQueue, peers, size } = others
-  const observer = new MemberObserver({ raft, state, network, messages, clock, timing, peers })
+  const { raft, state, network, messages, published, adminQueue, peers, size, writes } = others
+  const { transferLeadership } = others
+  const observer = new MemberObserver({
+    raft,
+    state,
+    network,
+    messages,
+    writes,
+    clock,
+    timing,
+    peers,
+  })
   const proposer = new ConfChangeProposer({
     raft,
     state,
@@ -44,12 +60,24 @@ export function createMembership(
     proposer,
     observer,
     network,
-    writes: others.writes,
+    writes,
     timing,
     size,
-    transferLeadership: others.transferLeadership,
+    transferLeadership,
   })
-  const reconciler = new MembershipReconciler({ state, observer, changes, size, timing, limits })
+  const reconciler = new MembershipReconciler({
+    raft,
+    state,
+    observer,
+    changes,
+    proposer,
+    adminQueue,
+    transferLeadership,
+    size,
+    clock,
+    timing,
+    limits,
+  })
   const decommission = new Decommission(nodeId, state, network, clock, onFailure)
   const spare = new SpareMode({
     raft,
@@ -67,5 +95,10 @@ export function createMembership(
     reconciler.tick()
     spare.tick()
   }
-  return { changes, spare, decommission, tick }
+  const unlistedMajority = (): number[] => {
+    const { voters } = state.confState
+    const unlisted = voters.filter((id) => !observer.isListed(state.members.require(id)))
+    return peers.length > 1 && unlisted.length * 2 > voters.length ? unlisted : []
+  }
+  return { changes, reconciler, spare, decommission, unlistedMajority, tick }
 }

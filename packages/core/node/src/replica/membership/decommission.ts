@@ -27,6 +27,7 @@ export class Decommission {
   #refusedSinceMs = Infinity
   #isExpected = false
   #isComplete = false
+  #mayRejoin = false
   /** When another voter was last connected; undefined while this node is a member. */
   #connectedMs: number | undefined
 
@@ -74,7 +75,8 @@ export class Decommission {
    * Called when a member has refused the connection because this node was removed. This node may
    * not have applied the removal yet.
    */
-  onRefused(nodeId: number): void {
+  onRefused(nodeId: number, mayRejoin = false): void {
+    this.#mayRejoin ||= mayRejoin
     this.#refusedSinceMs = Math.min(this.#refusedSinceMs, this.#clock.nowMs())
     this.#refusedBy.add(nodeId)
     this.tick()
@@ -91,7 +93,9 @@ export class Decommission {
     const isOverdue =
       nowMs - this.#connectedMs > DISCONNECTED_MS || nowMs - this.#refusedSinceMs > REFUSED_MS
     this.#isComplete ||= isKnown || isOverdue
-    if (this.#isComplete && !this.#isExpected) this.#onRemoved(removed())
+    if (!this.#isComplete || this.#isExpected) return
+    const mayRejoin = this.#mayRejoin || this.#state.members.mayRejoin(this.#nodeId)
+    this.#onRemoved(mayRejoin ? expired() : removed())
   }
 }
 
@@ -99,4 +103,15 @@ export function removed(): QuorumliteError {
   return new QuorumliteError('REMOVED', 'this node was removed from the cluster', {
     hint: 'To become a member again, it has to join with an empty directory.',
   })
+}
+
+export function expired(): QuorumliteError {
+  return new QuorumliteError(
+    'REMOVED',
+    'this node was removed from the cluster while it was away',
+    {
+      hint: 'Start it again. It then sets its data aside, and joins as a new member.',
+      details: { mayRejoin: true },
+    },
+  )
 }

@@ -1,11 +1,12 @@
 import type { PeerStatus, RawNode } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
 import { withoutPeer } from '@quorumlite/transport'
-import { fixedRoleOf, roleOf, type Role } from '@quorumlite/wire'
+import { fixedRoleOf, roleOf, type Member, type Role } from '@quorumlite/wire'
 import type { RaftTiming } from '../../api/options.ts'
 import type { RaftMessageReceiver } from '../raft/message-receiver.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
+import type { WriteService } from '../writes/write-service.ts'
 import type { ObservedMember } from './role-assignment.ts'
 
 export interface MemberObserverOptions {
@@ -13,6 +14,7 @@ export interface MemberObserverOptions {
   readonly state: StateMachine
   readonly network: PeerNetwork
   readonly messages: RaftMessageReceiver
+  readonly writes: Pick<WriteService, 'term' | 'logClockMs'>
   readonly clock: Clock
   readonly timing: RaftTiming
   /** The option `peers` of this node. */
@@ -44,10 +46,21 @@ interface History {
  */
 export class MemberObserver {
   readonly #options: MemberObserverOptions
+  readonly #entries: readonly string[]
   #histories = new Map<number, History>()
 
   constructor(options: MemberObserverOptions) {
     this.#options = options
+    this.#entries = options.peers.map(withoutPeer)
+  }
+
+  get hasPeers(): boolean {
+    return this.#entries.length > 0
+  }
+
+  /** Whether an entry of this node's option `peers` stands for the member. */
+  isListed({ entry }: Member): boolean {
+    return this.#entries.some((listed) => entry.endsWith(listed))
   }
 
   /**
@@ -55,7 +68,7 @@ export class MemberObserver {
    * called at each tick.
    */
   observe(): ObservedMember[] {
-    const { raft, state, network, messages, clock, timing } = this.#options
+    const { raft, state, network, messages, writes, clock, timing } = this.#options
     const histories = this.#histories
     this.#histories = new Map()
     if (raft.role !== 'leader') return []
@@ -81,7 +94,10 @@ export class MemberObserver {
         role,
         fixedRole: fixedRoleOf(member),
         isLeader,
-        isListed: this.#options.peers.some((entry) => member.entry.endsWith(withoutPeer(entry))),
+        isListed: this.isListed(member),
+        hasOwnEntry: this.#entries.includes(member.entry),
+        isStopping: answers && messages.isStopping(nodeId),
+        awayMs: member.awaySinceMs && writes.term > 0 ? writes.logClockMs - member.awaySinceMs : 0,
         silentMs: answers ? 0 : Math.max(nowMs - heardMs, 1),
         isStalled: stalledMs > 0,
         isCurrent,

@@ -27,6 +27,7 @@ import type { MemberObserver } from './member-observer.ts'
 import {
   candidatesFor,
   chooseSpread,
+  findLongestAway,
   type Assignment,
   type MembershipStep,
   type ObservedMember,
@@ -68,11 +69,24 @@ export class MembershipChanges {
   execute(plan: () => MembershipStep | undefined): Promise<void> {
     return this.#run(async () => {
       const step = plan()
-      if (!step) return
+      if (!step || step.kind === 'resign') return
       const member = this.#options.state.members.require(step.nodeId)
       if (step.kind === 'confirm') return this.#proposer.put({ ...member, provisional: false })
-      await this.#proposer.put(member, step.replaces ? [step, step.replaces] : [step])
+      if (step.kind === 'recordAbsence') {
+        const sinceMs = Math.max(Math.floor(this.#options.writes.logClockMs - step.silentMs), 1)
+        return this.#proposer.put({ ...member, awaySinceMs: step.silentMs && sinceMs })
+      }
+      const record = { mayRejoin: step.to === 'none' }
+      await this.#proposer.put(member, step.replaces ? [step, step.replaces] : [step], record)
     })
+  }
+
+  /** Gives a new leader a moment to hear from all connected members. */
+  async waitUntilHeardFromAll(): Promise<void> {
+    const { observer, adminQueue, network, timing } = this.#options
+    const isKnown = (each: ObservedMember): boolean =>
+      each.silentMs === 0 || !network.isConnected(each.nodeId)
+    await adminQueue.waitUntil(() => observer.observe().every(isKnown), timing.electionTimeoutMs)
   }
 
   /**
@@ -105,12 +119,7 @@ export class MembershipChanges {
       }
       const voterTarget = members.voterTarget > 1 ? members.voterTarget : voterTargetFor(size)
       if (voterTarget === 1) throw singleNode()
-      if (members.all().length >= MEMBERS_MAX) {
-        const message = `the cluster already has ${MEMBERS_MAX} members`
-        throw limitExceeded('LIMIT_REACHED', 'membersMax', message, {
-          hint: 'Remove members that are no longer needed.',
-        })
-      }
+      if (members.all().length >= MEMBERS_MAX) await this.#makeRoom()
       const member = { ...applicant, addresses, nodeId: members.nextNodeId, provisional: true }
       await this.#proposer.put(member, [this.#firstRole(member)], { voterTarget })
       return member
@@ -130,7 +139,10 @@ export class MembershipChanges {
       const known = state.members.require(nodeId)
       const member = { ...known, ...toRoleFields(fixedRole) }
       if (role === 'auto' || role === roleOf(known, state.confState.voters)) {
-        if (fixedRoleOf(known) !== fixedRole) await this.#proposer.put(member)
+        // A vote that an operator has confirmed is no longer a lent one.
+        if (role === 'voter' && known.holdsVoteOf)
+          await this.#proposer.put({ ...member, holdsVoteOf: 0 })
+        else if (fixedRoleOf(known) !== fixedRole) await this.#proposer.put(member)
       } else if (role === 'voter') await this.#promote(member)
       else await this.#proposer.put(member, [{ nodeId, to: role, reason: REQUESTED }])
       await this.#proposer.waitUntilSpread()
@@ -146,6 +158,8 @@ export class MembershipChanges {
         const member = members.require(nodeId)
         if (!force) await this.#assertAvailableWithout(nodeId)
         await this.#proposer.put(member, [{ nodeId, to: 'none', reason: REQUESTED }])
+      } else if (members.mayRejoin(nodeId)) {
+        await this.#proposer.put(members.require(this.#options.raft.id), [], { staysOut: nodeId })
       }
       await this.#proposer.waitUntilSpread()
     })
@@ -183,6 +197,26 @@ export class MembershipChanges {
   #run<T>(change: () => Promise<T>): Promise<T> {
     const { adminQueue, writes } = this.#options
     return adminQueue.run(() => (writes.isOpen ? change() : Promise.reject(this.#notLeader())))
+  }
+
+  /**
+   * Removes the member that has been away for longest.
+   * @throws QuorumliteError LIMIT_REACHED if all members without a vote answer
+   */
+  async #makeRoom(): Promise<void> {
+    const { state, observer } = this.#options
+    await this.waitUntilHeardFromAll()
+    const members = observer.observe()
+    if (members.length === 0) throw this.#notLeader()
+    const { nodeId } = findLongestAway(members) ?? {}
+    if (nodeId === undefined) {
+      const message = `the cluster already has ${MEMBERS_MAX} members`
+      throw limitExceeded('LIMIT_REACHED', 'membersMax', message, {
+        hint: 'Stop or remove members that are no longer needed.',
+      })
+    }
+    const removal = { nodeId, to: 'none', reason: 'it is away, and the cluster is full' } as const
+    await this.#proposer.put(state.members.require(nodeId), [removal], { mayRejoin: true })
   }
 
   /**
@@ -226,7 +260,7 @@ export class MembershipChanges {
    * @throws QuorumliteError UNAVAILABLE while the other member catches up
    */
   async #handOverVote(nodeId: number, fixedRole: FixedRole): Promise<void> {
-    const { raft, state, observer, adminQueue, network, timing, transferLeadership } = this.#options
+    const { raft, state, observer, adminQueue, transferLeadership } = this.#options
     // If the leader itself gives up its vote, it first transfers the leadership, which waits for
     // open transactions. The client then repeats its request at the next leader.
     if (nodeId === raft.id) await transferLeadership().catch(() => undefined)
@@ -241,10 +275,7 @@ export class MembershipChanges {
     await this.#run(async () => {
       const member = state.members.get(nodeId)
       if (!member || member.staysLearner || !state.confState.voters.includes(nodeId)) return
-      // A new leader has not heard from all connected members yet.
-      const isKnown = (each: ObservedMember): boolean =>
-        each.silentMs === 0 || !network.isConnected(each.nodeId)
-      await adminQueue.waitUntil(() => observer.observe().every(isKnown), timing.electionTimeoutMs)
+      await this.waitUntilHeardFromAll()
       if (findSuccessor()) await this.#proposer.put({ ...member, ...toRoleFields(fixedRole) })
     })
     if (await adminQueue.waitUntil(() => !findSuccessor(), WAIT_TIMEOUT_MS)) return

@@ -1,35 +1,52 @@
+import type { RawNode } from '@quorumlite/raft'
+import type { Clock } from '@quorumlite/runtime'
+import { EXPIRY_CLUSTER_VERSION, QuorumliteError } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { RaftTiming } from '../../api/options.ts'
+import { notLeader } from '../raft/not-leader.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
+import type { AdminQueue } from './admin-queue.ts'
+import { type ConfChangeProposer, WAIT_TIMEOUT_MS } from './conf-change-proposer.ts'
 import type { MemberObserver } from './member-observer.ts'
 import type { MembershipChanges } from './membership-changes.ts'
-import { planMembership, type MembershipStep } from './role-assignment.ts'
+import { findVoterToRelieve, planMembership, type MembershipStep } from './role-assignment.ts'
 import { CONTACT_TIMEOUTS, roleSettingsOf } from './role-settings.ts'
 
 export interface MembershipReconcilerOptions {
+  readonly raft: RawNode
   readonly state: StateMachine
   readonly observer: MemberObserver
   readonly changes: MembershipChanges
+  readonly proposer: ConfChangeProposer
+  readonly adminQueue: AdminQueue
+  /** Transfers the leadership to any other voter. */
+  readonly transferLeadership: () => Promise<void>
   /** The number of nodes in the cluster, according to this node's option `size`. */
   readonly size: number
+  readonly clock: Clock
   readonly timing: RaftTiming
-  readonly limits: Pick<NodeLimits, 'joinExpiryMs'>
+  readonly limits: Pick<NodeLimits, 'memberExpiryMs'>
 }
+
+/** The least time between two attempts to resign, because each one makes writes wait. */
+const RESIGN_PAUSE_MS = 30_000
 
 /** On the leader: makes the changes that `planMembership` decides. */
 export class MembershipReconciler {
   readonly #options: MembershipReconcilerOptions
   #isChanging = false
+  #nextResignMs = -Infinity
 
   constructor(options: MembershipReconcilerOptions) {
     this.#options = options
   }
 
   tick(): void {
-    if (!this.#plan() || this.#isChanging) return
+    const step = this.#plan()
+    if (!step || this.#isChanging) return
     this.#isChanging = true
-    void this.#options.changes
-      .execute(() => this.#plan())
+    const { changes } = this.#options
+    void (step.kind === 'resign' ? this.#resign() : changes.execute(() => this.#plan()))
       // A failed step is ignored: the next tick, or the next leader, plans again.
       .catch(() => undefined)
       .finally(() => {
@@ -37,16 +54,46 @@ export class MembershipReconciler {
       })
   }
 
+  /**
+   * Resolves when the stopping voters have lent their votes, as far as other members can take them,
+   * and a majority of the new voters knows that. The vote of the leader itself stays.
+   *
+   * @throws QuorumliteError NOT_LEADER; UNAVAILABLE if that takes long, and the call has to be repeated
+   */
+  async handOverVotes(): Promise<void> {
+    const { raft, state, observer, changes, proposer, adminQueue } = this.#options
+    await changes.waitUntilHeardFromAll()
+    const isOver = (): boolean => {
+      // This does not wait for the next tick, because a process that stops has little time.
+      this.tick()
+      const isChanging = this.#isChanging || state.confState.votersOutgoing.length > 0
+      return raft.role !== 'leader' || (!isChanging && !findVoterToRelieve(observer.observe()))
+    }
+    if (!(await adminQueue.waitUntil(isOver, WAIT_TIMEOUT_MS)))
+      throw new QuorumliteError('UNAVAILABLE', 'the member that takes the vote is catching up')
+    if (raft.role !== 'leader') throw notLeader(raft, state)
+    await proposer.waitUntilSpread()
+  }
+
+  #resign(): Promise<void> {
+    const { clock, transferLeadership } = this.#options
+    this.#nextResignMs = clock.nowMs() + RESIGN_PAUSE_MS
+    return transferLeadership()
+  }
+
   #plan(): MembershipStep | undefined {
-    const { state, observer, size, timing, limits } = this.#options
+    const { state, observer, size, clock, timing, limits } = this.#options
     const members = observer.observe()
     if (members.length === 0 || state.confState.votersOutgoing.length > 0) return undefined
-    return planMembership(members, {
+    const step = planMembership(members, {
       ...roleSettingsOf(state.members, timing),
       voters: state.members.voterTarget,
       size,
       supersededMs: CONTACT_TIMEOUTS * timing.electionTimeoutMs,
-      provisionalMs: limits.joinExpiryMs,
+      expiryMs: limits.memberExpiryMs,
+      // Without `peers`, this node cannot tell which members are expected back.
+      keepsAbsentMembers: !observer.hasPeers || state.clusterVersion < EXPIRY_CLUSTER_VERSION,
     })
+    return step?.kind === 'resign' && clock.nowMs() < this.#nextResignMs ? undefined : step
   }
 }

@@ -6,7 +6,7 @@ import type { FixedRole, Member, Role, RoleSettings } from '@quorumlite/wire'
 /** A member as the leader sees it. */
 export interface ObservedMember extends Pick<
   Member,
-  'nodeId' | 'entry' | 'provisional' | 'failureDomain'
+  'nodeId' | 'entry' | 'provisional' | 'failureDomain' | 'holdsVoteOf' | 'awaySinceMs'
 > {
   readonly role: Role
   /**
@@ -17,6 +17,12 @@ export interface ObservedMember extends Pick<
   readonly isLeader: boolean
   /** Whether the member's `entry` is one of the addresses in the leader's option `peers`. */
   readonly isListed: boolean
+  /** Whether that address stands for this member alone, and is not a name for several. */
+  readonly hasOwnEntry?: boolean
+  /** Whether the member answers, and has announced that it is about to stop. */
+  readonly isStopping?: boolean
+  /** Like `silentMs`, but it includes the silence that earlier leaders have recorded. */
+  readonly awayMs?: number
   /** For how long the member has not answered this leader; 0 while it answers. */
   readonly silentMs: number
   /** Whether the member counts as silent because it makes no progress, although it answers. */
@@ -39,8 +45,10 @@ export interface MembershipPolicy extends RoleSettings {
    * entry of `peers`. That happens when a machine returns with an empty disk.
    */
   readonly supersededMs: number
-  /** A member that has never caught up is removed after this much silence. */
-  readonly provisionalMs: number
+  /** A member that is not expected back is removed after this much silence. */
+  readonly expiryMs: number
+  /** If true, that applies only to members that have never caught up. */
+  readonly keepsAbsentMembers?: boolean
 }
 
 export interface Assignment {
@@ -48,6 +56,8 @@ export interface Assignment {
   /** `none` removes the member. */
   readonly to: Role | 'none'
   readonly reason: string
+  /** For a new voter: the value of `Member.holdsVoteOf`. */
+  readonly holdsVoteOf?: number | undefined
 }
 
 export type MembershipStep =
@@ -55,6 +65,13 @@ export type MembershipStep =
   | (Assignment & { readonly kind: 'assign'; readonly replaces?: Assignment })
   /** Records that a new member has caught up, so that it does not expire. */
   | { readonly kind: 'confirm'; readonly nodeId: number }
+  /** Records for how long a member has been silent, for later leaders. With 0, it answers again. */
+  | { readonly kind: 'recordAbsence'; readonly nodeId: number; readonly silentMs: number }
+  /** Transfers the leadership, because the leader cannot give up its own vote. */
+  | { readonly kind: 'resign'; readonly nodeId: number }
+
+/** The absence of a member is recorded after this share of the time after which it expires. */
+const ABSENCE_RECORD_RATIO = 1 / 60
 
 type Members = readonly ObservedMember[]
 type Plan = MembershipStep | undefined
@@ -67,26 +84,56 @@ type InDomain = Pick<Member, 'failureDomain'>
  */
 export function planMembership(members: Members, policy: MembershipPolicy): Plan {
   return (
+    relieveStoppingVoter(members) ??
     addVoter(members, policy) ??
     replaceVoter(members, policy) ??
+    returnVote(members) ??
     confirmArrival(members) ??
     removeObsolete(members, policy) ??
     addStandby(members, policy) ??
     spreadVoters(members) ??
-    retireStandby(members, policy)
+    retireStandby(members, policy) ??
+    recordAbsence(members, policy) ??
+    resignAsBorrower(members)
   )
 }
 
 /**
+ * Returns a voter that is stopping, if another member can take its vote, now or after catching up.
+ * That is never the leader, which has to transfer its leadership first.
+ */
+export function findVoterToRelieve(members: Members): ObservedMember | undefined {
+  if (candidatesFor(members, []).length === 0) return undefined
+  return withRole(members, 'voter').find(({ isStopping, isLeader }) => isStopping && !isLeader)
+}
+
+/** Returns the member that makes room for a new one in a full cluster; undefined if all answer. */
+export function findLongestAway(members: Members): ObservedMember | undefined {
+  return members
+    .filter(({ role, silentMs }) => role !== 'voter' && silentMs > 0)
+    .toSorted(
+      (a, b) =>
+        Number(a.hasOwnEntry ?? 0) - Number(b.hasOwnEntry ?? 0) || awayMsOf(b) - awayMsOf(a),
+    )[0]
+}
+
+/**
  * Returns the members that could become a voter in addition to `voters`, the best first. They are
- * sorted by how soon they can vote, and then by how few voters share their failure domain.
+ * sorted by how soon they can vote, and then by how few voters share their failure domain. Among
+ * equals, those in `peers` come first, because they are more likely to keep their disks.
  */
 export function candidatesFor(members: Members, voters: Members): ObservedMember[] {
   const delayOf = ({ role, isCurrent }: ObservedMember): number =>
     role === 'spare' ? 2 : isCurrent ? 0 : 1
   return members
     .filter(({ role, fixedRole, silentMs }) => role !== 'voter' && !fixedRole && silentMs === 0)
-    .toSorted((a, b) => delayOf(a) - delayOf(b) || sharing(a, voters) - sharing(b, voters))
+    .filter(({ isStopping }) => !isStopping)
+    .toSorted(
+      (a, b) =>
+        delayOf(a) - delayOf(b) ||
+        sharing(a, voters) - sharing(b, voters) ||
+        Number(b.isListed) - Number(a.isListed),
+    )
 }
 
 /**
@@ -97,6 +144,53 @@ export function chooseSpread<T extends InDomain>(nodes: readonly T[], count: num
   const rankOf = (node: T): number => sharing(node, nodes.slice(0, nodes.indexOf(node)))
   const chosen = nodes.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, count)
   return nodes.filter((node) => chosen.includes(node))
+}
+
+/** Lends the vote of a stopping member to one that stays. `returnVote` undoes this. */
+function relieveStoppingVoter(members: Members): Plan {
+  const voter = findVoterToRelieve(members)
+  if (!voter) return undefined
+  const others = withRole(members, 'voter').filter((other) => other !== voter)
+  const next = findLender(voter, members) ?? candidatesFor(members, others)[0]!
+  const isReturn = lendersOf(voter, members).includes(next)
+  return swap(voter, next, 'is stopping', isReturn ? next.holdsVoteOf : voter.nodeId)
+}
+
+/**
+ * Gives a lent vote back. Without this, a rolling restart would leave the votes on whichever members
+ * happened to be standbys, although those may be instances that lose their disks.
+ */
+function returnVote(members: Members): Plan {
+  for (const voter of withRole(members, 'voter').filter(({ isLeader }) => !isLeader)) {
+    const lender = findLender(voter, members)
+    if (lender) return swap(voter, lender, 'has held its vote meanwhile', lender.holdsVoteOf)
+  }
+  return undefined
+}
+
+function resignAsBorrower(members: Members): Plan {
+  const voters = withRole(members, 'voter')
+  const leader = voters.find(({ isLeader }) => isLeader)
+  const isCalm = voters.every(({ isCurrent, isStopping }) => isCurrent && !isStopping)
+  if (!leader || !isCalm || !findLender(leader, members)) return undefined
+  return { kind: 'resign', nodeId: leader.nodeId }
+}
+
+/** Returns the earliest holder of a lent vote that can take it back now. */
+function findLender(voter: ObservedMember, members: Members): ObservedMember | undefined {
+  const lenders = lendersOf(voter, members)
+  const candidates = candidatesFor(lenders, [])
+  return lenders.findLast((lender) => lender.isCurrent && candidates.includes(lender))
+}
+
+/** Returns the member that has lent a voter its vote, the one that had lent it to that, and so on. */
+function lendersOf(voter: ObservedMember, members: Members): ObservedMember[] {
+  const chain = [voter]
+  for (;;) {
+    const lender = members.find(({ nodeId }) => nodeId === chain.at(-1)!.holdsVoteOf)
+    if (!lender || chain.includes(lender)) return chain.slice(1)
+    chain.push(lender)
+  }
 }
 
 function addVoter(members: Members, policy: MembershipPolicy): Plan {
@@ -147,11 +241,27 @@ function removeObsolete(members: Members, policy: MembershipPolicy): Plan {
     if (isCertain && isSuperseded(member, members, policy)) {
       return assign(member, 'none', 'it has a successor at its address')
     }
-    if (member.provisional && member.silentMs >= policy.provisionalMs) {
+    // The record of an earlier leader is not enough, since the member may have returned just now.
+    if (member.silentMs < policy.supersededMs || awayMsOf(member) < policy.expiryMs) continue
+    if (member.provisional)
       return assign(member, 'none', 'it has never caught up, and does not answer')
-    }
+    if (!member.hasOwnEntry && !policy.keepsAbsentMembers)
+      return assign(member, 'none', `it has been away for ${Math.round(awayMsOf(member) / 1000)} s`)
   }
   return undefined
+}
+
+function recordAbsence(members: Members, policy: MembershipPolicy): Plan {
+  if (policy.keepsAbsentMembers) return undefined
+  const afterMs = Math.max(policy.expiryMs * ABSENCE_RECORD_RATIO, policy.supersededMs)
+  const member = members.find(({ role, awaySinceMs, hasOwnEntry, silentMs }) =>
+    awaySinceMs ? silentMs === 0 : role !== 'voter' && !hasOwnEntry && silentMs >= afterMs,
+  )
+  return member && { kind: 'recordAbsence', nodeId: member.nodeId, silentMs: member.silentMs }
+}
+
+function awayMsOf({ awayMs = 0, silentMs }: ObservedMember): number {
+  return Math.max(awayMs, silentMs)
 }
 
 function addStandby(members: Members, { standbys, replaceAfterMs }: MembershipPolicy): Plan {
@@ -198,9 +308,15 @@ function retireStandby(members: Members, { standbys, replaceAfterMs }: Membershi
   return assign(surplus, 'spare', 'the cluster has enough standbys')
 }
 
-function swap({ nodeId }: ObservedMember, next: ObservedMember, why: string): Plan {
+function swap(
+  { nodeId }: ObservedMember,
+  next: ObservedMember,
+  why: string,
+  holdsVoteOf?: number,
+): Plan {
   const replaces = { nodeId, to: 'standby', reason: `it ${why}` } as const
-  return promote(next, `it replaces node ${nodeId}, which ${why}`, replaces)
+  const step = promote(next, `it replaces node ${nodeId}, which ${why}`, replaces)
+  return step?.kind === 'assign' && holdsVoteOf ? { ...step, holdsVoteOf } : step
 }
 
 /** A node votes only when it has caught up, so a spare becomes a standby first. */

@@ -33,6 +33,7 @@ export class RaftMessageReceiver {
   readonly #contactListeners: (() => void)[] = []
   #isSpare: boolean | undefined
   readonly #stalledMs = new Map<number, number>()
+  readonly #stopping = new Set<number>()
 
   constructor(options: RaftMessageReceiverOptions) {
     this.#options = options
@@ -72,6 +73,21 @@ export class RaftMessageReceiver {
     return this.#stalledMs.get(nodeId) ?? 0
   }
 
+  /** Whether a member is about to stop, according to its last frame or to `noteStopping`. */
+  isStopping(nodeId: number): boolean {
+    return this.#stopping.has(nodeId)
+  }
+
+  /** Notes that a member is about to stop. If it is this node, all its frames say so from now on. */
+  noteStopping(nodeId: number): void {
+    this.#stopping.add(nodeId)
+  }
+
+  /** A new connection may lead to a new run of the member, which is not stopping. */
+  onConnected(nodeId: number): void {
+    this.#stopping.delete(nodeId)
+  }
+
   onFrame(nodeId: number, frame: Uint8Array): void {
     const { network, loop, leases } = this.#options
     const decoded = decodeOrUndefined(frame)
@@ -79,6 +95,9 @@ export class RaftMessageReceiver {
     if (!decoded) return network.reconnect(nodeId)
     if (decoded.stalledMs) this.#stalledMs.set(nodeId, decoded.stalledMs)
     else this.#stalledMs.delete(nodeId)
+    if (decoded.isStopping) this.#stopping.add(nodeId)
+    // Only frames with Raft messages repeat the announcement.
+    else if (decoded.messages.length > 0) this.#stopping.delete(nodeId)
     if (decoded.awaitsCommits) loop.demand.notePeer()
     leases.onFrame(nodeId, decoded)
     for (const message of decoded.messages) {

@@ -86,6 +86,7 @@ export class PeerNetwork {
       key,
       onWrongProof,
       isRemoved: (nodeId) => this.#members.isRemoved(nodeId),
+      mayRejoin: (nodeId) => this.#members.mayRejoin(nodeId),
       events: {
         ...events,
         onConnected: (nodeId) => {
@@ -262,11 +263,18 @@ export class PeerNetwork {
 
   /** Opens a stream to a member, and proves the cluster secret on it. */
   async openStream(nodeId: number, protocol: string): Promise<Channel> {
+    return (await this.openVersionedStream(nodeId, protocol)).channel
+  }
+
+  /** As `openStream`, and also returns the protocol version that the two nodes have agreed on. */
+  async openVersionedStream(
+    nodeId: number,
+    protocol: string,
+  ): Promise<{ channel: Channel; version: number }> {
     const address = this.#peer(nodeId)?.addresses[0]
     if (!address) throw new QuorumliteError('NOT_A_MEMBER', `node ${nodeId} has no address`)
     // A machine that has lost its storage but not its key answers as another node.
-    const { channel } = await this.#open(address, protocol, (remote) => remote.nodeId === nodeId)
-    return channel
+    return this.#open(address, protocol, (remote) => remote.nodeId === nodeId)
   }
 
   async #open(

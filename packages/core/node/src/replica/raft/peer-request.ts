@@ -8,6 +8,7 @@ import {
   decodeClientResponse,
   encodeClientRequest,
   failureToError,
+  requireKnownRequest,
   type ClientRequestBody,
   type ClientResponse,
 } from '@quorumlite/wire'
@@ -29,8 +30,9 @@ export async function requestPeer(
   nodeId: number,
   body: ClientRequestBody,
 ): Promise<ClientResponse['body']> {
-  const channel = await network.openStream(nodeId, CLIENT_PROTOCOL)
+  const { channel, version } = await network.openVersionedStream(nodeId, CLIENT_PROTOCOL)
   try {
+    requireKnownRequest(body, version, nodeId)
     channel.send(encodeClientRequest({ id: 1, timeoutMs: 0, body }))
     const answer = decodeClientResponse(await receiveFrame(channel, clock)).body
     if (answer.kind === 'failure') throw failureToError(answer.value)

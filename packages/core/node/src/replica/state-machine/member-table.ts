@@ -22,6 +22,8 @@ export class MemberTable {
   roleChanges: readonly RoleChange[] = []
   readonly #members = new Map<number, Member>()
   readonly #removed = new Set<number>()
+  /** The removed nodes that the policy has removed, and not an operator. */
+  readonly #expired = new Set<number>()
   #nextNodeId = 1
 
   get nextNodeId(): number {
@@ -51,6 +53,15 @@ export class MemberTable {
     return this.#removed.has(nodeId)
   }
 
+  expired(): number[] {
+    return [...this.#expired]
+  }
+
+  /** Whether the machine of a removed node may join again by itself, as a new member. */
+  mayRejoin(nodeId: number): boolean {
+    return this.#expired.has(nodeId)
+  }
+
   /** Adds or updates a member. Node ids are never reused. */
   put(member: Member): void {
     this.#members.set(member.nodeId, member)
@@ -59,10 +70,12 @@ export class MemberTable {
 
   /** Applies the member record and policy that the configuration change at `index` carries. */
   apply(
-    { member, voterTarget, roleSettings, roleChanges = [] }: MemberChange,
+    { member, voterTarget, roleSettings, roleChanges = [], mayRejoin, staysOut }: MemberChange,
     index: number,
   ): void {
     this.put(member)
+    if (mayRejoin) this.#expired.add(member.nodeId)
+    if (staysOut) this.#expired.delete(staysOut)
     this.voterTarget = voterTarget
     this.roleSettings = roleSettings ?? this.roleSettings
     const recorded = roleChanges.map((change) => ({ ...change, index }))
@@ -81,6 +94,7 @@ export class MemberTable {
     table.roleChanges = state.roleChanges ?? []
     for (const member of members) table.put(member)
     for (const nodeId of removedNodes) table.#removed.add(nodeId)
+    for (const nodeId of state.expiredNodes ?? []) table.#expired.add(nodeId)
     table.#nextNodeId = Math.max(table.#nextNodeId, nextNodeId)
     return table
   }

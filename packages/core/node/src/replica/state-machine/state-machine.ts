@@ -147,6 +147,7 @@ export class StateMachine {
       roleChanges: this.members.roleChanges,
       nextNodeId: this.members.nextNodeId,
       removedNodes: this.members.removed(),
+      expiredNodes: this.members.expired(),
       clusterId: this.clusterId,
       timelineId: this.timelineId,
       databasePagesMax: this.databases.pagesMax,

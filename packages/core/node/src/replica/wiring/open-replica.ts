@@ -95,7 +95,9 @@ async function startLoop({ options, core, requests, cluster, pages }: Parts): Pr
     send: (to, messages) => {
       const stalledMs = Math.ceil(requests.stalls.stall?.ms ?? 0)
       const leaseGuardMs = leases.beforeSend(messages)
-      const whole = { messages, stalledMs, awaitsCommits: loop.demand.isOwn, leaseGuardMs }
+      const isStopping = requests.messages.isStopping(options.nodeId)
+      const awaitsCommits = loop.demand.isOwn
+      const whole = { messages, stalledMs, isStopping, awaitsCommits, leaseGuardMs }
       for (const frame of encodeRaftFrames(whole)) network.send(to, frame)
     },
     sendSnapshot: (message) => snapshots.send(message),
@@ -129,7 +131,8 @@ async function connectPeers({
     onFrame: (peer, frame) => {
       if (!teardown.hasBegun) requests.messages.onFrame(peer, frame)
     },
-    onConnected: () => {
+    onConnected: (peer) => {
+      requests.messages.onConnected(peer)
       // A new cluster need not wait for an election timeout. Only one founder campaigns, so that
       // the votes are not split.
       if (raft.term !== FOUNDING_TERM || state.confState.voters[0] !== raft.id) return
@@ -142,7 +145,7 @@ async function connectPeers({
     },
     onProcessGone: (peer) => cluster.leadership.detector.suspect(peer),
     onRefused: (peer, error) => {
-      if (error.code === 'REMOVED') decommission.onRefused(peer)
+      if (error.code === 'REMOVED') decommission.onRefused(peer, error.details.mayRejoin)
       else if (error.code === 'STORAGE_ID_MISMATCH') teardown.fail(error)
     },
   })
@@ -233,6 +236,7 @@ function createReplica(parts: Parts): Replica {
     status: ({ withoutDatabases = false } = {}) => ({
       ...describeStatus(sources, withoutDatabases),
       ...options.nodeStatus(),
+      unlistedVoters: withoutDatabases ? [] : membership.unlistedMajority(),
     }),
     currentMetrics,
     collectMetrics: () =>

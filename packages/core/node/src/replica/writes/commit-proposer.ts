@@ -56,6 +56,10 @@ export class CommitProposer {
     return this.#options.proposals.isEmpty
   }
 
+  get logClockMs(): number {
+    return this.#logClock.nowMs()
+  }
+
   /** Starts the log clock. Called when the leader has applied all entries of its predecessors. */
   startTerm(): void {
     this.#logClock.startTerm(this.#options.state.logClockMs)

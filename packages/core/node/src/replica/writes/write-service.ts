@@ -119,6 +119,11 @@ export class WriteService {
     return this.#options.epochs.term
   }
 
+  /** The present value of the log clock. It is valid while this node runs writes. */
+  get logClockMs(): number {
+    return this.#options.commits.logClockMs
+  }
+
   get pendingBytes(): number {
     return this.#options.pending.bytes
   }

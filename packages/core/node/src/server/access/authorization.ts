@@ -103,6 +103,7 @@ export function authorize(
     case 'purge':
       return needsRole(principal, 'admin', ALL_DATABASES)
     case 'join':
+    case 'handOverVotes':
     case 'purgeNode':
       return needsSecret(kind)
   }

@@ -19,6 +19,8 @@ export class ShortWriteTime {
   readonly #limits: NodeLimits
   #lastDatabase: number | undefined
   #sharedUntilMs = -Infinity
+  /** The last short write in a shared worker: when its time is over, and half of that in processor time. */
+  #limitsOfLast: { readonly atMs: number; readonly cpuMs: number } | undefined
 
   constructor(engine: Engine, clock: Clock, limits: NodeLimits) {
     this.#engine = engine
@@ -32,11 +34,25 @@ export class ShortWriteTime {
     this.#lastDatabase = database
   }
 
+  /**
+   * Whether the last write has exceeded its time although the process hardly ran, as in a container
+   * that has used up its share. It should then run here again: a write thread would first have to
+   * start, which takes seconds on such a machine.
+   */
+  get wasStarved(): boolean {
+    const last = this.#limitsOfLast
+    return !!last && this.#clock.nowMs() >= last.atMs && this.#clock.cpuMs!() < last.cpuMs
+  }
+
   /** Calls `run` under the time and step limits of a short write, and passes it the time limit. */
   limit<T>(startedMs: number, run: (ms: number) => T): T {
     const engine = this.#engine
     const limits = this.#limits
-    const ms = startedMs < this.#sharedUntilMs ? limits.shortWriteMs : limits.loneWriteMs
+    const isShared = startedMs < this.#sharedUntilMs
+    const ms = isShared ? limits.shortWriteMs : limits.loneWriteMs
+    const cpuMs = isShared ? this.#clock.cpuMs?.() : undefined
+    this.#limitsOfLast =
+      cpuMs === undefined ? undefined : { atMs: startedMs + ms, cpuMs: cpuMs + ms / 2 }
     engine.setTimeLimit(ms)
     engine.setStepLimit(limits.shortWriteSteps)
     try {

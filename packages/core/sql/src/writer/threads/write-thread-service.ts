@@ -26,6 +26,7 @@ import { RunningRequest } from '../../execution/running-request.ts'
 import { reportSlowStatements } from '../../execution/detect-slow-statements.ts'
 import { threadOfReader, ThreadSignals } from '../../execution/thread-signals.ts'
 import { checkContent } from '../../import/content-check.ts'
+import { adoptLeases, readLeases } from '../carried-leases.ts'
 import { convertLibsqlIndexes } from '../../import/libsql-vector-indexes.ts'
 import { checkSize, countPages } from '../../import/sqlite-file.ts'
 import type { UploadedFile } from '../../protocol/request-messages.ts'
@@ -94,7 +95,8 @@ export class WriteThreadService implements CapacityErrors {
     this.#options = options
     this.#running = running
     engine.setOnPoll(() => running.isCancelled)
-    engine.setMemoryLimit(Math.max(limits.readerMemoryBytesMax, WORKING_MEMORY_BYTES))
+    const workingBytes = Math.min(WORKING_MEMORY_BYTES, limits.memoryBytesMax / 2)
+    engine.setMemoryLimit(Math.max(limits.readerMemoryBytesMax, Math.floor(workingBytes)))
     reportSlowStatements(engine, limits.slowStatementMs, report)
     port.onBatch((batch) => {
       for (const command of batch) {
@@ -219,8 +221,10 @@ export class WriteThreadService implements CapacityErrors {
     this.#store = engine.open(setup.store)
     using replaced = this.#store.connect({ profile: 'reader' })
     const state = readCaptureState(replaced)
+    const leases = readLeases(replaced)
     const { connection } = this.#openFile(setup, file, 'encode')
     convertLibsqlIndexes(connection)
+    adoptLeases(connection, leases)
     adoptCaptureState(connection, state)
   }
 

@@ -10,6 +10,7 @@ import { whenAborted } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ArchiveOptions } from '../../../archive/archive-options.ts'
 import type { FleetOptions } from '../../../fleet/fleet-layout.ts'
+import { withAbsolutePaths } from '../../../process/absolute-paths.ts'
 import { startNodeProcess } from '../../../process/node-process.ts'
 import {
   EVERY_HELP,
@@ -48,6 +49,7 @@ export const define: DefineCommand = (command, io) => {
       dataDir,
       ...(peers && { peers }),
       advertise,
+      joinOnly: options.joinOnly === true,
       bootstrap: options.bootstrap === true,
       ...(size !== undefined && { size }),
       ...(health !== undefined && { health }),
@@ -66,23 +68,32 @@ export const define: DefineCommand = (command, io) => {
       exposeUsage: options.exposeUsage ?? false,
       signal: io.signal,
     }
-    const started = await startNodeProcess({
+    const all = withAbsolutePaths({
       ...nodeOptions,
       archive: toArchiveOptions(options),
       http: toHttpOptions(options.http, options),
       fleet: toFleetOptions(options),
-    }).catch(unlessAborted)
-    if (!started) return
-    const { node, httpUrl: http } = started
-    const { nodeId, peerId, addresses, clusterId } = node.info
-    io.out(toJson({ started: true, nodeId, peerId, addresses, clusterId, http, pid: process.pid }))
-    const failed = started.whenReady().then(
-      () => node.failed,
-      (cause: Error) => cause,
-    )
-    const failure = await Promise.race([failed, whenAborted(io.signal)])
-    await started.stop({ drainMs, leave: !failure && options.leaveOnStop === true })
-    if (failure) throw failure
+    })
+    const run = async (): Promise<void> => {
+      const started = await startNodeProcess(all)
+      if (!started)
+        throw new QuorumliteError('STORAGE_LOCKED', `the data directory ${dataDir} is in use`)
+      const { node, httpUrl: http } = started
+      const { nodeId, peerId, addresses, clusterId } = node.info
+      io.out(
+        toJson({ started: true, nodeId, peerId, addresses, clusterId, http, pid: process.pid }),
+      )
+      const failed = started.whenReady().then(
+        () => node.failed,
+        (cause: Error) => cause,
+      )
+      const failure = await Promise.race([failed, whenAborted(io.signal)])
+      await started.stop({ drainMs, leave: !failure && options.leaveOnStop === true })
+      // A node that was removed while it was away joins again at its next start.
+      if ((failure as QuorumliteError | undefined)?.details?.mayRejoin) return run()
+      if (failure) throw failure
+    }
+    await run().catch(unlessAborted)
   })
 }
 
@@ -95,11 +106,12 @@ If one has data, the others join it. An ADDRESS is host:port or a multiaddr. Whe
 member, with or without a leader, it prints one line of JSON:
 {"started":true,"nodeId":..,"addresses":[..],..}. Its log goes to standard error: what it waits
 for, leaders, members, snapshots, slow statements, corruption. SIGINT and SIGTERM stop the node,
-after it has transferred the leadership and finished open calls. The same signal again ends it at
+after it has handed over vote and leadership, and finished open calls. The same signal again ends it at
 once. The exit code is 1 if the node has failed.`)
     .option('-d, --data <DIR>', "the node's directory; created if it does not exist")
     .option('-p, --peers <LIST>', 'all nodes, including this one; repeatable', commaSeparated)
     .option('--size <N>', 'the number of nodes, if a name in --peers has several', integer(1))
+    .option('--join-only', 'joins a running cluster, and never founds one; for new, empty disks')
     .option(
       '-b, --bootstrap',
       'creates a cluster of one node, and its secret if the file does not exist',
@@ -165,7 +177,7 @@ once. The exit code is 1 if the node has failed.`)
     )
     .option(
       '--memory-mib <N>',
-      'memory for all databases (default: 4096). Three quarters cache pages; databases may be larger. Must be the same on all nodes',
+      'memory for all databases (default: up to 4096, by the size of the container). Three quarters cache pages; databases may be larger. Must be the same on all nodes',
       integer(32, 4096),
     )
     .option(

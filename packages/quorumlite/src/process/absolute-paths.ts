@@ -1,0 +1,40 @@
+import { resolve } from 'node:path'
+import { looksLikeKey } from '@quorumlite/wire'
+import type { OpenOptions } from '../open-types.ts'
+
+/**
+ * Makes the paths in the options absolute. They are used long after the start, when the service may
+ * have changed its working directory.
+ */
+export function withAbsolutePaths(options: OpenOptions): OpenOptions {
+  const { dataDir, functions, secret, joinToken, http, archive } = options
+  return {
+    ...options,
+    dataDir: toAbsolute(dataDir),
+    ...(functions && { functions: unlessUrl(functions) }),
+    ...(secret && { secret: withAbsoluteFiles(secret) }),
+    ...(joinToken && { joinToken: withAbsoluteFiles(joinToken) }),
+    ...(http && { http: withAbsoluteFiles(http) }),
+    ...(archive && { archive: { ...withAbsoluteFiles(archive), url: unlessUrl(archive.url) } }),
+  }
+}
+
+/** What is no path stays as it is, so that the check of its option refuses it, without showing a key. */
+function toAbsolute<Path>(path: Path): Path | string {
+  return typeof path === 'string' && path !== '' && !looksLikeKey(path) ? resolve(path) : path
+}
+
+function unlessUrl<Path>(path: Path): Path | string {
+  return /^[a-z][a-z\d+.-]+:/i.test(String(path)) ? path : toAbsolute(path)
+}
+
+/** Copies plain objects and arrays, with the path of each `{ file }` made absolute. */
+function withAbsoluteFiles<Value>(value: Value): Value {
+  if (Array.isArray(value)) return value.map(withAbsoluteFiles) as Value
+  if ((value as object | null | undefined)?.constructor?.name !== 'Object') return value
+  const convert = ([name, it]: [string, unknown]): [string, unknown] => [
+    name,
+    name === 'file' ? toAbsolute(it) : withAbsoluteFiles(it),
+  ]
+  return Object.fromEntries(Object.entries(value as object).map(convert)) as Value
+}

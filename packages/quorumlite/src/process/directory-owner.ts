@@ -1,0 +1,187 @@
+// Decides which of the processes that have opened one data directory runs the node. That process,
+// the owner, listens on a socket of the directory. The others, its guests, stay connected to it: they
+// get the state of the node as lines of JSON, and notice at once when the owner ends.
+//
+// This only chooses a process. It is the lock of the storage that keeps two nodes from running.
+
+import { rmdirSync } from 'node:fs'
+import type { Socket } from 'node:net'
+import type { NodeHealth, NodeInfo, NodeOptions } from '@quorumlite/node'
+import {
+  connectInDirectory,
+  createDirectory,
+  listenInDirectory,
+  onAbort,
+  systemClock,
+  type Timer,
+  withResolvers,
+} from '@quorumlite/runtime'
+import { toMultiaddr, withoutPeer } from '@quorumlite/transport'
+import { OptionError } from '@quorumlite/wire'
+import type { OpenOptions } from '../open-types.ts'
+
+/** The options that say which node of which cluster a process means. */
+export type NodeChoice = Pick<NodeOptions, 'peers' | 'bootstrap' | 'listen'>
+
+const SERVICE_OPTIONS = ['archive', 'fleet', 'functions', 'health', 'http'] as const
+type ServiceOption = (typeof SERVICE_OPTIONS)[number]
+
+/** What an owner tells its guests. Any local user can read it, so it has no secrets and no data. */
+export interface OwnerState {
+  readonly pid: number
+  readonly options: NodeChoice
+  /** Which of the options that make the node do more than serve SQL the owner has. */
+  readonly services: readonly ServiceOption[]
+  readonly health: NodeHealth
+  /** Absent until the node has started. */
+  readonly info?: NodeInfo | undefined
+  readonly httpUrl?: string | undefined
+}
+
+const PURPOSE = 'owner'
+/** While it has guests, the owner checks this often whether it has news for them. */
+const STATE_POLL_MS = 50
+/** Without news, it repeats its state this often, so that a guest notices if it is frozen. */
+const REPEAT_MS = 1_000
+const SILENCE_MS = 5_000
+const STARTING = { live: true, ready: false, leader: false, reason: 'the node is starting' }
+
+type FixedState = Pick<OwnerState, 'pid' | 'options' | 'services'>
+
+/** The right of this process to run the node of a directory. */
+export class Ownership {
+  /** Describes the node, once it has started. */
+  describe: () => Omit<OwnerState, keyof FixedState> = () => ({ health: STARTING })
+  readonly #wanted = withResolvers<void>()
+  /** Resolves when a guest has connected that would take the node over. */
+  readonly whenWanted: Promise<void> = this.#wanted.promise
+  readonly #fixed: FixedState
+  #repeatedMs = 0
+  /** The guests, each with the line that it was sent last. */
+  readonly #guests = new Map<Socket, string>()
+  #created: readonly string[] = []
+  #stopListening: (() => void) | undefined
+  #timer: Timer | undefined
+
+  private constructor(fixed: FixedState) {
+    this.#fixed = fixed
+  }
+
+  /** Creates the directory if necessary. Resolves with undefined if it has an owner already. */
+  static async claim(options: OpenOptions): Promise<Ownership | undefined> {
+    const { dataDir, peers = [], bootstrap = false, listen = [] } = options
+    const services = SERVICE_OPTIONS.filter((name) => options[name])
+    const ownership = new Ownership({
+      pid: process.pid,
+      options: { peers, bootstrap, listen },
+      services,
+    })
+    // If the directory cannot be used, the start of the node says why.
+    ownership.#created = await createDirectory(dataDir).catch(() => [])
+    const socket = await listenInDirectory(dataDir, PURPOSE, (guest) => ownership.#accept(guest))
+    if (socket === 'taken') return undefined
+    if (socket !== 'unsupported') ownership.#stopListening = () => socket.close()
+    return ownership
+  }
+
+  /** Lets another process run the node. To be called when the node has released its storage. */
+  release(): void {
+    this.#stopListening?.()
+    this.#stopListening = undefined
+    this.#timer?.cancel()
+    for (const guest of this.#guests.keys()) guest.destroy()
+  }
+
+  /** As `release`, after a start that has failed. It leaves no empty directory behind. */
+  abandon(): void {
+    try {
+      for (const path of this.#created) rmdirSync(path)
+    } catch {
+      // The directory is not empty.
+    }
+    this.release()
+  }
+
+  #accept(guest: Socket): void {
+    this.#guests.set(guest, '')
+    guest
+      .on('close', () => this.#guests.delete(guest))
+      .on('data', () => this.#wanted.resolve())
+      .unref()
+    this.#sendNews()
+  }
+
+  #sendNews(): void {
+    this.#timer?.cancel()
+    if (this.#guests.size === 0) return
+    const state: OwnerState = { ...this.#fixed, ...this.describe() }
+    const line = `${JSON.stringify(state)}\n`
+    const isRepeated = systemClock.nowMs() - this.#repeatedMs >= REPEAT_MS
+    if (isRepeated) this.#repeatedMs = systemClock.nowMs()
+    for (const [guest, last] of this.#guests) {
+      if ((line === last && !isRepeated) || guest.writableNeedDrain) continue
+      guest.write(line)
+      this.#guests.set(guest, line)
+    }
+    this.#timer = systemClock.setTimer(STATE_POLL_MS, () => this.#sendNews())
+  }
+}
+
+/**
+ * Passes each state of the directory's owner to `onState`, or `silent` if it has sent none for a while.
+ * Resolves when there is no owner any more, or when `signal` aborts.
+ *
+ * @param wouldTakeOver lets an owner whose node has failed give the directory up
+ * @throws the error of `onState`
+ */
+export async function followOwner(
+  dataDir: string,
+  wouldTakeOver: boolean,
+  signal: AbortSignal,
+  onState: (state: OwnerState | 'silent') => void,
+): Promise<void> {
+  const socket = await connectInDirectory(dataDir, PURPOSE)
+  if (!socket) return
+  const closed = new Promise((resolve) => socket.once('close', resolve))
+  using _listener = onAbort(signal, () => socket.destroy())
+  if (wouldTakeOver) socket.write('\n')
+  let rest = ''
+  let failure: unknown
+  socket.setTimeout(SILENCE_MS).on('timeout', () => onState('silent'))
+  socket.setEncoding('utf8').on('data', (text: string) => {
+    const lines = (rest + text).split('\n')
+    rest = lines.pop()!
+    try {
+      for (const line of lines) onState(JSON.parse(line) as OwnerState)
+    } catch (error) {
+      failure = error
+      socket.destroy()
+    }
+  })
+  await closed
+  if (failure) throw failure
+}
+
+/**
+ * Refuses a guest that means another node than the one that runs. A list of peers that has only
+ * changed is accepted, because a reload brings a new one while the old owner still runs.
+ *
+ * @throws OptionError
+ */
+export function assertSameNode(options: NodeOptions, owner: OwnerState): void {
+  const toSet = (addresses: readonly string[] = []): Set<string> =>
+    new Set(addresses.map((address) => withoutPeer(toMultiaddr(address))))
+  const differ = (own?: readonly string[], other?: readonly string[]): boolean => {
+    const others = toSet(other)
+    return others.size > 0 && toSet(own).size > 0 && ![...toSet(own)].some((it) => others.has(it))
+  }
+  const { peers = [], listen } = owner.options
+  const option = [
+    differ(options.peers, peers.length > 0 ? peers : owner.info?.addresses) && 'peers',
+    options.bootstrap && peers.length > 0 && 'bootstrap',
+    differ(options.listen, listen) && 'listen',
+  ].find(Boolean)
+  if (!option) return
+  const problem = `differs from that of process ${owner.pid}, which runs the node of ${options.dataDir}. Give all processes of a machine the same options, and each node a directory of its own`
+  throw new OptionError(option, problem)
+}

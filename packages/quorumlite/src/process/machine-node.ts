@@ -1,0 +1,286 @@
+// The node of this machine, as one process that has called `open` reaches it. If the process is the
+// owner of the data directory, the node runs in it. Otherwise it is a guest, and takes the node over
+// when the owner ends. Its client stays the same, so each write still runs once.
+
+import type { Client } from '@quorumlite/client'
+import {
+  HealthMonitor,
+  type LocalAccess,
+  type NodeHealth,
+  type NodeInfo,
+  NodeLog,
+  type StopOptions,
+} from '@quorumlite/node'
+import { AbortScope, sleep, systemClock, withResolvers } from '@quorumlite/runtime'
+import { type Channel, dialLocally } from '@quorumlite/transport'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { FleetNode } from '../fleet/prepare-fleet-node.ts'
+import { observeNodeMetrics } from '../open-telemetry-metrics.ts'
+import type { CloseResult, OpenOptions } from '../open-types.ts'
+import { assertSameNode, followOwner, type OwnerState } from './directory-owner.ts'
+import type { LocalNode } from './in-process-transport.ts'
+import { type NodeProcess, startNodeProcess } from './node-process.ts'
+
+/** After these errors a takeover is tried again: the former owner may still be exiting. */
+const BUSY_CODES: ReadonlySet<string> = new Set(['STORAGE_LOCKED', 'LISTEN_FAILED'])
+const BUSY_PAUSE_MS = 500
+/** A guest that lacks options of the former owner, such as `archive`, lets the others go first for this long. */
+const INCOMPLETE_DELAY_MS = 3_000
+
+export class MachineNode implements LocalNode {
+  readonly #failure = withResolvers<Error>()
+  readonly failed: Promise<Error> = this.#failure.promise
+  /** The health of the node while it does not run in this process. */
+  readonly monitor: HealthMonitor
+  readonly #options: OpenOptions
+  readonly #opened = withResolvers<void>()
+  /** Ends the wait for the owner, and a start of the node that is not complete. */
+  readonly #seeking: AbortScope
+  #seek: Promise<void> | undefined
+  #isOpen = false
+  #process: NodeProcess | undefined
+  /** What the node has last said about itself, in this process or in its owner. */
+  #started: { readonly info: NodeInfo; readonly httpUrl?: string | undefined } | undefined
+  #isStarting = false
+  /** The options that the last owner had, and that this process lacks. */
+  #missingServices: readonly string[] = []
+  #local = noLocalAccess(guestRefusal)
+  #stopObserving: (() => void) | undefined
+
+  private constructor(options: OpenOptions) {
+    const { logger, onWaiting, signal } = options
+    this.#options = options
+    this.#seeking = new AbortScope(signal)
+    const log = new NodeLog(systemClock, logger)
+    const report = (reason: string): void => {
+      log.onWaiting(reason)
+      onWaiting?.(reason)
+    }
+    this.monitor = new HealthMonitor(systemClock, logger ? report : onWaiting)
+  }
+
+  /** Resolves when the node is ready, in this process or in another one. @throws as `open` */
+  static async open(options: OpenOptions, fleet: FleetNode | undefined): Promise<MachineNode> {
+    const node = new MachineNode(options)
+    node.#seek = node.#seekOwnership(fleet).catch((cause: Error) => {
+      node.monitor.end(cause)
+      node.#opened.reject(cause)
+      if (!node.#seeking.signal.aborted) node.#failure.resolve(cause)
+    })
+    await node.#opened.promise
+    return node
+  }
+
+  /** Wraps a node that is running, and that no other process shares. */
+  static async of(started: NodeProcess, options: OpenOptions): Promise<MachineNode> {
+    const node = new MachineNode(options)
+    node.#adopt(started)
+    await node.#attach(started)
+    return node
+  }
+
+  get info(): NodeInfo {
+    return this.#started!.info
+  }
+
+  get httpUrl(): string | undefined {
+    return this.#started!.httpUrl
+  }
+
+  /** Undefined while another process runs the node. */
+  get process(): NodeProcess | undefined {
+    return this.#process
+  }
+
+  get isGuest(): boolean {
+    return !this.#process
+  }
+
+  get local(): LocalAccess {
+    return this.#local
+  }
+
+  health(): NodeHealth {
+    return this.#process ? this.#process.node.health() : this.monitor.health
+  }
+
+  connect(peerId: string): Channel | Promise<Channel> {
+    if (this.#process) return this.#process.node.connect(peerId)
+    // The node treats a client of its own process differently, so that one must not use the socket.
+    if (this.#isStarting)
+      throw new QuorumliteError('UNAVAILABLE', 'the node is starting in this process')
+    return dialLocally(this.#options.dataDir, peerId, this.info.peerId)
+  }
+
+  /**
+   * Closes the client, and stops the node if it runs in this process.
+   *
+   * @throws as `Quorumlite.close`
+   */
+  async stop(
+    options: Required<StopOptions>,
+    client: Pick<Client, 'close' | 'position'>,
+  ): Promise<CloseResult> {
+    // A process that is closing never becomes the owner.
+    this.#seeking.abort()
+    if (this.#process) this.#process.node.announceStop()
+    else this.monitor.beginStop()
+    await this.#seek
+    const close: Client['close'] = async (drain) => {
+      await client.close(drain)
+      this.#local.databases.close()
+      this.#stopObserving?.()
+      this.monitor.end(new QuorumliteError('CLOSED', 'this process has closed the node'))
+    }
+    if (this.#process) {
+      return this.#process.stop(options, {
+        close,
+        get position() {
+          return client.position
+        },
+      })
+    }
+    await close({ drainMs: options.drainMs })
+    if (!options.leave) return {}
+    throw new QuorumliteError(
+      'INVALID_ARGUMENT',
+      'the node may still be a member: it runs in another process',
+      {
+        hint: `Use leave in the process that closes last, or run 'quorumlite remove ${this.info.nodeId}'.`,
+      },
+    )
+  }
+
+  /** Ends a process whose client could not connect. */
+  async abort(): Promise<void> {
+    this.#seeking.abort()
+    await this.#seek
+    this.#stopObserving?.()
+    this.monitor.end(new QuorumliteError('CLOSED', 'the start has failed'))
+    await this.#process?.abort()
+  }
+
+  /** Follows one owner after the other, until this process runs the node. */
+  async #seekOwnership(fleet: FleetNode | undefined): Promise<void> {
+    const { dataDir, guest } = this.#options
+    const { signal } = this.#seeking
+    while (!signal.aborted) {
+      try {
+        if (!guest && (await this.#startNode())) return
+      } catch (error) {
+        const { code, details, message } = error as QuorumliteError
+        // A node that was removed while it was away joins again at its next start.
+        if (details?.mayRejoin) continue
+        if (!this.#isOpen || !BUSY_CODES.has(code)) throw error
+        this.#report(`this process cannot take the node over yet: ${message}`)
+        await sleep(systemClock, BUSY_PAUSE_MS, signal)
+        continue
+      }
+      if (!this.#isOpen)
+        this.#report(`no process runs the node of ${dataDir}, or it does not answer`)
+      await followOwner(dataDir, !guest, signal, (state) => this.#onOwnerState(state, fleet))
+      if (!signal.aborted) this.#report(`no process runs the node of ${dataDir}`)
+      await sleep(systemClock, this.#takeoverDelayMs, signal)
+    }
+    throw new QuorumliteError('ABORTED', `the start was aborted: ${this.monitor.health.reason}`)
+  }
+
+  /** Returns false if another process runs the node. */
+  async #startNode(): Promise<boolean> {
+    const { signal } = this.#seeking
+    this.#isStarting = true
+    const starting = startNodeProcess({ ...this.#options, signal })
+    const started = await starting.finally(() => (this.#isStarting = false))
+    if (!started) return false
+    // From now on the node itself reports what it waits for.
+    this.monitor.stopReporting()
+    this.#adopt(started)
+    if (this.#missingServices.length > 0) {
+      const message = `this process has taken the node over, but lacks options that the former one had: ${this.#missingServices.join(', ')}`
+      if (this.#options.logger) this.#options.logger.warn({ event: 'takeover' }, message)
+      else process.emitWarning(`quorumlite: ${message}`)
+    }
+    try {
+      await started.whenReady(signal)
+      await this.#attach(started)
+      return true
+    } catch (cause) {
+      // If this process is closing, `stop` ends the node in order, after the calls of its client.
+      if (this.#isOpen && signal.aborted) return true
+      this.#process = undefined
+      this.#local = noLocalAccess(guestRefusal)
+      if (this.#isOpen) this.#report('the node has not started')
+      await started.abort()
+      throw cause
+    }
+  }
+
+  #adopt(started: NodeProcess): void {
+    this.#process = started
+    this.#started = { info: started.node.info, httpUrl: started.httpUrl }
+  }
+
+  async #attach({ node }: NodeProcess): Promise<void> {
+    // If the node cannot share its memory, it works without local reads, and each throws the reason.
+    this.#local = await node.openLocalDatabases(this.#options.local).catch((cause: unknown) => {
+      if (!(cause instanceof QuorumliteError) || cause.code !== 'UNAVAILABLE') throw cause
+      return noLocalAccess(() => cause)
+    })
+    this.#stopObserving = await observeNodeMetrics(node)
+    void node.failed.then((cause) => {
+      // Local reads end, because this copy gets no more commits, and would silently become stale.
+      this.#local.databases.close()
+      this.#failure.resolve(cause)
+    })
+    this.#markOpen()
+  }
+
+  #onOwnerState(state: OwnerState | 'silent', fleet: FleetNode | undefined): void {
+    if (state === 'silent') return this.#report('the process that runs the node does not answer')
+    const { pid, info, httpUrl, health, services } = state
+    if (!this.#isOpen) assertSameNode({ ...this.#options, ...fleet?.layout.node }, state)
+    if (info) this.#started = { info, httpUrl }
+    this.#missingServices = services.filter((name) => !this.#options[name])
+    // This process stays live if the node fails, because it then takes the node over.
+    const reason = `process ${pid} runs the node: ${health.reason}`
+    this.monitor.update(health.ready ? health : { ...health, live: true, reason })
+    if (info && health.ready) this.#markOpen()
+  }
+
+  /** How long to let other guests try first, when the owner has ended. */
+  get #takeoverDelayMs(): number {
+    if (this.#options.guest) return BUSY_PAUSE_MS / 5
+    if (this.#missingServices.length > 0) return INCOMPLETE_DELAY_MS
+    // The youngest process tries first. During a reload, an older one would be the next to stop.
+    return 10 * Math.log2(2 + process.uptime())
+  }
+
+  #markOpen(): void {
+    this.#isOpen = true
+    this.#seeking.detach()
+    this.#opened.resolve()
+  }
+
+  #report(reason: string): void {
+    this.monitor.update({ live: true, ready: false, leader: false, reason })
+  }
+}
+
+function noLocalAccess(reason: () => Error): LocalAccess {
+  const refuse = (): never => {
+    throw reason()
+  }
+  return {
+    databases: { connect: refuse, idOf: refuse, close: () => undefined },
+    reader: { timelineId: undefined, query: () => undefined },
+  }
+}
+
+function guestRefusal(): QuorumliteError {
+  const message =
+    'db.local reads the memory of the node, which runs in another process of this machine'
+  return new QuorumliteError('UNAVAILABLE', message, {
+    retryable: false,
+    hint: 'Use db.query, which works in every process. For synchronous reads in each of them, use openReadReplica.',
+  })
+}

@@ -1,0 +1,78 @@
+import { type ChildProcess, fork } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { OpenOptions } from 'quorumlite'
+import { onTestFinished } from 'vitest'
+
+export interface Report {
+  readonly acknowledged: readonly string[]
+  readonly errors: readonly string[]
+  /** The longest time that a write and its read have taken. */
+  readonly longestMs: number
+}
+
+interface Commands {
+  write: void
+  report: Report
+  runsNode: boolean
+  ids: string[]
+  close: Report
+}
+
+/** A process that runs service.js. It is killed when the test ends. */
+export class ServiceProcess {
+  readonly #child: ChildProcess
+  readonly #exited: Promise<unknown>
+
+  private constructor(child: ChildProcess) {
+    this.#child = child
+    this.#exited = once(child, 'exit')
+    onTestFinished(() => this.kill())
+  }
+
+  /** Resolves when `open` has. */
+  static async start(options: OpenOptions): Promise<ServiceProcess> {
+    const child = fork(join(import.meta.dirname, 'service.js'), [JSON.stringify(options)], {
+      execArgv: [],
+    })
+    const service = new ServiceProcess(child)
+    await service.#receive()
+    return service
+  }
+
+  get pid(): number {
+    return this.#child.pid!
+  }
+
+  ask<Name extends keyof Commands>(name: Name): Promise<Commands[Name]> {
+    this.#child.send(name)
+    return this.#receive() as Promise<Commands[Name]>
+  }
+
+  /** Closes the node in order, and ends the process. */
+  async close(): Promise<Report> {
+    const report = await this.ask('close')
+    await this.kill()
+    return report
+  }
+
+  async kill(): Promise<void> {
+    this.#child.kill('SIGKILL')
+    await this.#exited
+  }
+
+  async #receive(): Promise<unknown> {
+    const ended = this.#exited.then(() => [{ error: { message: 'the service has ended' } }])
+    const [{ error, result }] = await Promise.race([once(this.#child, 'message'), ended])
+    if (error) throw Object.assign(new Error(), error)
+    return result
+  }
+}
+
+export function directoryOfTest(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-hosting-'))
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }))
+  return directory
+}

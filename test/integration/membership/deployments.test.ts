@@ -1,0 +1,177 @@
+// Instances that come and go, in virtual time. The deployment layer of the simulator mixes these
+// cases with faults.
+
+import { clusterOf } from '@quorumlite/cluster'
+import { DEFAULT_NODE_LIMITS } from '@quorumlite/node'
+import { sleep } from '@quorumlite/runtime'
+import { expect, onTestFinished, test } from 'vitest'
+import { Coverage } from '../../sim/coverage.ts'
+import { DeploymentRun } from '../../sim/deployment/run.ts'
+import { Trace } from '../../sim/trace.ts'
+import type { InlineNodeOptions } from '../../support/inline-cluster.ts'
+import { type Instance, Instances, type Naming } from '../../support/instances.ts'
+import { SEED } from '../../support/seed.ts'
+
+async function deploy(naming: Naming, extras: number, node: InlineNodeOptions = {}) {
+  const instances = new Instances({ seed: SEED, node }, naming)
+  const { inline } = instances
+  onTestFinished(() => instances.running.forEach((each) => instances.kill(each)))
+  const first = await instances.add(3)
+  await instances.whenReady()
+  const added = await instances.add(extras, { joinOnly: true })
+  await instances.whenReady()
+  const client = await inline.connect({ addresses: ['/memory/host-0'] })
+  await inline.run(client.execute('create table t (v)'))
+  const close = (...some: Instance[]) =>
+    inline.run(Promise.all(some.map((it) => instances.close(it))))
+  const wait = (ms: number) => inline.run(sleep(inline.clock, ms), ms + 1)
+  const idOf = (instance: Instance) => instances.nodeOf(instance)!.info.nodeId
+  return { instances, inline, client, first, added, close, wait, idOf }
+}
+
+test('three of five instances still write after two voters have stopped', async () => {
+  const { instances, inline, client, first, added, close } = await deploy('listed', 2)
+  await close(first[0]!)
+  await close(first[1]!)
+  await inline.run(client.execute('insert into t values (1)'))
+  expect(instances.voters).toEqual([first[2], ...added])
+  const { problems } = await inline.run(clusterOf(client).status())
+  expect(problems.join()).toContain('have the majority, but peers does not list them')
+})
+
+test('when all voters stop together, the leadership moves once, to an instance that stays', async () => {
+  const { instances, inline, first, added, close } = await deploy('shared name', 3)
+  const termOf = () => instances.nodeOf(added[0]!)!.server.replica.raft.term
+  const before = termOf()
+  await close(...first)
+  await inline.awaitLeader()
+  expect(instances.voters).toEqual(added)
+  expect(termOf()).toBe(before + 1)
+})
+
+test('after a rolling restart, the votes are where they were', async () => {
+  const { instances, inline, first, close } = await deploy('listed', 2)
+  for (const instance of first) {
+    await close(instance)
+    expect(instances.voters).toHaveLength(3)
+    await instances.start(instance)
+    await instances.whenReady()
+  }
+  await inline.until(
+    () => first.every((it) => instances.voters.includes(it)),
+    'return of the votes',
+  )
+})
+
+test('a vote that was passed on twice returns to its first holder, also from a leader', async () => {
+  const { instances, inline, client, first, added, close, idOf } = await deploy('listed', 2)
+  await close(first[0]!)
+  const borrower = added.find((it) => instances.voters.includes(it))!
+  await close(borrower)
+  const last = added.find((it) => it !== borrower)!
+  await inline.run(clusterOf(client).transferLeadership(idOf(last)))
+  await instances.start(first[0]!)
+  await inline.until(() => first.every((it) => instances.voters.includes(it)), 'return of the vote')
+})
+
+test('nodes that start without the later holders of their votes name those', async () => {
+  const { instances, inline, first, added, close, wait, idOf } = await deploy('listed', 2)
+  const holders = added.map(idOf)
+  for (const instance of [...first, ...added]) await close(instance)
+  for (const instance of first) await instances.start(instance)
+  await wait(5_000)
+  for (const { machine } of first)
+    for (const id of holders)
+      expect(inline.machines[machine]!.health?.reason).toContain(`node ${id} (`)
+})
+
+test('an idle client follows two replacements of all members, and reads from a new one by its id', async () => {
+  const { instances, inline, client, first, close, wait, idOf } = await deploy('shared name', 0)
+  let old = first
+  for (let round = 0; round < 2; round++) {
+    const added = await instances.add(3, { joinOnly: true })
+    await instances.whenReady()
+    await close(...old)
+    await wait(1_000)
+    old = added
+  }
+  const readFrom = idOf(old[2]!)
+  expect((await inline.run(client.query('select 1', [], { readFrom }))).nodeId).toBe(readFrom)
+  await expect(inline.run(client.query('select 1', [], { readFrom: 99 }))).rejects.toMatchObject({
+    code: 'NOT_A_MEMBER',
+  })
+})
+
+test('a member that is gone is removed although the leader keeps changing, unless peers lists it', async () => {
+  const limits = { memberExpiryMs: 60_000 }
+  const { instances, inline, client, first, added, close, wait, idOf } = await deploy('listed', 2, {
+    limits,
+  })
+  const [listedId, goneId] = [idOf(first[0]!), idOf(added[1]!)]
+  await close(added[1]!)
+  await close(first[0]!)
+  for (let i = 0; i < 8; i++) {
+    await wait(10_000)
+    await inline.run(client.execute('insert into t values (1)'))
+    await inline.run(clusterOf(client).transferLeadership())
+  }
+  await inline.awaitLeader()
+  expect(instances.state!.members.expired()).toEqual([goneId])
+  await inline.run(clusterOf(client).removeNode(listedId))
+  for (const instance of [added[1]!, first[0]!]) await instances.start(instance)
+  await inline.until(() => inline.failures.length === 2, 'refusal of both')
+  const mayRejoin = ({ machine }: Instance) =>
+    inline.failures.find((it) => it.machine === machine)!.cause
+  expect(mayRejoin(added[1]!)).toMatchObject({ code: 'REMOVED', details: { mayRejoin: true } })
+  expect(mayRejoin(first[0]!)).not.toMatchObject({ details: { mayRejoin: true } })
+})
+
+test('an operator can keep a member out that has already expired', async () => {
+  const { instances, inline, client, added, close, idOf } = await deploy('listed', 1, {
+    limits: { memberExpiryMs: 5_000 },
+  })
+  const nodeId = idOf(added[0]!)
+  await close(added[0]!)
+  await inline.until(() => instances.state!.members.mayRejoin(nodeId), 'its expiry')
+  await inline.run(clusterOf(client).removeNode(nodeId))
+  expect(instances.state!.members.expired()).toEqual([])
+})
+
+test('a standby in a small container applies a commit that only the machine of the leader admits', async () => {
+  const { instances, inline, client } = await deploy('listed', 0)
+  const { committedMemoryBytesMax } = DEFAULT_NODE_LIMITS
+  const [small] = await instances.add(1, {
+    limits: { memoryBytesMax: 32 << 20, committedMemoryBytesMax },
+  })
+  await instances.whenReady()
+  await inline.run(client.execute('insert into t values (zeroblob(40e6))'))
+  const readFrom = instances.nodeOf(small!)!.info.nodeId
+  expect(await inline.run(client.query('select length(v) as n from t', [], { readFrom }))).toEqual([
+    { n: 40e6 },
+  ])
+})
+
+test('a listed node that comes back empty, and sees no member, is invited by an unlisted one', async () => {
+  const { instances, inline, first, added, close } = await deploy('listed', 3)
+  const { clusterId } = instances.nodeOf(added[0]!)!.info
+  await close(...first)
+  const [returned] = await instances.add(['db-0'])
+  await inline.until(() => instances.isReady(returned!), 'the new node')
+  expect(instances.nodeOf(returned!)!.info.clusterId).toBe(clusterId)
+})
+
+test('instances with joinOnly wait for a cluster, and say so', async () => {
+  const instances = new Instances({ seed: SEED }, 'shared name')
+  const { inline } = instances
+  onTestFinished(() => instances.running.forEach((each) => instances.kill(each)))
+  await instances.add(3, { joinOnly: true })
+  await inline.run(sleep(inline.clock, 10_000))
+  expect(inline.running()).toEqual([])
+  expect(inline.machines[0]!.health?.reason).toContain('with joinOnly this node founds none')
+})
+
+test('200 replacements never meet the limit of members', { tags: ['nightly'] }, async () => {
+  const coverage = new Coverage()
+  await new DeploymentRun(SEED, new Trace(undefined), coverage, 200).run()
+  expect(coverage.toRecord()).toMatchObject({ surge: 200, 'member expired': 1 })
+})

@@ -1,0 +1,35 @@
+import { Coverage } from '../coverage.ts'
+import { describe } from '../full/cluster/machines.ts'
+import type { Layer } from '../layer.ts'
+import { Trace } from '../trace.ts'
+import { DeploymentRun } from './run.ts'
+
+const COUNTERS = [
+  'all stop and start again',
+  'blue/green',
+  'fault during a stop',
+  'instance killed',
+  'listed nodes come back empty',
+  'member expired',
+  'new instances see only each other',
+  'plain restart',
+  'power fails after a stop',
+  'scale in',
+  'scale out',
+  'surge',
+]
+
+export const deploymentLayer: Layer = {
+  name: 'deployment',
+  coverage: [{ seeds: 100, counters: COUNTERS }],
+  floors: { 'orderly stop': 1 },
+  seedLimitMs: 120_000,
+  async run(seed, write) {
+    const trace = new Trace(write)
+    const coverage = new Coverage()
+    const failure = await new DeploymentRun(seed, trace, coverage)
+      .run()
+      .then(() => undefined, describe)
+    return { seed, failure, hash: trace.hash, counts: coverage.toRecord() }
+  },
+}
