@@ -79,6 +79,11 @@ export {
 } from '@quorumlite/wire'
 export type { ArchiveOptions } from './archive/archive-options.ts'
 export { connect } from './connect.ts'
+export {
+  type ExclusiveOptions,
+  type Exclusivity,
+  runExclusively,
+} from './exclusive/run-exclusively.ts'
 export { freeAddresses } from './free-addresses.ts'
 export type { LocalDatabase, LocalStatement } from './local/local-database.ts'
 export type { Migration } from './migrations/apply-migration.ts'

@@ -1,0 +1,93 @@
+// The statements on one row of the table of leases. Each change is a compare-and-set.
+
+import type { Database, OperationOptions, SqlStatement } from '@quorumlite/client'
+import { LEASE_DEFINITION, LEASE_TABLE, QuorumliteError } from '@quorumlite/wire'
+
+/** What a contender has read of a lease. */
+export interface LeaseState {
+  readonly holder: string | null
+  readonly revision: number
+  readonly leaseMs: number
+}
+
+const NUMBERS = { integers: 'number' } as const
+
+export class LeaseRow {
+  readonly #db: Database
+  readonly #name: string
+  readonly #holder: string
+  #mayBeHeld = false
+
+  /** @param holder a random id, which is used for one tenure only */
+  constructor(db: Database, name: string, holder: string) {
+    this.#db = db
+    this.#name = name
+    this.#holder = holder
+  }
+
+  /** A statement that changes nothing while the lease is held, and violates a constraint otherwise. */
+  get fence(): SqlStatement {
+    return {
+      sql: `insert into ${LEASE_TABLE} select ?, null, 0, 0, 0 where not exists (select 1 from ${LEASE_TABLE} where name = ? and holder = ?)`,
+      params: [this.#name, this.#name, this.#holder],
+    }
+  }
+
+  /** Whether `take` has been tried. It may have succeeded although it has thrown. */
+  get mayBeHeld(): boolean {
+    return this.#mayBeHeld
+  }
+
+  isOwn({ holder }: LeaseState): boolean {
+    return holder === this.#holder
+  }
+
+  /** Returns the state of the lease; undefined if it has never been taken. */
+  async read(options: OperationOptions): Promise<LeaseState | undefined> {
+    const query = `select holder, revision, lease_ms as leaseMs from ${LEASE_TABLE} where name = ?`
+    try {
+      return (await this.#db.query<LeaseState>(query, [this.#name], { ...options, ...NUMBERS }))[0]
+    } catch (error) {
+      if (error instanceof QuorumliteError && error.message.includes('no such table'))
+        return undefined
+      throw error
+    }
+  }
+
+  /**
+   * Takes the lease if it still is as `seen`, and returns the token. That is at least the leader's
+   * time in microseconds, so it also rises if a restore has set the row back.
+   */
+  async take(
+    seen: LeaseState | undefined,
+    leaseMs: number,
+    options: OperationOptions,
+  ): Promise<number | undefined> {
+    const take = {
+      sql: `insert into ${LEASE_TABLE} values (?, ?, cast(unixepoch('subsec') * 1e6 as integer), 1, ?)
+        on conflict do update set holder = excluded.holder, token = max(token + 1, excluded.token),
+          revision = revision + 1, lease_ms = excluded.lease_ms
+        where holder is null or (holder = ? and revision = ?) returning token`,
+      params: [this.#name, this.#holder, leaseMs, seen?.holder ?? null, seen?.revision ?? 0],
+    }
+    const create = `create table if not exists ${LEASE_DEFINITION}`
+    this.#mayBeHeld = true
+    const results = await this.#db.batch(seen ? [take] : [create, take], options)
+    const token = results.at(-1)!.rows[0]?.['token']
+    return token === undefined ? undefined : Number(token)
+  }
+
+  /** Returns whether the lease is still held. */
+  async renew(options: OperationOptions): Promise<boolean> {
+    return (await this.#update('revision = revision + 1', options)) > 0
+  }
+
+  async release(options: OperationOptions): Promise<void> {
+    await this.#update('holder = null', options)
+  }
+
+  async #update(assignment: string, options: OperationOptions): Promise<number> {
+    const statement = `update ${LEASE_TABLE} set ${assignment} where name = ? and holder = ?`
+    return (await this.#db.execute(statement, [this.#name, this.#holder], options)).changes
+  }
+}
