@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type * as Product from 'quorumlite'
@@ -15,7 +16,9 @@ export async function importFromBase(checkout: string, file: string): Promise<un
 
 /** The package `quorumlite` of a checkout. */
 export async function importProduct(checkout: string): Promise<typeof Product> {
-  const file = builtFile(checkout, 'packages/quorumlite/dist/index.js')
+  const file = createRequire(builtFile(checkout, 'packages/quorumlite/dist/index.js')).resolve(
+    'quorumlite',
+  )
   return (await import(pathToFileURL(file).href)) as typeof Product
 }
 

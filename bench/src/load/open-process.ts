@@ -1,12 +1,15 @@
 // A service that opens a single node and reads one row. Arguments: the checkout to use, the data directory, and the number of rows
 // that it inserts first. Prints the times as JSON.
 
+import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { CREATE_TABLE, insertRows } from './rows.ts'
 
 const [checkout = '', dataDir = '', rows = '0'] = process.argv.slice(2)
-const entry = pathToFileURL(resolve(checkout, 'packages/quorumlite/dist/index.js'))
+const entry = pathToFileURL(
+  createRequire(resolve(checkout, 'packages/quorumlite/package.json')).resolve('quorumlite'),
+)
 const { open } = (await import(entry.href)) as typeof import('quorumlite')
 const importedMs = performance.now()
 await using service = await open({ dataDir, bootstrap: true })

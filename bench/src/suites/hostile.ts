@@ -1,6 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { clusterOf } from '@quorumlite/cluster'
+import { Container } from '../cluster/container.ts'
+import { preloading } from '../cluster/preloading.ts'
 import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { fillDatabase, MIB, untilCheckpointed } from '../cluster/large-database.ts'
 import { peakResidentBytes, resetPeakResidentBytes } from '../cluster/process-usage.ts'
@@ -9,6 +11,7 @@ import type { Attack } from '../hostile/attack.ts'
 import { ATTACKS } from '../hostile/attacks.ts'
 import { runBystander } from '../hostile/bystander.ts'
 import { measureService } from '../hostile/measure-service.ts'
+import { RESOURCE_ATTACKS } from '../hostile/resource-attacks.ts'
 import { SERVICE_ATTACKS } from '../hostile/service-attacks.ts'
 import { runForked } from '../load/load.ts'
 import type { Result, Suite, SuiteOptions } from '../suite.ts'
@@ -16,6 +19,7 @@ import type { Result, Suite, SuiteOptions } from '../suite.ts'
 const ATTACK_PROCESS = fileURLToPath(new URL('../hostile/attack-process.js', import.meta.url))
 const PLANT_TRAPS = fileURLToPath(new URL('../../plant-traps.cjs', import.meta.url))
 const MIXED = 'mixed, 512 MiB'
+const CONTAINERS = 'containers of 512 MiB and half a core'
 const MIXED_DATABASE_MIB_MAX = 128
 /** Attacks start again after this time, because some of them act only once. */
 const ROUND_SECONDS = 60
@@ -37,9 +41,9 @@ export const hostile: Suite = {
     }
     const attacks = ATTACKS.filter(({ name }) => options.selects(`alone: ${name}`))
     if (attacks.length > 0) {
-      await using cluster = await ProcessCluster.start(3, () => ({
-        execArgv: ['--require', PLANT_TRAPS],
-      }))
+      await using cluster = await ProcessCluster.start(3, () =>
+        preloading('--require', PLANT_TRAPS),
+      )
       await fill(cluster, options.databaseMib, options)
       for (const attack of attacks) {
         const result = await measure(cluster, attack.name, [attack], options)
@@ -52,6 +56,21 @@ export const hostile: Suite = {
       const mixed = ATTACKS.filter(({ isAloneOnly }) => !isAloneOnly)
       const result = await measure(cluster, MIXED, mixed, options)
       results.push({ ...result, reference: 'bar: 1,200 MiB' })
+    }
+    if (options.selects(CONTAINERS) && !Container.isAvailable())
+      options.remark(`${CONTAINERS}: needs root and cgroups`)
+    else if (options.selects(CONTAINERS)) {
+      const containers = [0, 1, 2].map(() => new Container({ memoryMib: 512, cores: 0.5 }))
+      try {
+        await using cluster = await ProcessCluster.start(3, (i) => ({
+          wrapper: containers[i]!.wrapper,
+        }))
+        await fill(cluster, options.databaseMib, options)
+        const result = await measure(cluster, CONTAINERS, RESOURCE_ATTACKS, options)
+        results.push({ ...result, reference: 'bar: no node ends, no election' })
+      } finally {
+        for (const container of containers) container.remove()
+      }
     }
     return results
   },

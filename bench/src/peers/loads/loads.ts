@@ -17,8 +17,8 @@ export interface RateLoad {
   readonly bars: Bars
   readonly workload: StartWorkload
   readonly concurrent?: true
-  /** The callers run in the process of this node. Those of PostgreSQL and etcd cannot. */
-  readonly embedded?: 'follower' | 'leader'
+  /** The callers run in the process of this node, or in one that shares the directory of a follower. Those of PostgreSQL and etcd cannot. */
+  readonly embedded?: 'follower' | 'leader' | 'guest'
 }
 
 /** A cost. Its ratios have to be at most the bars. */
@@ -61,6 +61,12 @@ export const LOADS: readonly Load[] = [
     bars: { PostgreSQL: 3 },
     workload: webRequests({ callers: 1 }),
     embedded: 'leader',
+  },
+  {
+    name: "web requests in a second process on a follower's machine",
+    bars: { PostgreSQL: 1.5 },
+    workload: webRequests({ callers: 1 }),
+    embedded: 'guest',
   },
   {
     name: 'web requests, 16 callers',

@@ -15,12 +15,11 @@ export async function startQuorumlite(checkout: string, owner: Owner): Promise<S
   const peers = await freeAddresses(3)
   const secret = generateSecret()
   const services = peers.map(() => owner.use(new Service(NODE_FLAGS)))
-  const nodeIds = await Promise.all(
-    services.map((service, i) => {
-      const options = { dataDir: join(directory, `node-${i}`), peers, secret, listen: [peers[i]!] }
-      return service.call('embed', { checkout, options })
-    }),
-  )
+  const embed = (service: Service, i: number): Promise<number> => {
+    const options = { dataDir: join(directory, `node-${i}`), peers, secret, listen: [peers[i]!] }
+    return service.call('embed', { checkout, options })
+  }
+  const nodeIds = await Promise.all(services.map(embed))
 
   const options = { addresses: peers, secret }
   const withClient = async <T>(work: (client: Client) => Promise<T>): Promise<T> => {
@@ -41,7 +40,14 @@ export async function startQuorumlite(checkout: string, owner: Owner): Promise<S
     target: async () => ({ kind: 'remote', checkout, options }),
     async processOf(role) {
       const leader = await withClient(leaderOf)
-      return role === 'leader' ? leader : services.find((service) => service !== leader)!
+      const follower = services.findIndex((service) => service !== leader)
+      if (role !== 'guest') return role === 'leader' ? leader : services[follower]!
+      const guest = owner.use(new Service(NODE_FLAGS))
+      // Release 0.4 cannot share a directory, so its second process has to connect.
+      return embed(guest, follower).then(
+        () => guest,
+        (error: Error) => (error.message.includes('is in use') ? undefined : Promise.reject(error)),
+      )
     },
     freezeLeader: () =>
       withClient(async (client) =>

@@ -8,7 +8,7 @@ export interface Servers {
   /** Where clients connect now. */
   target(): Promise<Target>
   /** Only in quorumlite: the process of a node with this role. */
-  processOf?(role: 'follower' | 'leader'): Promise<Service>
+  processOf?(role: 'follower' | 'leader' | 'guest'): Promise<Service | undefined>
   /** Only in systems that replace a leader: freezes it, and returns the time until a write succeeds. */
   freezeLeader?(): Promise<number>
 }

@@ -55,7 +55,8 @@ export class ReadingCluster implements AsyncDisposable {
     const { connect } = await importProduct(checkout)
     const processes = await ProcessCluster.start(3, () => ({
       main: pathOf('reading-node-process.js'),
-      execArgv: ['--import', new URL('slow-io.js', import.meta.url).href],
+      execArgv: ['--import', SLOW_IO],
+      env: { ...process.env, QUORUMLITE_THREAD_OPTIONS: `--import ${SLOW_IO}` },
       args: ['--checkout', checkout, ...(readLeases ? [] : ['--no-read-leases'])],
     }))
     const { addresses, secretFile: file } = processes
@@ -120,3 +121,5 @@ export class ReadingCluster implements AsyncDisposable {
     await this.processes[Symbol.asyncDispose]()
   }
 }
+
+const SLOW_IO = new URL('slow-io.js', import.meta.url).href

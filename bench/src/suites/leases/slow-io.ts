@@ -1,10 +1,8 @@
 // Makes the disk or the network of one process slower. The module is preloaded into all threads,
 // which share its settings and its counter.
 
-import fs from 'node:fs'
-import { syncBuiltinESMExports } from 'node:module'
 import { Socket } from 'node:net'
-import { getEnvironmentData, isMainThread, setEnvironmentData } from 'node:worker_threads'
+import { getEnvironmentData, isMainThread, setEnvironmentData, Worker } from 'node:worker_threads'
 
 export type SlowPart = 'disk' | 'link'
 
@@ -30,13 +28,18 @@ function delay(work: () => void): void {
   setTimeout(work, DELAY_MS)
 }
 
-// The journal appends to the log with `fs.write`. LevelDB does not call Node, and keeps its speed.
-const { write } = fs
-fs.write = Object.assign((...args: Parameters<typeof write>) => {
-  if (shared[SLOTS.disk]) delay(() => write(...args))
-  else write(...args)
-}, write)
-syncBuiltinESMExports()
+// The journal sends each write to a thread, as an array that begins with a file descriptor. LevelDB
+// does not call Node, and keeps its speed.
+const post = Reflect.get(Worker.prototype, 'postMessage') as (
+  this: Worker,
+  ...args: unknown[]
+) => void
+Worker.prototype.postMessage = function (this: Worker, ...args: unknown[]) {
+  const isWrite =
+    Array.isArray(args[0]) && typeof args[0][0] === 'number' && ArrayBuffer.isView(args[0][1])
+  if (isWrite && shared[SLOTS.disk]) delay(() => post.apply(this, args))
+  else post.apply(this, args)
+}
 
 /** The chunks that each socket has received and not yet passed on, in their order. */
 const delayed = new WeakMap<Socket, unknown[]>()
