@@ -196,7 +196,7 @@ describe('limits', () => {
     })
     const other = await open()
     expect(await client.codeOf(chunk(1, 0, 9_000))).toBe('done')
-    expect(await client.codeOf(chunk(1, 9_000, 2_000))).toBe('UNSUPPORTED_DATABASE_FILE')
+    expect(await client.codeOf(chunk(1, 9_000, 2_000))).toBe('TRANSACTION_TOO_LARGE')
     expect(await client.codeOf(chunk(1, 5_000, 10))).toBe('INVALID_ARGUMENT')
     expect(await other.codeOf(chunk(1, 0, 7_000))).toBe('TOO_MANY_REQUESTS')
     expect(await client.codeOf(chunk(1, 0, 0))).toBe('done')

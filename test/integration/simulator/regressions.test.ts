@@ -17,6 +17,8 @@ test.each([
   ['full', [612_290_064]],
   // A lost majority was not reported: after a join, in a joint configuration, and by a learner.
   ['formation', [2081250814, 2081251257, 2081251454]],
+  // A stopping voter kept its vote: the leader did not know of a new member, or of other stops, yet.
+  ['deployment', [612_080_848, 612_080_932, 612_080_940]],
   // `status` reported no leader and no conflict if it had connected to a node that was joining.
   ['recovery', [500_542, 500_772, 500_829, 501_136]],
   // A recovered node without writes gave way to one old node, and ended another that knew no leader.

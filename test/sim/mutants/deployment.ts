@@ -9,8 +9,8 @@ export const DEPLOYMENT_MUTANTS: readonly Mutant[] = [
     ],
     'a leader stops without handing over its own vote': [
       'node/src/lifecycle/graceful-stop.ts',
-      'leader !== nodeId || !leadership.transfers.hasStayingSuccessor',
-      'leader !== nodeId || nodeId > 0',
+      'leader === nodeId && leadership.transfers.hasStayingSuccessor',
+      'leader === nodeId && nodeId < 0',
     ],
     'a node with joinOnly founds a cluster': [
       'node/src/formation/formation-plan.ts',

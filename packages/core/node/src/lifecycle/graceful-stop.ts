@@ -1,7 +1,14 @@
 // What a node does before an orderly stop.
 
 import { sleep } from '@quorumlite/runtime'
-import { encodeRaftFrame, errorToFailure, failureToError, QuorumliteError } from '@quorumlite/wire'
+import {
+  encodeRaftFrame,
+  errorToFailure,
+  failureToError,
+  fixedRoleOf,
+  type Member,
+  QuorumliteError,
+} from '@quorumlite/wire'
 import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { notLeader } from '../replica/raft/not-leader.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
@@ -12,6 +19,8 @@ import type { StreamListener } from '../server/stream-listener.ts'
 const POLL_MS = 10
 const RETRY_MS = 100
 const RETRY_SOON_MS = 20
+/** For this long, a voter that sees a member for its vote repeats its request to the leader. */
+const INSIST_MS = 2_000
 /**
  * A former leader keeps running for this time while its successor begins. It redirects clients, and
  * counts towards the majority of the first commits. If both nodes share a machine, its shutdown
@@ -98,25 +107,44 @@ async function handOverVote(
     const members = state.members.all().map((member) => member.nodeId)
     if (clock.nowMs() >= deadlineMs || stalls.stall || membership.spare.isActive) return false
     if (members.every((id) => voters.includes(id))) return false
-    const staysOne = [...network.peerNodeIds].some(
-      (id) => network.isConnected(id) && !messages.isStopping(id),
-    )
-    return staysOne && (raft.leader !== 0 || leadership.transfers.reachesMajority())
+    // A member that has just joined may be connected to the leader only.
+    if (members.every((id) => messages.isStopping(id))) return false
+    return network.isConnected(raft.leader) || leadership.transfers.reachesMajority()
   }
+  const couldLendVote = (): boolean => {
+    const { voters } = state.confState
+    const couldVote = (member: Member): boolean =>
+      !voters.includes(member.nodeId) &&
+      !fixedRoleOf(member) &&
+      network.isConnected(member.nodeId) &&
+      !messages.isStopping(member.nodeId)
+    return voters.includes(nodeId) && state.members.all().some(couldVote)
+  }
+  let insistUntilMs: number | undefined
   while (isUseful()) {
     const { leader } = raft
-    let outcome: 'done' | 'failed' | undefined
+    let outcome: 'done' | 'failed' | 'unsupported' | undefined
     askToHandOver(replica, network).then(
       () => (outcome = 'done'),
-      (error: QuorumliteError) => (outcome = error.code === 'UPGRADE_REQUIRED' ? 'done' : 'failed'),
+      ({ code }: QuorumliteError) =>
+        (outcome = code === 'UPGRADE_REQUIRED' ? 'unsupported' : 'failed'),
     )
     // A leader that is frozen does not answer, so the next one is asked as soon as it is known.
     const isOver = (): boolean => outcome !== undefined || raft.leader !== leader || !isUseful()
     while (!isOver()) await sleep(clock, POLL_MS)
-    if (outcome !== 'done') await sleep(clock, RETRY_SOON_MS)
-    // A leader cannot give up its own vote. Its successor does that in the next round.
-    else if (leader !== nodeId || !leadership.transfers.hasStayingSuccessor) return
-    else await leadership.transfers.resign(Math.max(deadlineMs - clock.nowMs(), 0))
+    if (outcome === 'unsupported') return
+    if (outcome === 'done' && leader === nodeId && leadership.transfers.hasStayingSuccessor) {
+      // A leader cannot give up its own vote. Its successor does that in the next round.
+      await leadership.transfers.resign(Math.max(deadlineMs - clock.nowMs(), 0))
+      continue
+    }
+    if (outcome === 'done') {
+      // The answer may be outdated: other voters have begun to stop since, or the leader was not yet
+      // connected to a new member. So this node asks again, unless the leader keeps disagreeing.
+      insistUntilMs ??= clock.nowMs() + INSIST_MS
+      if (!couldLendVote() || clock.nowMs() >= insistUntilMs) return
+    }
+    await sleep(clock, RETRY_SOON_MS)
   }
 }
 

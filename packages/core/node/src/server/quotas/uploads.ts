@@ -151,9 +151,9 @@ export class Uploads {
     }
     const { importBytesMax } = this.#limits
     if (upload.bytes + data.length > importBytesMax) {
-      const message = `the upload is larger than ${importBytesMax} bytes`
-      const hint = 'Send less at once.'
-      throw limitExceeded('UNSUPPORTED_DATABASE_FILE', 'importBytesMax', message, { hint })
+      const message = `the write is larger than ${importBytesMax} bytes`
+      const hint = 'Send less at once. The default of this limit rises with the memory of the node.'
+      throw limitExceeded('TRANSACTION_TOO_LARGE', 'importBytesMax', message, { hint })
     }
     if (data.length === 0) return undefined
     this.#memory.append(upload, data)
