@@ -117,3 +117,16 @@ test.each([
 ])('--limit %s is refused', (setting, message) => {
   expect(() => parseLimit(setting)).toThrow(message)
 })
+
+test('a small container on a large machine gets few threads and small buffers', () => {
+  const inContainer = (mib: number) =>
+    resolveNodeOptions({ dataDir: 'data' }, 'host', 64, mib * 2 ** 20)
+  expect(inContainer(512)).toMatchObject({
+    readerThreads: 1,
+    limits: { memoryBytesMax: 128 << 20, readerThreadsReserve: 0, requestBytesMax: 16 << 20 },
+  })
+  expect(inContainer(2048)).toMatchObject({
+    readerThreads: 4,
+    limits: { readerThreadsReserve: 1, requestBytesMax: 32 << 20 },
+  })
+})

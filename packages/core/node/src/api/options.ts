@@ -88,9 +88,9 @@ export interface NodeOptions extends AddressOptions {
   /**
    * The maximum number of threads for the long queries of one client in one database.
    * `limits.experimental.readerThreadsReserve` adds threads for other clients and databases. Each
-   * thread is started when it is needed. Default: one less than the number of cores, but at least 1
-   * and at most 16. With 0, long queries run in time slices between the writes, limited by
-   * `limits.statementTimeLimitMs`.
+   * thread is started when it is needed. Default: one less than the number of cores, but at least 1,
+   * and at most 16 or one for each 512 MiB of the container's memory. With 0, long queries run in
+   * time slices between the writes, limited by `limits.statementTimeLimitMs`.
    */
   readonly readerThreads?: number
   /**
@@ -185,6 +185,7 @@ export const KEY_FILE = 'node.key'
 export const FIRST_KEY_GENERATION = 1
 
 const READER_THREADS_MAX = 16
+const BYTES_PER_READER_THREAD = 512 * 2 ** 20
 const FAILURE_DOMAIN_LENGTH_MAX = 128
 const INTERVAL_RULE = rule.integer(1, 3_600_000)
 
@@ -258,7 +259,7 @@ export function resolveNodeOptions(
     secret: options.secret,
     joinToken: options.joinToken,
     keyGeneration: options.keyGeneration ?? FIRST_KEY_GENERATION,
-    readerThreads: options.readerThreads ?? Math.min(Math.max(cores - 1, 1), READER_THREADS_MAX),
+    readerThreads: options.readerThreads ?? defaultReaderThreads(cores, machineBytes),
     readLeases: options.readLeases ?? true,
     timing: resolveTiming(options.timing),
     limits: resolveNodeLimits(
@@ -268,6 +269,12 @@ export function resolveNodeOptions(
     metrics,
     pipeline: true,
   }
+}
+
+/** A small container on a large machine sees all its cores, so the memory bounds the threads too. */
+function defaultReaderThreads(cores: number, machineBytes: number): number {
+  const threads = Math.min(cores - 1, Math.floor(machineBytes / BYTES_PER_READER_THREAD))
+  return Math.min(Math.max(threads, 1), READER_THREADS_MAX)
 }
 
 /** @throws OptionError if the intervals do not fit together */

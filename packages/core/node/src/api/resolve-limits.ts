@@ -36,6 +36,11 @@ const FIXED_BYTES = 192 * MIB
  * limits that follow from it, and take about as much again.
  */
 const AVAILABLE_RATIO = 0.4
+/**
+ * If the default of `memoryBytesMax` is below this, the usual threads and buffers do not fit beside
+ * it. Room has to stay for V8, which briefly takes up to 100 MiB when it optimizes SQLite's code.
+ */
+const TIGHT_MEMORY_BYTES = 256 * MIB
 /** With less memory, even the lowest defaults would let one query get the process killed. */
 const MACHINE_BYTES_MIN = 256 * MIB
 
@@ -60,6 +65,11 @@ export function resolveNodeLimits(
   if (stable.memoryBytesMax === undefined) {
     values['memoryBytesMax'] = defaultMemoryBytes(machineBytes, stable.pageMemoryBytes)
     values['pageMemoryBytes'] ??= Math.min(machineShare, valueOf(STABLE_LIMITS.pageMemoryBytes[0]))
+    if (values['memoryBytesMax'] < TIGHT_MEMORY_BYTES) {
+      values['readerThreadsReserve'] ??= 0
+      for (const name of ['requestBytesMax', 'unreadBytesMax', 'storedResultBytesMax'])
+        values[name] ??= Math.max(values['memoryBytesMax'] / 8, 8 * MIB)
+    }
   }
   for (const [name, [byDefault]] of Object.entries({ ...STABLE_LIMITS, ...EXPERIMENTAL_LIMITS })) {
     values[name] ??= valueOf(byDefault)
