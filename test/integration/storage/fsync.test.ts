@@ -38,8 +38,8 @@ test.skipIf(!traceable)(
         expect(syncs() - before).toBeGreaterThanOrEqual(QUORUM)
       }
       for (const trace of traces()) {
-        expect(trace).toMatch(/openat\(.*\.journal", O_RDWR\|O_DSYNC/)
-        expect(trace).not.toMatch(/openat\(.*\.journal", O_RDWR\|O_CLOEXEC/)
+        expect(trace).toMatch(/openat\(.*\.journal", O_WRONLY\|O_DSYNC/)
+        expect(trace).not.toMatch(/openat\(.*\.journal", O_(RDWR|WRONLY)\|O_CLOEXEC/)
       }
     } finally {
       rmSync(directory, { recursive: true, force: true })
