@@ -1,7 +1,7 @@
 // Runs before each test file.
 
 import fc from 'fast-check'
-import { afterAll, afterEach, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, vi } from 'vitest'
 // A module of its own is loaded once in a process, whereas this file runs again for each test file.
 import './fast-byte-equality.ts'
 import { SEED } from './seed.ts'
@@ -26,7 +26,7 @@ const throwListenerWarning = (): void => {
   const [first] = listenerWarnings.splice(0)
   if (first) throw new Error(`${first.name}: ${first.message}\n${first.stack}`)
 }
-process.on('warning', onWarning)
+beforeAll(() => void process.on('warning', onWarning))
 afterEach(throwListenerWarning)
 afterAll(() => {
   // Several test files may share this process.

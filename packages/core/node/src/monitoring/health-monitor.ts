@@ -89,7 +89,7 @@ export class HealthMonitor {
   #set(health: NodeHealth): void {
     this.#health = health
     for (const check of this.#waiters) check()
-    if (health.live && !health.ready) {
+    if (health.live && !health.ready && !this.#isStopping) {
       const delayMs = this.#onWaiting ? REPORT_DELAY_MS : WARNING_DELAY_MS
       this.#reportTimer ??= this.#clock.setTimer(delayMs, () => {
         this.#reportTimer = undefined
