@@ -23,8 +23,8 @@ export const DEPLOYMENT_MUTANTS: readonly Mutant[] = [
       'next.holdsVoteOf : 0',
     ],
   }),
-  ...mutantsOfTests('test/integration/lifecycle/hosting.test.ts', {
-    'the lock holds after the service has read all files of its directory': {
+  ...mutantsOfTests('test/unit/storage/directory-lock.test.ts', {
+    'is locked without the help of LevelDB': {
       "only LevelDB's lock guards the storage": [
         'storage/src/directory-lock.ts',
         "if (socket === 'taken') throw locked(location, new Error('its socket is in use'))",
