@@ -139,7 +139,7 @@ export class Journal {
     if (this.#closed) throw closed()
     const number = this.#lastRecord + 1
     const levelWrite = this.#sequencer.lastNumber
-    const bytes = encodeRecord({ ...fields, number, levelWrite })
+    const bytes = encodeRecord({ number, levelWrite, ...fields })
     try {
       const writer = await this.#writerFor(bytes.length)
       // A write to LevelDB may have failed meanwhile, perhaps that of the directory row that names

@@ -101,8 +101,8 @@ export class CommitProposer {
     )
     const hasPages = isFragmented || pages.length > 0
     const commit: CommitEntry = {
-      ...answers[0]!,
       others: answers.slice(1),
+      ...answers[0]!,
       database,
       term,
       baseSequence: draft?.baseSequence ?? epochs.nextBase(database, hasPages),
