@@ -19,6 +19,8 @@ export interface Arguments {
   readonly days: number
   /** The directory of another build to compare with. */
   readonly base: string | undefined
+  /** The round trip between all processes, or 0 for that of loopback. */
+  readonly roundTripMs: number
   readonly only: string | undefined
   readonly json: string | undefined
   readonly svg: string | undefined
@@ -29,6 +31,7 @@ const SECONDS_MAX = 3600
 const REPEATS_MAX = 100
 const DATABASE_MIB_MAX = 65_536
 const DAYS_MAX = 365
+const ROUND_TRIP_MS_MAX = 200
 
 export function helpText(suites: readonly Suite[]): string {
   const list = suites.map(({ name, summary }) => `  ${name.padEnd(15)}${summary}`).join('\n')
@@ -46,6 +49,7 @@ ${list}
   --mib N       size of the database for join, rejoin, space, large, large-faults, archive, fleet and hostile (default: 1024)
   --days N      age of the archive for archive-age (default: 30.5, of which 30 are kept)
   --base DIR    another checkout for compare, http, feed, leases, peers, restart and freeze. Run 'npm ci && npm run build' in it first
+  --round-trip MS  delays all packets, as if the machines were that far apart; 1 is like the zones of a region. Needs Linux, root, cc and iproute2
   --only TEXT   only measurements whose name contains this text, like 'callers=64 '; or one of 'A|B'
   --json FILE   writes machine, versions and results to this file, too
   --svg FILE    draws the ratios of peers into this file
@@ -87,6 +91,7 @@ export function parseArguments(
     databaseMib: whole('--mib', values.mib, DATABASE_MIB_MAX),
     days: positive('--days', values.days, DAYS_MAX),
     base: values.base,
+    roundTripMs: notNegative('--round-trip', values['round-trip'], ROUND_TRIP_MS_MAX),
     only: values.only,
     json: values.json,
     svg: values.svg,
@@ -100,6 +105,7 @@ interface Values {
   readonly mib: string
   readonly days: string
   readonly base?: string | undefined
+  readonly 'round-trip': string
   readonly only?: string | undefined
   readonly json?: string | undefined
   readonly svg?: string | undefined
@@ -118,6 +124,7 @@ function parse(args: readonly string[]): { values: Values; positionals: string[]
         mib: { type: 'string', default: '1024' },
         days: { type: 'string', default: '30.5' },
         base: { type: 'string' },
+        'round-trip': { type: 'string', default: '0' },
         only: { type: 'string' },
         json: { type: 'string' },
         svg: { type: 'string' },

@@ -9,6 +9,7 @@ import { removeLeftoversAtExit } from './leftovers.ts'
 import { describeMachine, measureSyncFloor } from './machine.ts'
 import { createProgressLine } from './progress.ts'
 import { formatTable, writeReport } from './report.ts'
+import { HAS_ROUND_TRIP, runWithRoundTrip } from './round-trip.ts'
 import type { Suite } from './suite.ts'
 import { backup } from './suites/backup.ts'
 import { access } from './suites/access.ts'
@@ -94,6 +95,11 @@ process.exitCode = await main(process.argv.slice(2))
 async function main(args: readonly string[]): Promise<number> {
   try {
     const parsed = parseArguments(args, SUITES)
+    if (parsed && !HAS_ROUND_TRIP) {
+      await parsed.suite.install?.({ selects: matcherOf(parsed.only), progress: progress.show })
+      progress.clear()
+      if (parsed.roundTripMs > 0) return await runWithRoundTrip(parsed.roundTripMs)
+    }
     if (parsed) await run(parsed)
     else console.log(helpText(SUITES))
     return 0
@@ -122,8 +128,8 @@ async function run({ suite, only, json, ...settings }: Arguments): Promise<void>
   )
   const offered = new Set<string>()
   const remarks: string[] = []
-  const matches = (name: string): boolean =>
-    only === undefined || only.split('|').some((text) => name.includes(text))
+  if (settings.roundTripMs > 0) remarks.push(`The round trip was ${settings.roundTripMs} ms.`)
+  const matches = matcherOf(only)
   const results = await suite.run({
     ...settings,
     selects: (name) => {
@@ -154,6 +160,10 @@ async function run({ suite, only, json, ...settings }: Arguments): Promise<void>
     remarks,
     results,
   })
+}
+
+function matcherOf(only: string | undefined): (name: string) => boolean {
+  return (name) => only === undefined || only.split('|').some((text) => name.includes(text))
 }
 
 async function productVersions(): Promise<Record<string, string>> {

@@ -31,6 +31,8 @@ export interface SuiteOptions {
   readonly days: number
   /** The directory of another build to compare with. */
   readonly base: string | undefined
+  /** The round trip between all processes, or 0 for that of loopback. */
+  readonly roundTripMs: number
   /** Whether `--only` selects this measurement. A suite asks before each one. */
   readonly selects: (name: string) => boolean
   /** Shows what is running now. */
@@ -48,6 +50,8 @@ export interface Suite {
   readonly summary: string
   /** For a suite with so many measurements that the usual durations would take too long. */
   readonly defaults?: Pick<SuiteOptions, 'seconds' | 'warmUpSeconds'>
+  /** Installs what the selected measurements need. With `--round-trip`, `run` has no network. */
+  readonly install?: (options: Pick<SuiteOptions, 'selects' | 'progress'>) => Promise<void>
   /** Measures, and returns the median repeat of each measurement. */
   readonly run: (options: SuiteOptions) => Promise<readonly Result[]>
 }

@@ -11,10 +11,8 @@ import type { Service } from './service.ts'
 export interface Contestant {
   readonly name: string
   readonly servers: Servers
-  /** The process of its clients. */
-  readonly service: Service
-  /** Whether it runs the loads for `concurrent` with that option. */
-  readonly concurrent: boolean
+  /** Returns one of the processes for clients, which is started at the first call. */
+  readonly service: (index: number) => Service
 }
 
 interface Options extends Pick<SuiteOptions, 'seconds' | 'warmUpSeconds' | 'repeats' | 'progress'> {
@@ -30,6 +28,8 @@ const NATIVE_WARM_UP_SHARE = 1 / 4
 const IDLE_WARM_UPS = 10
 /** Longer than other slices, to include the work that idle servers do only now and then. */
 const IDLE_SLICES = 4
+/** A caller begins its first call in any slice, and no second one in a slice as short as this. */
+const ONE_CALL_SECONDS = 0.01
 /** Elections are random, and vary more than rates. */
 const FREEZES_PER_REPEAT = 2
 /** Followers measure the leader's heartbeats meanwhile. */
@@ -48,6 +48,8 @@ export function measureLoad(
 
 interface Run extends Contestant {
   readonly table: string
+  /** The processes in which the callers run. */
+  readonly services: readonly Service[]
 }
 
 let tableCount = 0
@@ -63,27 +65,34 @@ async function start(
     const { servers } = contestant
     const table = `t${++tableCount}`
     const role = 'embedded' in load && load.embedded
-    const embedding = role ? await servers.processOf?.(role) : undefined
-    const service = embedding ?? contestant.service
-    await service.call('start', {
-      table,
-      load: load.name,
-      target: embedding ? { kind: 'embedded' } : await servers.target(),
-      concurrent: 'concurrent' in load && contestant.concurrent,
-    })
-    return { ...contestant, service, table }
+    const embedding = role ? await servers.processesOf?.(role) : undefined
+    const count = role === 'all' ? 3 : 1
+    const services = embedding ?? Array.from({ length: count }, (_, i) => contestant.service(i))
+    for (const [index, service] of services.entries())
+      await service.call('start', {
+        table,
+        load: load.name,
+        target: embedding ? { kind: 'embedded' } : await servers.target(),
+        concurrent: 'concurrent' in load && contestant.name !== 'default mode',
+        contestant: contestant.name,
+        share: { index, count },
+      })
+    return { ...contestant, services, table }
   })
-  await forAll(runs, ({ servers, service, table }) => {
-    const share = servers.isJavaScript ? 1 : NATIVE_WARM_UP_SHARE
+  if ('isFirst' in load) return runs
+  await forAll(runs, ({ servers, services, table }) => {
+    const share = servers.isJavaScript || 'usesOrm' in load ? 1 : NATIVE_WARM_UP_SHARE
     const seconds = warmUpSeconds * share * (isCold ? COLD_WARM_UPS : 1)
-    return service.call('run', { table, seconds, isWarmUp: true })
+    return Promise.all(services.map((each) => each.call('run', { table, seconds, isWarmUp: true })))
   })
   return runs
 }
 
 /** Verifies the tables, and closes the clients. */
 async function finish(runs: readonly Run[]): Promise<void> {
-  await forAll(runs, ({ service, table }) => service.call('finish', { table }))
+  await forAll(runs, ({ services, table }) =>
+    Promise.all(services.map((service) => service.call('finish', { table }))),
+  )
 }
 
 async function measureRate(
@@ -91,12 +100,18 @@ async function measureRate(
   contestants: readonly Contestant[],
   options: Options,
 ): Promise<Sample[][]> {
-  const { seconds } = options
   const runs = await start(load, contestants, options)
-  const samples = await inRounds(load, runs, options, async ({ servers, service, table }) => {
-    const cpuSeconds = startCpuTimer(() => [...servers.pids(), service.pid])
-    const { operations, opsPerSecond } = await service.call('run', { table, seconds })
-    return { value: opsPerSecond, cpuSecondsPerOp: cpuSeconds() / operations }
+  const rounds = load.isFirst ? { ...options, repeats: 1, seconds: ONE_CALL_SECONDS } : options
+  const { seconds } = rounds
+  const samples = await inRounds(load, runs, rounds, async ({ servers, services, table }) => {
+    const cpuSeconds = startCpuTimer(() => [
+      ...new Set([...servers.pids(), ...services.map(({ pid }) => pid)]),
+    ])
+    const slices = await Promise.all(services.map((each) => each.call('run', { table, seconds })))
+    const operations = slices.reduce((sum, slice) => sum + slice.operations, 0)
+    // The callers of all processes begin together, and the last to end decides the duration.
+    const tookSeconds = Math.max(...slices.map((slice) => slice.seconds))
+    return { value: operations / tookSeconds, cpuSecondsPerOp: cpuSeconds() / operations }
   })
   await finish(runs)
   return samples

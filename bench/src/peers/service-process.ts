@@ -11,6 +11,9 @@ import { LOADS } from './loads/loads.ts'
 import type { Workload } from './loads/workload.ts'
 import { CALL_TIMEOUT_MS, type Command, type Commands, type Reply, type Target } from './service.ts'
 
+/** The connections to PostgreSQL of each of several processes. This is the default of `pg`. */
+const SHARED_POOL_SIZE = 10
+
 let embedded: Quorumlite | undefined
 /** By the name of their table. */
 const running = new Map<string, { workload: Workload; clients: KeyValueClient[] }>()
@@ -22,15 +25,15 @@ const commands: Commands = {
     return embedded.node.nodeId
   },
 
-  async start({ load, target, table, concurrent }) {
+  async start({ load, target, ...context }) {
     const clients: KeyValueClient[] = []
     const connect = async (): Promise<KeyValueClient> => {
-      const client = await connectTo(target)
+      const client = await connectTo(target, context.share.count)
       clients.push(client)
       return client
     }
     const workload = LOADS.find(({ name }) => name === load)!.workload!
-    running.set(table, { workload: await workload({ table, connect, concurrent }), clients })
+    running.set(context.table, { workload: await workload({ ...context, connect }), clients })
   },
 
   async run({ table, seconds, isWarmUp }) {
@@ -41,10 +44,7 @@ const commands: Commands = {
       measureCalls(callers, seconds),
       measureCalls(background, seconds),
     ])
-    return {
-      operations: operations * operationsPerCall,
-      opsPerSecond: opsPerSecond * operationsPerCall,
-    }
+    return { operations: operations * operationsPerCall, seconds: operations / opsPerSecond }
   },
 
   async finish({ table }) {
@@ -69,10 +69,13 @@ process.on('message', async ({ id, name, argument }: Command) => {
 process.once('disconnect', () => process.exit())
 
 /** The clients of peers are imported on demand, so that they do not count as memory of a node. */
-async function connectTo(target: Target): Promise<KeyValueClient> {
+async function connectTo(target: Target, processCount: number): Promise<KeyValueClient> {
   switch (target.kind) {
     case 'PostgreSQL':
-      return new (await import('./clients/postgres-client.ts')).PostgresClient(target.url)
+      return new (await import('./clients/postgres-client.ts')).PostgresClient(
+        target.url,
+        processCount > 1 ? SHARED_POOL_SIZE : undefined,
+      )
     case 'etcd':
       return new (await import('./clients/etcd-client.ts')).EtcdClient(target.origin)
     case 'embedded':

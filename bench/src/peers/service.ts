@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import type { ConnectOptions, OpenOptions } from 'quorumlite'
 import { endWithUs } from '../leftovers.ts'
 import { NODE_FLAGS } from '../load/load.ts'
+import type { WorkloadContext } from './loads/workload.ts'
 
 /** A slow call is a result, not an error. */
 export const CALL_TIMEOUT_MS = 60_000
@@ -18,19 +19,16 @@ export type Target =
 
 export interface Slice {
   readonly operations: number
-  readonly opsPerSecond: number
+  readonly seconds: number
 }
 
 export interface Commands {
   /** Opens a node, and returns its id. */
   embed(argument: { checkout: string; options: OpenOptions }): Promise<number>
   /** Creates the tables and clients of a load. */
-  start(argument: {
-    table: string
-    load: string
-    target: Target
-    concurrent: boolean
-  }): Promise<void>
+  start(
+    argument: { load: string; target: Target } & Omit<WorkloadContext, 'connect'>,
+  ): Promise<void>
   run(argument: { table: string; seconds: number; isWarmUp?: true }): Promise<Slice>
   /** Verifies the tables, and closes the clients. */
   finish(argument: { table: string }): Promise<void>

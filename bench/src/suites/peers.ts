@@ -5,7 +5,8 @@ import { importProduct } from '../cluster/base-build.ts'
 import { describeMachine } from '../machine.ts'
 import { drawChart } from '../peers/chart.ts'
 import { compareSamples, meetsBar, toResult, type Comparison } from '../peers/comparison.ts'
-import { LOADS, type Load, type Rival } from '../peers/loads/loads.ts'
+import { LOADS, type Load, type Rival, withBarsFor } from '../peers/loads/loads.ts'
+import { installOrms } from '../peers/loads/orms.ts'
 import { measureLoad, type Contestant } from '../peers/measure-load.ts'
 import { startEtcd } from '../peers/servers/etcd-servers.ts'
 import { Owner } from '../peers/servers/owner.ts'
@@ -22,8 +23,13 @@ export const peers: Suite = {
   name: 'peers',
   summary: 'all kinds of load beside PostgreSQL and etcd, which it starts; and beside --base',
   defaults: { seconds: 1, warmUpSeconds: 3 },
+  async install({ selects, progress }) {
+    if (LOADS.some((load) => 'usesOrm' in load && selects(load.name))) await installOrms(progress)
+  },
   async run(options) {
-    const loads = LOADS.filter(({ name }) => options.selects(name))
+    const loads = LOADS.filter(({ name }) => options.selects(name)).map((load) =>
+      withBarsFor(load, options.roundTripMs),
+    )
     if (loads.length === 0) return []
     if (process.platform !== 'linux') throw new Error('peers needs Linux: it reads /proc')
     const versions = new Map<string, string>()
@@ -39,7 +45,7 @@ export const peers: Suite = {
     for (const [i, load] of loads.entries()) {
       const progress = (words: string): void =>
         options.progress(`[${i + 1}/${loads.length}] ${words}`)
-      const isCold = !loads.slice(0, i).some(({ workload }) => workload)
+      const isCold = !loads.slice(0, i).some((each) => each.workload && !('isFirst' in each))
       comparisons.push(...(await compare(load, contestants, { ...options, isCold, progress })))
     }
 
@@ -48,8 +54,10 @@ export const peers: Suite = {
     options.remark(`${verdicts.filter(Boolean).length} of ${verdicts.length} bars met. ${systems}.`)
     if (options.svg !== undefined) {
       const { cores, cpu, node } = describeMachine()
+      const { roundTripMs } = options
+      const distance = roundTripMs > 0 ? `${roundTripMs} ms apart` : 'on one machine'
       const notes = [
-        `${systems}: three servers each, on one machine. Two sync a write before its answer.`,
+        `${systems}: three servers each, ${distance}. Two sync a write before its answer.`,
         `${cores} × ${cpu}, Node ${node}. Medians of ${options.repeats} alternating slices.`,
       ]
       writeFileSync(options.svg, drawChart(comparisons, notes))
@@ -62,7 +70,7 @@ type Contestants = ReadonlyMap<Rival | 'quorumlite', Contestant>
 
 function rivalsOf({ bars }: Load, { base }: SuiteOptions): Rival[] {
   const others = (Object.keys(bars) as Rival[]).filter((rival) => rival !== 'base')
-  return base === undefined ? others : [...others, 'base']
+  return base === undefined || bars.base === false ? others : [...others, 'base']
 }
 
 async function startContestants(
@@ -78,9 +86,9 @@ async function startContestants(
   const contestants = new Map<Rival | 'quorumlite', Contestant>()
   const add = async (name: Rival | 'quorumlite', start: () => Promise<Servers>): Promise<void> => {
     progress(`starting ${name}`)
-    const service = owner.use(new Service())
-    const servers = await start()
-    contestants.set(name, { name, servers, service, concurrent: true })
+    const services: Service[] = []
+    const service = (index: number): Service => (services[index] ??= owner.use(new Service()))
+    contestants.set(name, { name, servers: await start(), service })
   }
   if (postgres) await add('PostgreSQL', () => startPostgres(postgres, owner, addVersion))
   if (etcd) await add('etcd', () => startEtcd(etcd, owner, addVersion))
@@ -89,8 +97,9 @@ async function startContestants(
     add('quorumlite', () => startQuorumlite(THIS_CHECKOUT, owner)),
     base !== undefined && add('base', () => startQuorumlite(resolve(base), owner)),
   ])
-  const name = 'default mode'
-  return contestants.set(name, { ...contestants.get('quorumlite')!, name, concurrent: false })
+  for (const name of ['default mode', 'no transaction'] as const)
+    contestants.set(name, { ...contestants.get('quorumlite')!, name })
+  return contestants
 }
 
 async function compare(

@@ -8,6 +8,7 @@ import { QuorumliteClient } from '../../../bench/src/peers/clients/quorumlite-cl
 import { compareSamples, toResult, type Comparison } from '../../../bench/src/peers/comparison.ts'
 import { inserts, pointReads } from '../../../bench/src/peers/loads/key-value.ts'
 import { LOADS, type Rival } from '../../../bench/src/peers/loads/loads.ts'
+import { hotRow, save } from '../../../bench/src/peers/loads/save.ts'
 import { insertsBeside, transactions } from '../../../bench/src/peers/loads/transactions.ts'
 import { webRequests } from '../../../bench/src/peers/loads/web-requests.ts'
 import type { StartWorkload, Workload } from '../../../bench/src/peers/loads/workload.ts'
@@ -47,10 +48,14 @@ describe('a load fails if the database is wrong:', () => {
       'DELETE FROM t_history',
       'count(*) of history is 2 instead of 4',
     ],
+    ['a lost item', save({ callers: 2 }), 'DELETE FROM t_item', 'their items is 6 instead of 12'],
+    ['a lost increment', hotRow(2), 'UPDATE t SET n=1 WHERE id=0', 'counter is 3 instead of 4'],
   ])('%s', async (_, start, damage, message) => {
     await using db = await createTestDatabase()
     const connect = async (): Promise<QuorumliteClient> => new QuorumliteClient(db)
-    const workload = await start({ table: 't', connect, concurrent: false })
+    const share = { index: 0, count: 1 }
+    const contestant = 'quorumlite'
+    const workload = await start({ table: 't', connect, concurrent: false, contestant, share })
     await run(workload)
     await db.execute(damage)
     await expect(run(workload)).rejects.toThrow(message)

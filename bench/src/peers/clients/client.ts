@@ -18,6 +18,10 @@ export type KeyAndValue = readonly [key: number, value: Uint8Array]
 
 export abstract class SqlClient implements KeyValueClient {
   protected abstract readonly blobType: string
+  /** The definition of a column whose values the database generates, as an ORM declares it. */
+  abstract readonly generatedKey: string
+  /** The clause with which a query keeps others from changing its rows. */
+  abstract readonly forUpdate: string
   abstract readonly execute: Execute
   /** Like `execute`, for statements that only read. */
   abstract readonly query: Execute

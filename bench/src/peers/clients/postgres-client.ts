@@ -7,13 +7,17 @@ const POOL_SIZE = 16
 /** A pool of the `pg` package. Its statements have no names, like those of Kysely and Drizzle. */
 export class PostgresClient extends SqlClient {
   protected readonly blobType = 'bytea'
+  readonly generatedKey = 'SERIAL PRIMARY KEY'
+  readonly forUpdate = ' FOR UPDATE'
+  readonly url: string
   readonly execute: Execute
   readonly query: Execute
   readonly #pool: Pool
 
-  constructor(url: string) {
+  constructor(url: string, poolSize: number = POOL_SIZE) {
     super()
-    this.#pool = new Pool({ connectionString: url, max: POOL_SIZE, idleTimeoutMillis: 0 })
+    this.url = url
+    this.#pool = new Pool({ connectionString: url, max: poolSize, idleTimeoutMillis: 0 })
     // The pool drops an idle connection that fails. The next statement reports the cause.
     this.#pool.on('error', () => undefined)
     this.execute = this.query = executeOn(this.#pool)

@@ -6,25 +6,27 @@ const CONCURRENT: TransactionOptions = { concurrent: true }
 /** A database of `connect()` or of `open()`, of this build or of another one. */
 export class QuorumliteClient extends SqlClient {
   protected readonly blobType = 'BLOB'
+  readonly generatedKey = 'INTEGER PRIMARY KEY AUTOINCREMENT'
+  readonly forUpdate = ''
   readonly execute: Execute
   readonly query: Execute
-  readonly #database: Database
+  readonly database: Database
   readonly #close: (() => Promise<void>) | undefined
 
   constructor(database: Database, close?: () => Promise<void>) {
     super()
-    this.#database = database
+    this.database = database
     this.#close = close
     this.execute = executeOn(database)
     this.query = (sql, params) => database.query(sql, params)
   }
 
   async insertMany(table: string, rows: readonly KeyAndValue[]): Promise<void> {
-    await this.#database.executeMany(`INSERT INTO ${table}(k,v) VALUES(?,?)`, rows)
+    await this.database.executeMany(`INSERT INTO ${table}(k,v) VALUES(?,?)`, rows)
   }
 
   transaction<T>(work: (execute: Execute) => Promise<T>, concurrent: boolean): Promise<T> {
-    return this.#database.transaction((tx) => work(executeOn(tx)), concurrent ? CONCURRENT : {})
+    return this.database.transaction((tx) => work(executeOn(tx)), concurrent ? CONCURRENT : {})
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -33,6 +33,17 @@ export function inserts({ callers, clients = 1, valueBytes }: InsertOptions): St
   }
 }
 
+/** One call makes `count` inserts, one after the other. */
+export function insertsInSequence(count: number): StartWorkload {
+  return async (context) => {
+    const workload = await inserts({ callers: 1 })(context)
+    const insertAll = async (): Promise<void> => {
+      for (let i = 0; i < count; i++) await workload.callers[0]!()
+    }
+    return { ...workload, callers: [insertAll], operationsPerCall: count }
+  }
+}
+
 export const bulkInserts: StartWorkload = async (context) => {
   const client = await connectSql(context)
   const rows = await Rows.create(client, context.table)

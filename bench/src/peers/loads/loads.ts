@@ -1,15 +1,21 @@
 // What `peers` measures, against whom, and the ratios that quorumlite has to reach.
 
-import { bulkInserts, inserts, largeResults, pointReads } from './key-value.ts'
+import type { Embedding } from '../servers/servers.ts'
+import { bulkInserts, inserts, insertsInSequence, largeResults, pointReads } from './key-value.ts'
+import { ORMS, saveThrough } from './orms.ts'
+import { hotRow, save, wrappedReads } from './save.ts'
 import { insertsBeside, transactions } from './transactions.ts'
 import { webRequests } from './web-requests.ts'
 import type { StartWorkload } from './workload.ts'
 
-/** `base` is the build of `--base`. `default mode` is this build without `concurrent`. */
-export type Rival = 'PostgreSQL' | 'etcd' | 'base' | 'default mode'
+/**
+ * `base` is the build of `--base`. `default mode` is this build without `concurrent`, and
+ * `no transaction` is this build without BEGIN and COMMIT.
+ */
+export type Rival = 'PostgreSQL' | 'etcd' | 'base' | 'default mode' | 'no transaction'
 
-/** For each rival the bar of the ratio, or null if it has none. `base` takes part in every load. */
-export type Bars = Readonly<Partial<Record<Rival, number | null>>>
+/** For each rival the bar of the ratio, or null if it has none. `base` takes part unless it has false. */
+export type Bars = Readonly<Partial<Record<Rival, number | null | false>>>
 
 /** A rate. Its ratios have to be at least the bars. */
 export interface RateLoad {
@@ -17,8 +23,13 @@ export interface RateLoad {
   readonly bars: Bars
   readonly workload: StartWorkload
   readonly concurrent?: true
-  /** The callers run in the process of this node, or in one that shares the directory of a follower. Those of PostgreSQL and etcd cannot. */
-  readonly embedded?: 'follower' | 'leader' | 'guest'
+  /** The callers run in processes of quorumlite. Those of other systems get as many of their own. */
+  readonly embedded?: Embedding
+  /** The bars are for `--round-trip` with this value. Default: 0. */
+  readonly roundTripMs?: number
+  /** One call is measured on fresh servers, without a warm-up. */
+  readonly isFirst?: true
+  readonly usesOrm?: true
 }
 
 /** A cost. Its ratios have to be at most the bars. */
@@ -35,13 +46,90 @@ export type Load = RateLoad | CostLoad
 
 const PAUSE_MS = 2
 
-/** In the order of the run: the first two need fresh servers, and large writes leave work behind. */
+/** Transactions without any option, between the zones of a region. `base` is meant to be 0.4.0. */
+const DISTANT_LOADS: readonly RateLoad[] = [
+  {
+    name: "save, 1 caller in a follower's process",
+    bars: { PostgreSQL: null, base: 1.4 },
+    workload: save({ callers: 1 }),
+    embedded: 'follower',
+  },
+  {
+    name: 'save, 3 callers',
+    bars: { PostgreSQL: 0.5 },
+    workload: save({ callers: 3 }),
+    embedded: 'all',
+  },
+  {
+    name: 'save, 15 callers',
+    bars: { PostgreSQL: 0.8, base: 5 },
+    workload: save({ callers: 15 }),
+    embedded: 'all',
+  },
+  {
+    name: 'save, 48 callers',
+    bars: { PostgreSQL: 1.4, base: 12 },
+    workload: save({ callers: 48 }),
+    embedded: 'all',
+  },
+  ...ORMS.map((orm): RateLoad => ({
+    name: `save through ${orm}, 48 callers`,
+    bars: { PostgreSQL: 0.7, base: false },
+    workload: saveThrough(orm, 48),
+    embedded: 'all',
+    usesOrm: true,
+  })),
+  {
+    name: 'save with pauses, 15 callers',
+    bars: { PostgreSQL: null, base: 0.9 },
+    workload: save({ callers: 15, pauseMs: PAUSE_MS }),
+    embedded: 'all',
+  },
+  {
+    name: 'save with a slow query, 15 callers',
+    bars: { PostgreSQL: null, base: 0.9 },
+    workload: save({ callers: 15, hasSlowQuery: true }),
+    embedded: 'all',
+  },
+  {
+    name: 'save from a remote client, 15 callers',
+    bars: { PostgreSQL: null, base: 0.9 },
+    workload: save({ callers: 15 }),
+  },
+  {
+    name: 'one counter, 48 callers',
+    bars: { PostgreSQL: 1 },
+    workload: hotRow(48),
+    embedded: 'all',
+  },
+  {
+    name: 'one counter, read beside the transaction, 48 callers',
+    bars: { base: 0.9 },
+    workload: hotRow(48, true),
+    embedded: 'all',
+  },
+  {
+    name: 'two queries between BEGIN and COMMIT',
+    bars: { 'no transaction': 0.5, base: false },
+    workload: wrappedReads,
+    embedded: 'follower',
+  },
+]
+
+/** In the order of the run: the first three need fresh servers, and large writes leave work behind. */
 export const LOADS: readonly Load[] = [
   {
     name: 'memory of fresh servers',
     bars: { PostgreSQL: null, etcd: null, base: 1 },
     cost: 'memory',
     unit: 'MiB',
+  },
+  {
+    name: "the first 1,000 inserts in a follower's process",
+    bars: { PostgreSQL: null },
+    workload: insertsInSequence(1_000),
+    embedded: 'follower',
+    isFirst: true,
   },
   // PostgreSQL does not replace a primary by itself.
   {
@@ -162,9 +250,17 @@ export const LOADS: readonly Load[] = [
     workload: transactions({ callers: 16, variant: 'hot row' }),
     concurrent: true,
   },
+  ...DISTANT_LOADS.map((load) => ({ ...load, roundTripMs: 1 })),
   {
     name: 'writes of 1 MB',
     bars: { PostgreSQL: 0.65, etcd: null },
     workload: inserts({ callers: 1, valueBytes: 1_000_000 }),
   },
 ]
+
+/** Returns the load without its bars if they are meant for another round trip. */
+export function withBarsFor(load: Load, roundTripMs: number): Load {
+  if (roundTripMs === (('roundTripMs' in load && load.roundTripMs) || 0)) return load
+  const bars = Object.entries(load.bars).map(([rival, bar]) => [rival, bar === false ? bar : null])
+  return { ...load, bars: Object.fromEntries(bars) as Bars }
+}

@@ -168,7 +168,7 @@ class Bank {
 }
 
 /** Pauses before each statement but the first. */
-function withPauses(execute: Execute, pauseMs: number | undefined): Execute {
+export function withPauses(execute: Execute, pauseMs: number | undefined): Execute {
   if (pauseMs === undefined) return execute
   let count = 0
   return async (sql, params) => {

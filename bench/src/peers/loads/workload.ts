@@ -7,6 +7,10 @@ export interface WorkloadContext {
   readonly connect: () => Promise<KeyValueClient>
   /** Whether transactions ask for `concurrent: true`. */
   readonly concurrent: boolean
+  /** 'quorumlite', or the name of a rival. */
+  readonly contestant: string
+  /** Which of the processes of the load this is. They start in order, so the first creates the tables. */
+  readonly share: { readonly index: number; readonly count: number }
 }
 
 /** The callers of a load, on tables that exist. */
@@ -29,6 +33,15 @@ export async function connectSql({ connect }: WorkloadContext): Promise<SqlClien
   const client = await connect()
   if (client instanceof SqlClient) return client
   throw new Error('this load needs SQL')
+}
+
+/** Returns the callers of this process, of `total` in all processes of the load. */
+export function ownCallers(
+  { share }: WorkloadContext,
+  total: number,
+  call: () => Promise<unknown>,
+): Workload['callers'] {
+  return Array.from({ length: total / share.count }, () => call)
 }
 
 export function expectEqual(what: string, found: number, expected: number): void {

@@ -38,14 +38,15 @@ export async function startQuorumlite(checkout: string, owner: Owner): Promise<S
     isJavaScript: true,
     pids: () => services.map(({ pid }) => pid),
     target: async () => ({ kind: 'remote', checkout, options }),
-    async processOf(role) {
+    async processesOf(role) {
+      if (role === 'all') return services
       const leader = await withClient(leaderOf)
       const follower = services.findIndex((service) => service !== leader)
-      if (role !== 'guest') return role === 'leader' ? leader : services[follower]!
+      if (role !== 'guest') return [role === 'leader' ? leader : services[follower]!]
       const guest = owner.use(new Service(NODE_FLAGS))
       // Release 0.4 cannot share a directory, so its second process has to connect.
       return embed(guest, follower).then(
-        () => guest,
+        () => [guest],
         (error: Error) => (error.message.includes('is in use') ? undefined : Promise.reject(error)),
       )
     },

@@ -1,5 +1,8 @@
 import type { Service, Target } from '../service.ts'
 
+/** In which processes of quorumlite callers run. A guest shares the directory of a follower. */
+export type Embedding = 'follower' | 'leader' | 'guest' | 'all'
+
 /** Three servers of one system on loopback. A write is answered when two of them have synced it. */
 export interface Servers {
   readonly isJavaScript: boolean
@@ -7,8 +10,8 @@ export interface Servers {
   pids(): number[]
   /** Where clients connect now. */
   target(): Promise<Target>
-  /** Only in quorumlite: the process of a node with this role. */
-  processOf?(role: 'follower' | 'leader' | 'guest'): Promise<Service | undefined>
+  /** Only in quorumlite: the process of a node with this role, or those of all nodes. */
+  processesOf?(role: Embedding): Promise<Service[] | undefined>
   /** Only in systems that replace a leader: freezes it, and returns the time until a write succeeds. */
   freezeLeader?(): Promise<number>
 }

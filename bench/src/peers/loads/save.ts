@@ -1,0 +1,156 @@
+// The transactions that applications send through an ORM, without any option.
+
+import { randomInt } from 'node:crypto'
+import { parseSql, SqlSession } from '@quorumlite/client/internal'
+import type { Execute, SqlClient } from '../clients/client.ts'
+import { QuorumliteClient } from '../clients/quorumlite-client.ts'
+import { withPauses } from './transactions.ts'
+import { connectSql, expectEqual, ownCallers, type StartWorkload } from './workload.ts'
+
+export const CUSTOMERS = 1_000
+/** Takes longer than a statement may take in the calling thread. */
+const SLOW_QUERY = `WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i+1 FROM n WHERE i<30000)
+  SELECT count(*) FROM n`
+
+export interface SaveOptions {
+  readonly callers: number
+  /** The time of the application between two statements. */
+  readonly pauseMs?: number
+  readonly hasSlowQuery?: true
+}
+
+/** A select, three inserts whose keys the database generates, and a select of the new row. */
+export function save({ callers, pauseMs, hasSlowQuery }: SaveOptions): StartWorkload {
+  return async (context) => {
+    const { table, share } = context
+    const client = await connectSql(context)
+    if (share.index === 0) await createOrderTables(client, table)
+    const run = async (execute: Execute): Promise<number> => {
+      const customer = randomInt(CUSTOMERS)
+      await execute(`SELECT * FROM ${table}_customer WHERE id=?`, [customer])
+      const [order] = await execute<{ id: number }>(
+        `INSERT INTO ${table}_order(customer,process) VALUES(?,?) RETURNING id`,
+        [customer, share.index],
+      )
+      if (hasSlowQuery) await execute(SLOW_QUERY)
+      for (const amount of [1, 2])
+        await execute(`INSERT INTO ${table}_item(parent,amount) VALUES(?,?) RETURNING id`, [
+          order!.id,
+          amount,
+        ])
+      const [saved] = await execute<{ id: number }>(`SELECT * FROM ${table}_order WHERE id=?`, [
+        order!.id,
+      ])
+      return saved!.id
+    }
+    const orders = new SavedOrders(client, table, share.index)
+    const call = async (): Promise<void> =>
+      orders.add(await client.transaction((execute) => run(withPauses(execute, pauseMs)), false))
+    return { callers: ownCallers(context, callers, call), verify: () => orders.verify() }
+  }
+}
+
+export async function createOrderTables(client: SqlClient, prefix: string): Promise<void> {
+  const { execute, generatedKey } = client
+  await execute(`CREATE TABLE ${prefix}_customer(id INTEGER PRIMARY KEY, name TEXT NOT NULL)`)
+  await execute(`INSERT INTO ${prefix}_customer
+    WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i+1 FROM n WHERE i<${CUSTOMERS - 1})
+    SELECT i, 'customer ' || i FROM n`)
+  await execute(`CREATE TABLE ${prefix}_order(
+    id ${generatedKey}, customer INTEGER NOT NULL, process INTEGER NOT NULL)`)
+  await execute(`CREATE TABLE ${prefix}_item(
+    id ${generatedKey}, parent INTEGER NOT NULL, amount INTEGER NOT NULL)`)
+}
+
+/** The orders that the callers of one process have saved, each with two items of amounts 1 and 2. */
+export class SavedOrders {
+  readonly #client: SqlClient
+  readonly #prefix: string
+  readonly #process: number
+  #count = 0
+  #idSum = 0
+
+  constructor(client: SqlClient, prefix: string, process: number) {
+    this.#client = client
+    this.#prefix = prefix
+    this.#process = process
+  }
+
+  add(id: number): void {
+    this.#count++
+    this.#idSum += id
+  }
+
+  async verify(): Promise<void> {
+    const orders = `${this.#prefix}_order WHERE process=${this.#process}`
+    const items = `${this.#prefix}_item WHERE parent IN (SELECT id FROM ${orders})`
+    const client = this.#client
+    expectEqual('the number of orders', await client.count(orders), this.#count)
+    expectEqual('the sum of their ids', await client.aggregate(orders, 'sum(id)'), this.#idSum)
+    const amount = await client.aggregate(items, 'sum(amount)')
+    expectEqual('the amount of their items', amount, 3 * this.#count)
+  }
+}
+
+/**
+ * All callers read one row, and write the sum that they have computed. With `readsBeside`, they read
+ * it outside of the transaction, which is safe only in a database that has one writer at a time.
+ */
+export function hotRow(callers: number, readsBeside = false): StartWorkload {
+  return async (context) => {
+    const { table, share } = context
+    const client = await connectSql(context)
+    // Row 0 counts the transactions of all processes, and each process has a row for its own.
+    const own = share.index + 1
+    if (share.index === 0) {
+      await client.execute(`CREATE TABLE ${table}(id INTEGER PRIMARY KEY, n INTEGER NOT NULL)`)
+      await client.execute(`INSERT INTO ${table} VALUES(0,0)`)
+    }
+    await client.execute(`INSERT INTO ${table} VALUES(?,0)`, [own])
+    const select = `SELECT n FROM ${table} WHERE id=0${client.forUpdate}`
+    const countOwn = `UPDATE ${table} SET n=n+1 WHERE id=?`
+    let count = 0
+    const call = async (): Promise<void> => {
+      await client.transaction(async (execute) => {
+        if (readsBeside) await execute(countOwn, [own])
+        const [row] = await (readsBeside ? client.query : execute)<{ n: number }>(select)
+        await execute(`UPDATE ${table} SET n=? WHERE id=0`, [row!.n + 1])
+        if (!readsBeside) await execute(countOwn, [own])
+      }, false)
+      count++
+    }
+    const sumOf = (rows: string): Promise<number> =>
+      client.aggregate(`${table} WHERE ${rows}`, 'sum(n)')
+    return {
+      callers: ownCallers(context, callers, call),
+      async verify() {
+        expectEqual('the counter of this process', await sumOf(`id=${own}`), count)
+        expectEqual('the shared counter', await sumOf('id=0'), await sumOf('id>0'))
+      },
+    }
+  }
+}
+
+/** Two queries in an SQL session, between a plain BEGIN and COMMIT, as Strapi sends every read. */
+export const wrappedReads: StartWorkload = async (context) => {
+  const { table } = context
+  const client = await connectSql(context)
+  if (!(client instanceof QuorumliteClient)) throw new Error('this load needs quorumlite')
+  await createOrderTables(client, table)
+  const session = new SqlSession({ database: () => client.database })
+  const queries = [
+    `SELECT * FROM ${table}_customer WHERE id>=? ORDER BY id LIMIT 10`,
+    `SELECT count(*) FROM ${table}_customer WHERE id=?`,
+  ].map((sql) => parseSql(sql))
+  const isWrapped = context.contestant !== 'no transaction'
+  const [begin, commit] = [parseSql('BEGIN'), parseSql('COMMIT')]
+  const call = async (): Promise<void> => {
+    if (isWrapped) await session.run({ parsed: begin, params: [] })
+    for (const parsed of queries) {
+      const { rows } = await session.run({ parsed, params: [randomInt(CUSTOMERS)] })
+      if (rows.length === 0) throw new Error('a query has found no row')
+    }
+    if (isWrapped) await session.run({ parsed: commit, params: [] })
+  }
+  return { callers: [call] }
+}
