@@ -79,6 +79,7 @@ const NIGHTLY_TESTS = [
   'test/integration/simulator/{regressions,seeds}.test.ts',
   'test/integration/sqlite/traps.test.ts',
   'test/integration/sync/{random,random-http}.test.ts',
+  'test/integration/transactions/processes.test.ts',
   'test/integration/writes/{large-commits,large-transaction,large-values}.test.ts',
   'test/sqllogictest/sqllogictest.test.ts',
   'test/unit/archive/listings.test.ts',

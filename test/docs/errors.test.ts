@@ -20,7 +20,7 @@ The driver follows the leader and repeats calls by itself, so most services need
 | code | what has happened | what to do |
 |---|---|---|
 | \`CONSTRAINT_UNIQUE\`, and the other [constraints](#constraints-named-as-sqlites-extended-result-codes) | The data violates the schema. The statement has changed nothing. | Tell your user, as with any database. \`details\` names the table and the columns. |
-| \`TRANSACTION_LOST\`, \`TRANSACTION_CONFLICT\` | A failover or another transaction has ended yours. Nothing of it was committed. | Run the transaction again. \`transaction()\` does so after a conflict, and with its option \`retries\` after a failover. |
+| \`TRANSACTION_LOST\`, \`TRANSACTION_CONFLICT\` | Another transaction has changed what yours had read, usually during a failover. Nothing of it was committed. | Run the transaction again. \`transaction()\` does so after a conflict, and with its option \`retries\` after a failover. |
 | \`NOT_EXECUTED\`, and any other error with \`retryable\` | The cluster was busy or without a leader for the whole time limit. The call had no effect. | Answer with status 503, or try again later. |
 | \`OUTCOME_UNKNOWN\` | The cluster stopped answering while a write was under way. It may be committed. | Do not repeat it blindly: [ask for its outcome](../explanations/guarantees.md#exactly-once). |
 | \`RESULT_NOT_KEPT\` | A write is committed, but a failover has lost its large result. | Do not repeat it. Read the rows with a query. |

@@ -1,4 +1,5 @@
 import { connect, type Client, type ConnectOptions } from '@quorumlite/client'
+import { connectEmbedded } from '@quorumlite/client/internal'
 import {
   createNodeEngine,
   inlineCompression,
@@ -27,8 +28,14 @@ import {
 } from '@quorumlite/testing'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import { createSeededRandom, type Clock, type SeededRandom } from '@quorumlite/runtime'
-import { generateSecret, type Transport, loadSecrets, SecretRing } from '@quorumlite/transport'
-import { STABLE_LIMITS } from '@quorumlite/wire'
+import {
+  type Dialer,
+  generateSecret,
+  type Transport,
+  loadSecrets,
+  SecretRing,
+} from '@quorumlite/transport'
+import { type LocalWriter, STABLE_LIMITS } from '@quorumlite/wire'
 import { createStoppableClock, type StoppableClock } from './stoppable-clock.ts'
 
 /** Size of journal files: small, so that nodes often begin new ones. */
@@ -106,6 +113,8 @@ interface Machine {
   readonly random: SeededRandom
   clock: StoppableClock | undefined
   node: InlineNode | undefined
+  /** Of the last process that was started. */
+  transport?: Transport
   /** All page stores that the running node has created. */
   readonly stores: PageStore[]
   /** The engine of the last node that was started. */
@@ -285,7 +294,7 @@ export class InlineCluster {
       },
       openTransport: () => {
         const { peerId, host = peerId } = machine
-        const transport = this.network.createTransport(peerId, { host })
+        const transport = (machine.transport = this.network.createTransport(peerId, { host }))
         this.#options.observer?.onTransport(i, transport)
         return Promise.resolve(transport)
       },
@@ -374,6 +383,37 @@ export class InlineCluster {
     })
   }
 
+  /**
+   * Connects the client that `open()` gives to the process of a machine. It shares the clock and the
+   * network of that process, and so its faults. `override` replaces methods of each connection on
+   * which its transactions write.
+   */
+  async connectingEmbedded(
+    i: number,
+    options: Partial<ConnectOptions> = {},
+    override?: (writer: LocalWriter) => Partial<LocalWriter>,
+  ): Promise<Client> {
+    const machine = this.machines[i]!
+    const { peerId, clock, transport: network } = machine
+    const node = this.node(i)
+    const { nodeId } = node.info
+    const transport: Dialer = {
+      peerId,
+      inProcessNodeId: nodeId,
+      open: async (to, ...rest) =>
+        to.endsWith(`/p2p/${peerId}`) ? node.connect(peerId) : network!.open(to, ...rest),
+      close: () => Promise.resolve(),
+    }
+    const addresses = [machine, ...this.machines].map((each) => address(each.peerId))
+    const random = machine.random.fork(`client ${this.clock.nowMs()}`)
+    const own = (await node.openLocalDatabases()).reader
+    const reader = override ? withWriters(own, override) : own
+    return connectEmbedded(
+      { addresses, secret: this.key, transport, clock: clock!, random, ...options },
+      { nodeId, reader, health: () => machine.health ?? { ready: false, leader: false } },
+    )
+  }
+
   /** Advances the clock until the promise is settled. */
   async run<T>(promise: Promise<T>, limitMs: number = LIMIT_MS): Promise<T> {
     let settled = false
@@ -401,6 +441,30 @@ export class InlineCluster {
 
   async close(): Promise<void> {
     for (const i of this.running()) await this.stopNode(i)
+  }
+}
+
+type LocalReader = Awaited<ReturnType<InlineNode['openLocalDatabases']>>['reader']
+
+function withWriters(
+  reader: LocalReader,
+  override: (writer: LocalWriter) => Partial<LocalWriter>,
+): LocalReader {
+  const thread = reader.transactions!
+  return {
+    get timelineId() {
+      return reader.timelineId
+    },
+    query: (...given) => reader.query(...given),
+    transactions: {
+      beginReading: (...given) => thread.beginReading(...given),
+      inTurn: (work) => thread.inTurn(work),
+      tablesOf: (...given) => thread.tablesOf(...given),
+      beginWriting: async (...given) => {
+        const writer = await thread.beginWriting(...given)
+        return writer && Object.assign(Object.create(writer) as LocalWriter, override(writer))
+      },
+    },
   }
 }
 

@@ -38,7 +38,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 19                   /* is raised whenever a signature or a layout below changes */
+#define QL_ABI 20                   /* is raised whenever a signature or a layout below changes */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 28) - 1) /* a database can have about 1 TiB */
 #define QL_ROOT_BYTES 32
@@ -261,6 +261,11 @@ void QL_EXPORT(ql_readers_collect)(void);
 ** Snapshots of the committed version are kept. */
 void QL_EXPORT(ql_evict_readers)(ql_store *store, double through_version);
 
+/* Lets another connection read a version that is the committed one, or that a reader has pinned. Writes 32 bytes that
+** describe it to `out`, for ql_conn_use_version. Unless `reader` is negative, pins the version for that reader, and
+** returns the number of the pin. Returns a negative number if the version is gone, or if no pin is free. */
+int QL_EXPORT(ql_version_lend)(ql_store *store, double version, int reader, uint8_t *out);
+
 /* Opens a store of the writer in a reader, under a name that the reader chooses. Connections to it read C and cannot
 ** write. Fails with SQLITE_ABORT_ROLLBACK if the store was dropped, with SQLITE_PROTOCOL if there are too many pins,
 ** and with QL_EXISTS, QL_NOT_A_DATABASE, SQLITE_NOMEM or SQLITE_MISUSE. */
@@ -357,7 +362,9 @@ int QL_EXPORT(ql_entry_check)(const uint8_t *entry, uint32_t length);
 
 /* ---- Connections ------------------------------------------------------------------------------- */
 
-#define QL_OPEN_WRITABLE 1          /* the connection may write; this requires QL_OPEN_SPECULATIVE */
+/* The connection may write. In the writer, this requires QL_OPEN_SPECULATIVE. In a reader, the changes stay in the page
+** cache of the connection: a COMMIT fails, and so does a transaction that outgrows the cache. */
+#define QL_OPEN_WRITABLE 1
 #define QL_OPEN_SPECULATIVE 2       /* the connection reads S instead of C */
 
 /* Opens a connection with extended result codes, enforced foreign keys, and the profile QL_PROFILE_INTERNAL. Fails
@@ -386,6 +393,10 @@ int QL_EXPORT(ql_conn_attach)(sqlite3 *conn, ql_store *store, const char *alias)
 ** versions until it is closed. No statement may be running during the call. If the call fails, the host has to close
 ** the connection. */
 int QL_EXPORT(ql_conn_freeze)(sqlite3 *conn);
+
+/* Makes a connection read the version that ql_version_lend has described in `lent`, until ql_conn_reset. In a reader,
+** it takes over the pin with the number `pin`, also if it fails. No transaction may be open. */
+int QL_EXPORT(ql_conn_use_version)(sqlite3 *conn, const uint8_t *lent, uint32_t pin);
 
 /* Sets the profile, which determines the SQL that a connection accepts. QL_PROFILE_INTERNAL has no restrictions. The
 ** other two accept what the allow-list in authorizer.c has, and QL_PROFILE_READER also refuses VACUUM. */
@@ -444,10 +455,9 @@ int QL_EXPORT(ql_conn_take_limit_reached)(sqlite3 *conn);
 ** inside a transaction. */
 int QL_EXPORT(ql_conn_reset)(sqlite3 *conn);
 
-/* Separates requests that share a transaction, each of which is a single INSERT, UPDATE or DELETE. It sets
-** last_insert_rowid() and changes() to 0. Fails with SQLITE_CONSTRAINT_FOREIGNKEY if a deferred constraint is
-** violated, because the request would have failed in a transaction of its own. Fails with SQLITE_MISUSE if the
-** transaction has ended, or a setting was changed. */
+/* Separates requests that share a transaction. It restores the settings, and sets last_insert_rowid() and changes()
+** to 0. Fails with SQLITE_CONSTRAINT_FOREIGNKEY if a deferred constraint is violated, because the request would have
+** failed in a transaction of its own. Fails with SQLITE_MISUSE if the transaction has ended. */
 int QL_EXPORT(ql_conn_next_request)(sqlite3 *conn);
 
 /* Writes 48 bytes to `out`:

@@ -145,9 +145,10 @@ await test(`${name}: transfers keep their sum while leaders are killed`, async (
     const load = ours.map(async (tool) => {
       for (let i = 0; i < 5; i++) await send(tool).catch(() => undefined)
     })
-    await assert.rejects(killing)
+    // No other transfer changes its results, so it goes on with the next leader.
+    await killing
     await Promise.all(load)
-    // The connections of the failed transfers are back in their pools, and have to work.
+    // The connections of the transfers are back in their pools, and have to work.
     await Promise.all([send(victim), send(victim), send(ours[3]), read(victim)])
     await cluster.restart(leader)
     await close(ours[leader])

@@ -318,10 +318,11 @@ await check('concurrent transactions let other writes pass, and conflict with P2
 })
 
 await check(
-  'a transaction that loses its leader fails with P2034, and later writes succeed',
+  'a transaction that cannot go on after a failover fails with P2034, and later writes succeed',
   async () => {
     const lost = prisma.$transaction(async (tx) => {
       await addPort(tx, 'Oslo')
+      await tx.$queryRaw`select hex(randomblob(16))`
       await nodes.find(({ node }) => node.nodeId === client.leaderId).close()
       await assert.rejects(addPort(tx, 'Kiel'), { code: 'P2034' })
     })

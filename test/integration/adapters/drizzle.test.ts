@@ -4,6 +4,7 @@ import { eq, gt, relations, sql, sum, TransactionRollbackError } from 'drizzle-o
 import { blob, integer, sqliteTable, text } from 'drizzle-orm/sqlite-core'
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { type ClusterContext, useSharedCluster } from '../../support/shared-cluster.ts'
+import { UNREPEATABLE } from '../../support/unrepeatable.ts'
 
 const port = sqliteTable('port', { id: integer().primaryKey(), name: text().notNull() })
 const ship = sqliteTable('ship', {
@@ -214,12 +215,13 @@ describe('transactions', () => {
       expect(await addedPorts(db)).toEqual([])
     }))
 
-  test('with `retries` run again when their leader is lost', () =>
+  test('with `retries` run again when they cannot continue on the next leader', () =>
     run(async (db, { cluster }) => {
       let attempts = 0
       await db.transaction(
         async (tx) => {
           await addPort(tx, `attempt ${++attempts}`)
+          await tx.run(sql.raw(UNREPEATABLE))
           if (attempts === 1) cluster.crash(cluster.leader()!)
           await addPort(tx, 'Kiel')
         },

@@ -14,6 +14,7 @@ import { QuorumliteConnection } from '../../../packages/extensions/orms/src/kyse
 import { TableRebuilds } from '../../../packages/extensions/orms/src/kysely/table-rebuilds.ts'
 import { toAdapterSettings } from '../../../packages/extensions/orms/src/shared/run-statement.ts'
 import { type ClusterContext, useSharedCluster } from '../../support/shared-cluster.ts'
+import { UNREPEATABLE } from '../../support/unrepeatable.ts'
 
 interface Tables {
   port: { id: Generated<number>; name: string; chart: Buffer | null }
@@ -208,7 +209,7 @@ describe('transactions', () => {
       const failing = kyselyOf(database, { concurrent: true })
         .transaction()
         .execute(async (tx) => {
-          await tx.selectFrom('ship').selectAll().execute()
+          await sql.raw(UNREPEATABLE).execute(tx)
           cluster.crash(cluster.leader()!)
           throw new Error('no such ship')
         })
@@ -283,7 +284,8 @@ describe('transactions', () => {
     run((db, { cluster }) =>
       db.connection().execute(async (connection) => {
         let inserts: Promise<unknown>[] = []
-        const lost = connection.transaction().execute((tx) => {
+        const lost = connection.transaction().execute(async (tx) => {
+          await sql.raw(UNREPEATABLE).execute(tx)
           cluster.crash(cluster.leader()!)
           inserts = Array.from({ length: 20 }, (_, i) => addPort(tx, `port ${i}`))
           return Promise.all(inserts)
@@ -294,15 +296,14 @@ describe('transactions', () => {
       }),
     ))
 
-  test('are lost with their leader, while single writes continue', () =>
+  test('continue on the next leader', () =>
     run(async (db, { cluster }) => {
-      const lost = db.transaction().execute(async (tx) => {
-        await addPort(tx, 'Kiel')
+      await db.transaction().execute(async (tx) => {
+        await addPort(tx, 'Hull')
         cluster.crash(cluster.leader()!)
+        await addPort(tx, 'Kiel')
       })
-      await expect(lost).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
-      await addPort(db, 'Hull')
-      expect(await addedPorts(db)).toEqual(['Hull'])
+      expect(await addedPorts(db)).toEqual(['Hull', 'Kiel'])
     }))
 })
 
@@ -369,6 +370,7 @@ describe('a write through the outer object', () => {
         const transaction = db.transaction().execute(async (tx) => {
           onOpen()
           await addPort(tx, 'Kiel')
+          await sql.raw(UNREPEATABLE).execute(tx)
           if (end === 'is lost') cluster.crash(cluster.leader()!)
           if (end === 'throws') throw new Error('undo')
         })

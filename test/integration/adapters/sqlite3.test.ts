@@ -8,6 +8,9 @@ import { Kysely, sql as kyselySql } from 'kysely'
 import { QuorumliteError } from 'quorumlite'
 import { createTestCluster, type TestCluster } from 'quorumlite/testing'
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { UNREPEATABLE } from '../../support/unrepeatable.ts'
+
+const LOST = { code: 'SQLITE_BUSY', cause: { code: 'TRANSACTION_LOST' } }
 
 let cluster: TestCluster
 
@@ -161,21 +164,21 @@ test("lets the reads of Sequelize's shared connection pass a write that waits", 
 
 test('can be used again after a COMMIT has lost its leader', async () => {
   const { all, each } = connect()
-  await each('begin', 'delete from book')
+  await each('begin', 'delete from book', UNREPEATABLE)
   const leader = await cluster.leader()
   await cluster.kill(leader)
-  await expect(all('commit')).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
+  await expect(all('commit')).rejects.toMatchObject(LOST)
   expect(await all('select * from book')).toHaveLength(2)
   await cluster.restart(leader)
 })
 
 test('commits no statement of a lost transaction by itself', async () => {
   const { all, each } = connect()
-  await each('begin', 'delete from book')
+  await each('begin', 'delete from book', UNREPEATABLE)
   const leader = await cluster.leader()
   await cluster.kill(leader)
   for (const sql of ['delete from author', 'begin', 'drop table book', 'delete from author'])
-    await expect(all(sql)).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
+    await expect(all(sql)).rejects.toMatchObject(LOST)
   await each('rollback')
   expect(await all('select * from book')).toHaveLength(2)
   await cluster.restart(leader)

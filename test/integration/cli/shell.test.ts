@@ -7,6 +7,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test 
 import type { ShellOptions } from '../../../packages/quorumlite/src/cli/shell/shell.ts'
 import { FakeTerminal, type ShellRun, startShell } from '../../support/fake-terminal.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
+import { UNREPEATABLE } from '../../support/unrepeatable.ts'
 
 // The shell at a terminal, on a cluster in virtual time.
 
@@ -242,6 +243,7 @@ describe('a transaction', () => {
     const { ask } = await openShell()
     await ask('begin;', 'main*> ')
     await ask("update city set name = 'lost' where id = 1;", 'main*> ')
+    await ask(`${UNREPEATABLE};`, 'main*> ')
     const leader = await cluster.awaitLeader()
     cluster.crash(leader)
     await cluster.awaitLeader()

@@ -60,7 +60,7 @@ class Bank {
   }
 
   /** Returns a function that sends the rest of a transfer, whose first half has run at this gateway. */
-  async pause(gateway: number): Promise<() => Promise<void>> {
+  async pause(gateway: number): Promise<() => Promise<Verdict>> {
     const id = this.verdicts.push('unknown') - 1
     const stream = new HranaStream(this.urls[gateway]!, this.#token)
     const note = `insert into note values (${id})`
@@ -69,8 +69,7 @@ class Bank {
     ).toEqual(['ok', 'ok', 'ok'])
     return async () => {
       const rest = [note, 'update account set balance = balance + 5 where id = 1', note]
-      this.verdicts[id] = await this.#finish(stream, rest)
-      expect(this.verdicts[id]).not.toBe('committed')
+      return (this.verdicts[id] = await this.#finish(stream, rest))
     }
   }
 
@@ -171,13 +170,14 @@ test(`transfers are whole while ${ROUNDS} leaders and ${ROUNDS} gateways are kil
     const leader = await cluster.leader(client)
     let resume = round % 2 === 0 ? await bank.pause(3) : undefined
     await cluster.nodes[leader]!.kill()
+    // Whether it goes on with the next leader depends on who takes the next rowid of a note first.
     await resume?.()
     await commitMore()
     bank.urls[leader] = (await cluster.startNode(leader)).ready.http!
     resume = round % 2 === 0 ? await bank.pause(3) : undefined
     lone.child.kill('SIGKILL')
     await once(lone.child, 'exit')
-    await resume?.()
+    expect(await resume?.()).not.toBe('committed')
     lone = await startLoneGateway(cluster.peers)
     bank.urls[3] = lone.url
   }
@@ -199,7 +199,7 @@ test(`transfers are whole while ${ROUNDS} leaders and ${ROUNDS} gateways are kil
       ([id, verdict]) => !allowed[verdict].includes(notes.get(id) ?? 0),
     ),
   ).toEqual([])
-  expect(bank.lostStatements).toBeGreaterThanOrEqual(6)
+  expect(bank.lostStatements).toBeGreaterThanOrEqual(3)
   lone.child.kill('SIGTERM')
   expect(await once(lone.child, 'exit')).toEqual([0, null])
   console.log(

@@ -18,6 +18,7 @@ import {
   type StreamResult,
   transactionOf,
 } from './gateway-fixture.ts'
+import { UNREPEATABLE } from '../../support/unrepeatable.ts'
 
 const MIB = 1 << 20
 const POLL = { timeout: 20_000 }
@@ -219,7 +220,7 @@ describe('the protocol', () => {
   })
 
   test(
-    'it outlasts its leader: an open transaction is lost whole, and other writes run once',
+    'it outlasts its leader: a transaction that cannot go on is lost whole, and other writes run once',
     { tags: ['nightly'] },
     async () => {
       await using cluster = await ProcessCluster.start(3, () => ({
@@ -234,6 +235,7 @@ describe('the protocol', () => {
       const peer = await Peer.logIn(cluster.nodes.at(leader - 1)!.ready.http!, jwt)
       await peer.run('begin')
       expect(await peer.run('insert into t values (100)')).toBe('ok')
+      await peer.run(UNREPEATABLE)
       const waiting = Array.from({ length: 5 }, () => peer.run('insert into t values (1)', 2))
       await cluster.nodes[leader]!.kill()
       const rest = ['insert into t values (200)', 'insert into t values (400)', 'commit']

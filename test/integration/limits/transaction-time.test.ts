@@ -6,6 +6,7 @@ import type { NodeLimits } from '@quorumlite/node'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { tokenOf, wait } from './scene-steps.ts'
+import { UNREPEATABLE } from '../../support/unrepeatable.ts'
 
 const INSERT = 'insert into t values (?)'
 
@@ -145,7 +146,7 @@ describe('an open transaction', () => {
     expect((await checkpoints()).filter((index, i) => index <= before[i]!)).toEqual([])
     expect((await run(clusterOf(other).status())).problems).toEqual([])
     expect(cluster.leader()).toBe(leader)
-    await run(first.tx.query('select 1'))
+    await run(first.tx.query(UNREPEATABLE))
 
     await run(clusterOf(other).transferLeadership(), 5_000)
     await run(first.waiting, 5_000)

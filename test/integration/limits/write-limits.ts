@@ -1,5 +1,6 @@
 import type { Client } from '@quorumlite/client'
 import {
+  STEPS_PER_TRANSACTION_MAX,
   DATABASE_PAGES_MAX,
   PAGE_BYTES,
   CONCURRENT_TRANSACTIONS_MAX,
@@ -8,7 +9,6 @@ import {
 } from '@quorumlite/wire'
 import { expect } from 'vitest'
 import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/core/node/src/api/resolve-limits.ts'
-import { STEPS_PER_TRANSACTION_MAX } from '../../../packages/core/node/src/server/transaction-handler.ts'
 import { write } from '../../support/raw-client.ts'
 import type { LimitCases, Scene } from './limit-case.ts'
 import { begin, chunk, expectProblem, flood, lowered, step, tokenOf, wait } from './scene-steps.ts'

@@ -81,7 +81,8 @@ test('an abandoned transaction delays a stop only by drainMs, and does not pause
   const stopping = stop(cluster, 0, { drainMs: 1_000 })
   await inline.run(client.database('other').execute('create table u (a)'), 200)
   await inline.run(stopping, 1_200)
-  await expect(cluster.run(tx.commit())).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
+  // The transaction runs again on the next leader.
+  await cluster.run(tx.commit())
 })
 
 test('nodes that all stop at once do not wait for each other', async () => {

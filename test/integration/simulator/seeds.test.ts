@@ -10,6 +10,7 @@ test.each([
   [50, 'leases'],
   [3, 'full'],
   [2, 'formation'],
+  [3, 'transactions'],
   [2, 'deployment'],
   [1, 'recovery'],
 ] as const)('%i seeds of the %s layer are clean', async (seeds, name) => {

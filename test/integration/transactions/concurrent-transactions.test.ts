@@ -3,17 +3,18 @@
 import type { Database, OpenTransaction, Transaction } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import {
-  encodeStatement,
   type QuorumliteError,
   real,
   type SqlParameter,
   type SqlValue,
+  type Statement,
 } from '@quorumlite/wire'
 import { describe, expect, test } from 'vitest'
 import { SeededRandom } from '../../sim/random.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { seeds } from '../../support/seed.ts'
 import { type ClusterContext, useSharedCluster } from '../../support/shared-cluster.ts'
+import { UNREPEATABLE } from '../../support/unrepeatable.ts'
 
 const SCHEMA = `
   create table account (id integer primary key, balance integer not null check (balance >= 0));
@@ -215,9 +216,10 @@ describe('a concurrent transaction', () => {
     run(async (db, { cluster }) => {
       const tx = await db.begin(CONCURRENT)
       const parameters = { cells: new Uint8Array(0), names: ['x'.repeat(200_000)] }
-      await (tx as unknown as { send(bytes: Uint8Array): Promise<unknown> }).send(
-        encodeStatement({ sql: 'select 1', parameters }),
-      )
+      await (tx as unknown as { send(it: Statement): Promise<unknown> }).send({
+        sql: 'select 1',
+        parameters,
+      })
       expect(await yields(db, tx, cluster)).toBe(false)
     }))
 
@@ -340,6 +342,7 @@ describe('what a transaction has read from a leader that is cut off', () => {
       let seen: SqlValue[] = []
       const outcome = db.transaction(async (tx) => {
         await pause(cluster, 10)
+        await tx.query(UNREPEATABLE)
         seen = await valuesOf(tx, BALANCE)
         await end(tx, (ms) => pause(cluster, ms))
       }, CONCURRENT)
@@ -361,6 +364,7 @@ describe('what a transaction has read from a leader that is cut off', () => {
         if (i !== leader) cluster.network.partition(cluster.machines[leader]!.peerId, peerId)
       let seen: SqlValue[] = []
       const outcome = db.transaction(async (tx) => {
+        await tx.query(UNREPEATABLE)
         seen = await valuesOf(tx, BALANCE)
         await end(tx, (ms) => pause(cluster, ms))
       })
@@ -374,7 +378,7 @@ describe('what a transaction has read from a leader that is cut off', () => {
   test('is not passed on by the rollback of one that was lost', () =>
     run(async (db, { cluster }) => {
       const tx = await db.begin(CONCURRENT)
-      await tx.query(BALANCE)
+      await tx.query(UNREPEATABLE)
       cluster.crash(cluster.leader()!)
       await expect(tx.query(BALANCE)).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
       await expect(tx.rollback()).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })

@@ -4,18 +4,6 @@
 ** that it uses no stack. */
 #include "sharing/sharing.h"
 
-/* Claims the lowest free pin, so that the writer has to check only a few. Returns QL_SHOWN_PINS if
-** there is none. */
-static uint32_t claim_pin(ql_shown *shown, uint64_t pin) {
-  for (uint32_t i = 0; i < QL_SHOWN_PINS; i++) {
-    if (QL_LOAD(shown->pins[i]) || __sync_val_compare_and_swap(&shown->pins[i], 0, pin)) continue;
-    uint32_t end = QL_LOAD(shown->pin_end);
-    while (end <= i) end = __sync_val_compare_and_swap(&shown->pin_end, end, i + 1);
-    return i;
-  }
-  return QL_SHOWN_PINS;
-}
-
 int ql_reader_pin(ql_sharing *sharing, uint32_t reader, ql_store *store, uint32_t id) {
   ql_shown *shown = &store->shown;
   ql_mark *mark = &sharing->readers[reader].mark;
@@ -29,7 +17,7 @@ int ql_reader_pin(ql_sharing *sharing, uint32_t reader, ql_store *store, uint32_
     mark->page_count = QL_LOAD(current->page_count);
     uint64_t pin = QL_PIN_OF(mark->version, reader);
     if (index < QL_SHOWN_PINS) QL_STORE(shown->pins[index], pin);
-    else if ((index = claim_pin(shown, pin)) == QL_SHOWN_PINS) return QL_READER_NO_PIN;
+    else if ((index = ql_claim_pin(shown, pin)) == QL_SHOWN_PINS) return QL_READER_NO_PIN;
   } while (QL_LOAD(shown->sequence) != sequence);
   if (QL_LOAD(shown->id) == id) return (int)index;
   QL_STORE(shown->pins[index], 0);

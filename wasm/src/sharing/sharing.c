@@ -142,6 +142,20 @@ void ql_store_hold(ql_store *store, const ql_mark *superseded) {
   else QL_STORE(store->shown.evicted_through, superseded->version);
 }
 
+/* The writer claims the pin itself. If the reader did, the writer could release the version between
+** its answer and that claim. */
+int ql_version_lend(ql_store *store, double version, int reader, uint8_t *out) {
+  const ql_mark *mark = (double)store->committed.version == version ? &store->committed : 0;
+  for (const ql_pin *pin = store->oldest_pin; pin; pin = pin->newer) {
+    if (pin->held && (double)pin->mark.version == version) mark = &pin->mark;
+  }
+  if (!mark || mark->version <= store->shown.evicted_through) return QL_READER_EVICTED;
+  memcpy(out, mark, sizeof *mark);
+  if (reader < 0) return 0;
+  uint32_t index = ql_claim_pin(&store->shown, QL_PIN_OF(mark->version, (uint32_t)reader));
+  return index < QL_SHOWN_PINS ? (int)index : QL_READER_NO_PIN;
+}
+
 void ql_store_hide(ql_store *store) {
   if (!is_shared) return;
   QL_STORE(store->shown.id, 0);

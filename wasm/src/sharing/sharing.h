@@ -80,6 +80,18 @@ typedef struct ql_sharing {
 #define QL_READER_EVICTED (-2) /* the snapshot was evicted */
 #define QL_READER_NO_PIN (-3)  /* too many versions are pinned */
 
+/* Claims the lowest free pin, so that the writer has to check only a few. Returns QL_SHOWN_PINS if
+** there is none. */
+static inline uint32_t ql_claim_pin(ql_shown *shown, uint64_t pin) {
+  for (uint32_t i = 0; i < QL_SHOWN_PINS; i++) {
+    if (QL_LOAD(shown->pins[i]) || __sync_val_compare_and_swap(&shown->pins[i], 0, pin)) continue;
+    uint32_t end = QL_LOAD(shown->pin_end);
+    while (end <= i) end = __sync_val_compare_and_swap(&shown->pin_end, end, i + 1);
+    return i;
+  }
+  return QL_SHOWN_PINS;
+}
+
 /* ---- sharing.c: functions of the writer */
 
 /* Publishes the committed mark to readers. */

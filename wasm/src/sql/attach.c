@@ -1,5 +1,7 @@
-/* Read-only connections that attach several stores, and see all of them as they were at one
-** moment. */
+/* Read-only connections that keep their versions: those of several attached stores at one moment,
+** or one that another reader has pinned. */
+#include <string.h>
+
 #include "sql/connection.h"
 
 /* The size of SQLite's page cache for an attached database. It is small because a miss only copies
@@ -58,4 +60,18 @@ int ql_conn_freeze(sqlite3 *db) {
   int code = pin_together(conn->file);
   if (code == SQLITE_OK) code = refresh_schemas(conn);
   return ql_current_run.read_failure ? ql_current_run.read_failure : code;
+}
+
+int ql_conn_use_version(sqlite3 *db, const uint8_t *lent, uint32_t remote_pin) {
+  QL_CRITICAL_SECTION();
+  ql_file *file = ql_file_of(db);
+  ql_store *store = file->store;
+  ql_mark mark;
+  memcpy(&mark, lent, sizeof mark);
+  ql_pin *pin = ql_pin_acquire(store, &mark, 0);
+  if (store->remote && (!pin || pin->references > 1)) ql_remote_unpin(store, remote_pin);
+  if (!pin) return SQLITE_NOMEM;
+  if (pin->references == 1) pin->remote = remote_pin;
+  ql_shm_freeze_at(file, pin);
+  return SQLITE_OK;
 }

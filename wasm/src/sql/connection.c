@@ -176,10 +176,12 @@ void ql_conn_poll_every(sqlite3 *db, int operations) {
   sqlite3_progress_handler(db, operations, operations > 0 ? poll_host : 0, 0);
 }
 
-static void forget_effects(ql_conn *conn) {
+/* Undoes what a request has done to the connection itself. */
+static int forget_request(ql_conn *conn) {
   sqlite3_set_last_insert_rowid(conn->db, 0);
   conn->earlier_rowid = 0;
   conn->changes_before = sqlite3_total_changes64(conn->db);
+  return conn->settings_changed ? ql_settings_restore(conn) : SQLITE_OK;
 }
 
 int ql_conn_reset(sqlite3 *db) {
@@ -188,22 +190,17 @@ int ql_conn_reset(sqlite3 *db) {
   if (!sqlite3_get_autocommit(db)) return SQLITE_BUSY;
   conn->denied = 0;
   conn->temp_pages_max = 0;
-  if (conn->settings_changed) {
-    int code = ql_settings_restore(conn);
-    if (code != SQLITE_OK) return code;
-  }
-  forget_effects(conn);
-  return SQLITE_OK;
+  /* Attached stores stay frozen, because their versions belong together. */
+  if (conn->file->is_frozen && conn->file->sibling == conn->file) ql_shm_freeze_at(conn->file, 0);
+  return forget_request(conn);
 }
 
 int ql_conn_next_request(sqlite3 *db) {
   ql_conn *conn = ql_conn_of(db);
-  if (!conn || sqlite3_get_autocommit(db) || conn->settings_changed) return SQLITE_MISUSE;
+  if (!conn || sqlite3_get_autocommit(db)) return SQLITE_MISUSE;
   int violated = 0, unused = 0;
   sqlite3_db_status(db, SQLITE_DBSTATUS_DEFERRED_FKS, &violated, &unused, 0);
-  if (violated) return SQLITE_CONSTRAINT_FOREIGNKEY;
-  forget_effects(conn);
-  return SQLITE_OK;
+  return violated ? SQLITE_CONSTRAINT_FOREIGNKEY : forget_request(conn);
 }
 
 void ql_conn_state(sqlite3 *db, uint8_t *out) {

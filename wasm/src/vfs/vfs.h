@@ -17,7 +17,7 @@ struct ql_file {
   ql_file *prev; /* neighbours among the store's files */
   ql_file *next;
   ql_file *sibling; /* the next in the ring of the connection's database files */
-  int is_frozen;    /* keeps its pin until it is closed */
+  int is_frozen;    /* keeps its pin between transactions */
   /* Whether the file reads the newest speculative version instead of the committed one. */
   int speculative;
   int writable;
@@ -96,6 +96,9 @@ int ql_shm_unmap(sqlite3_file *file, int delete_flag);
 /* Pins the committed version until the file is closed, or this is called again. Sets *has_moved
 ** unless the file had already pinned that version. */
 int ql_shm_freeze(ql_file *file, int *has_moved);
+/* Makes the file read the version of `pin`, whose reference it takes over. Without a pin, each
+** transaction reads the newest version again. */
+void ql_shm_freeze_at(ql_file *file, ql_pin *pin);
 /* Releases the file's pin and rolls back its write transaction, when the file is closed. */
 void ql_shm_release(ql_file *file);
 /* Returns the page number of a WAL frame (counted from 1) according to the wal-index, or 0 if it is

@@ -150,6 +150,13 @@ static void unpin(ql_file *file) {
   if (pin) ql_pin_release(pin);
 }
 
+void ql_shm_freeze_at(ql_file *file, ql_pin *pin) {
+  unpin(file);
+  file->pin = pin;
+  file->is_frozen = pin != 0;
+  if (pin && file->region_count > 0 && file->change_id != pin->mark.change_id) write_header(file, &pin->mark);
+}
+
 int ql_shm_freeze(ql_file *file, int *has_moved) {
   if (file->doomed) return QL_FILE_DOOMED;
   ql_store *store = file->store;
@@ -158,10 +165,7 @@ int ql_shm_freeze(ql_file *file, int *has_moved) {
   if (code != SQLITE_OK) return code;
   /* A store has one pin for each version, so another pin means another version. */
   if (pin != file->pin) *has_moved = 1;
-  unpin(file);
-  file->pin = pin;
-  file->is_frozen = 1;
-  if (file->region_count > 0 && file->change_id != pin->mark.change_id) write_header(file, &pin->mark);
+  ql_shm_freeze_at(file, pin);
   return SQLITE_OK;
 }
 
@@ -174,6 +178,9 @@ static void unlock_read(ql_file *file, uint16_t locks) {
 static int lock_write(ql_file *file) {
   ql_store *store = file->store;
   if (file->doomed) return QL_FILE_DOOMED;
+  /* A reader's changes stay in its page cache, because ql_file_writes is false for it. So it needs
+  ** no lock, and it may change a version that is not the newest. */
+  if (file->writable && store->remote) return SQLITE_OK;
   if (!file->writable || !file->speculative) return SQLITE_READONLY;
   if (store->transaction.owner) return SQLITE_BUSY;
   QL_ASSERT(file->pin);

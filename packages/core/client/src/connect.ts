@@ -126,6 +126,7 @@ async function createClient(
     rowsBytesMax: options.rowsBytesMax ?? ROWS_BYTES_MAX,
     tracing: options.tracing ?? true,
     concurrent: options.concurrent ?? false,
+    pipelined: options.pipelined ?? true,
     paramsInErrors: options.paramsInErrors ?? false,
     meter: hooks?.meter,
     topology,

@@ -62,6 +62,27 @@ export const WAITING_BEGINS_MAX: number = TRANSACTIONS_PER_STREAM_MAX / 2
 export const CONCURRENT_BEGINS_MAX = 16
 
 /**
+ * A client that has borrowed the writer begins no further transaction after this time, so that other
+ * clients, a move or a transfer of the leadership wait no longer.
+ */
+export const LOAN_MS = 25
+/**
+ * The log of a transaction waits for later ones of its loan, with which it shares a commit, until they
+ * have run no statement for this long. It leaves at once when no transaction follows.
+ */
+export const LOG_DELAY_MS = 3
+/**
+ * After a loan has failed, the transactions of its database are not pipelined for this long. If the
+ * database is full, each then gets that error, and none is lost for having seen a refused one.
+ */
+export const FAILED_LOAN_PAUSE_MS = 1_000
+/**
+ * A transaction that is still open in the calling thread after this time continues on a node, which
+ * then enforces its time limit and shows it in `activity`.
+ */
+export const LOCAL_TRANSACTION_MS = 250
+
+/**
  * A connection with requests in flight sends a probe when it has received nothing for this long.
  */
 export const SILENCE_MS = 400

@@ -73,7 +73,11 @@ import {
   type TransactionDefaults,
   type TransactionRunner,
 } from './transactions/transaction-runner.ts'
-import type { ExactlyOnceRequests, ExecutedWrite } from './writes/exactly-once-requests.ts'
+import type {
+  ExactlyOnceRequests,
+  ExecutedWrite,
+  SendWrite,
+} from './writes/exactly-once-requests.ts'
 import { endedWrite } from './writes/outcome-resolver.ts'
 import { executeMany } from './writes/execute-many.ts'
 import { toSendBatch } from './writes/send-batch.ts'
@@ -91,6 +95,7 @@ export interface ClientContext {
   readonly integers: IntegerMode
   readonly rowsBytesMax: number
   readonly concurrent: boolean
+  readonly pipelined: boolean
   readonly paramsInErrors: boolean
   readonly tracing: boolean
   /** Both are set only in a gateway. */
@@ -416,11 +421,14 @@ export class RemoteDatabase implements Database {
       window: options.window ?? STREAM_WINDOW,
       meter: this.context.meter,
       createDecoder,
-      tryNodes: (scope, attempt) =>
-        this.#route(options, scope, (cluster, routed) => {
+      tryNodes: async (scope, attempt) => {
+        const wait = this.context.transactions.beforeRead(this.name, options)
+        if (wait) await scope.race(wait)
+        await this.#route(options, scope, (cluster, routed) => {
           reads = cluster.reads
           return start(reads, routed, scope, attempt)
-        }),
+        })
+      },
     })
     return { chunks, observe: (position) => reads.observe(position) }
   }
@@ -449,11 +457,17 @@ export class RemoteDatabase implements Database {
    * is answered at once gets no deadline, whose timer would take a fifth of its time.
    */
   async #query(statement: Statement, options: QueryOptions): Promise<Rows> {
-    const { routing, calls, isBackground } = this.context
+    const { routing, calls, isBackground, transactions } = this.context
+    const needsMajority = options.consistency !== 'stale'
+    const wait = transactions.beforeRead(this.name, options, statement.sql)
+    if (wait) {
+      using waiting = this.#deadlineOf(options, needsMajority)
+      await waiting.race(wait)
+      options = { ...options, timeoutMs: waiting.remainingMs }
+    }
     const cluster = routing ? routing.find(this.name, options) : this.context
     const embedded = cluster?.embedded
     const format = this.#toQueryFormat(options)
-    const needsMajority = options.consistency !== 'stale'
     let attempt
     if (embedded && !options.signal?.aborted && !calls.callParent(needsMajority).reason) {
       if (!isBackground) cluster.reads.throwIfTimelineChanged()
@@ -503,7 +517,12 @@ export class RemoteDatabase implements Database {
     let executed: ExecutedWrite
     // The deadline is disposed by hand, because `using` is slower.
     try {
-      const send = toSendBatch(batch, inForce, changes.length > 0 && !migration)
+      const sendBatch = toSendBatch(batch, inForce, changes.length > 0 && !migration)
+      const send: SendWrite = (to, key, until, onSent) => {
+        const earlier = this.context.transactions.holders.beforeWrite(this.name, to)
+        if (!earlier) return sendBatch(to, key, until, onSent)
+        return until.race(earlier).then(() => sendBatch(to, key, until, onSent))
+      }
       const admitted = this.context.transactions.admit(this.name, deadline)
       if (admitted) await admitted
       executed = await this.routeWrite(this.name, deadline, (writes) =>
@@ -548,11 +567,14 @@ export class RemoteDatabase implements Database {
   }
 
   #transactionDefaults(options: BeginOptions): TransactionDefaults {
+    const { routing } = this.context
     return {
       timeoutMs: options.timeoutMs ?? this.context.timeoutMs,
       format: this.#format(options),
       rowsBytesMax: options.rowsBytesMax ?? this.context.rowsBytesMax,
       concurrent: isConcurrent(options, this.context.concurrent),
+      pipelined: options.pipelined ?? this.context.pipelined,
+      embedded: (routing ? routing.find(this.name, options) : this.context)?.embedded,
       tracer: this.#tracer,
       paramsInErrors: this.context.paramsInErrors,
       pragmas: toPragmas(this.#settingsOf(options).takeChanged()),

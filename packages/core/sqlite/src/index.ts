@@ -11,6 +11,7 @@ export type { ScratchFile } from './engine/scratch-handles.ts'
 export type { Overlay, OverlayChanges, OverlayFile } from './page-store/overlay.ts'
 export { changedPagesOf, JoinedCommits } from './page-store/joined-commits.ts'
 export { attachStores } from './page-store/attach-stores.ts'
+export { lendVersion, type LentVersion, useVersion } from './page-store/lend-version.ts'
 export type {
   AttachableStore,
   CommitFragments,

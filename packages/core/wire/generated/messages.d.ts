@@ -324,9 +324,50 @@ export interface Statement {
    * node's own limit applies.
    */
   readonly rowsBytesMax?: number | undefined
+  /**
+   * In a transaction: the time and the random values with which the statement has run before. They
+   * are ignored unless the client has the cluster secret, because they could backdate a row.
+   */
+  readonly inputs?: StatementInputs | undefined
 }
 
 export declare const Statement: MessageCodec<Statement>
+
+/** Each field is absent if the statement has not used it. */
+export interface StatementInputs {
+  /** The current time, in milliseconds since 1970. */
+  readonly nowMs?: number | undefined
+  /** The seed of SQLite's random generator. */
+  readonly seed?: Uint8Array | undefined
+  /** The time of the first result of uuid7(), in 4096ths of a millisecond, as a decimal number. */
+  readonly firstTick?: string | undefined
+}
+
+export declare const StatementInputs: MessageCodec<StatementInputs>
+
+/** A statement that has run, and can run again. */
+export interface LoggedStatement {
+  readonly statement: Statement
+  /** The digest of its result or its error: see statement-log.ts. */
+  readonly outcome: Uint8Array
+}
+
+export declare const LoggedStatement: MessageCodec<LoggedStatement>
+
+/** A transaction that has run in the thread of the application. */
+export interface TransactionLog {
+  readonly statements: readonly LoggedStatement[]
+  /** Its outcomes are only compared, and its changes are undone. */
+  readonly rollsBack: boolean
+}
+
+export declare const TransactionLog: MessageCodec<TransactionLog>
+
+export interface TransactionLogs {
+  readonly logs: readonly TransactionLog[]
+}
+
+export declare const TransactionLogs: MessageCodec<TransactionLogs>
 
 export interface StatementDescription {
   readonly columns: readonly ColumnDescription[]
@@ -669,9 +710,26 @@ export interface BeginRequest {
   readonly concurrent?: boolean | undefined
   /** Other databases that the transaction may read. Only with `readOnly`. */
   readonly attach?: readonly Attachment[] | undefined
+  /**
+   * A read-only transaction continues on this snapshot, which the client has pinned in the memory
+   * of the node. Only for a client in the process of the node.
+   */
+  readonly snapshot?: PinnedSnapshot | undefined
+  /** The driver may run the transaction again after a failover, and so needs TransactionEnded. */
+  readonly keepsLog?: boolean | undefined
 }
 
 export declare const BeginRequest: MessageCodec<BeginRequest>
+
+export interface PinnedSnapshot {
+  /** The id of the page store, and the version of it. */
+  readonly store: number
+  readonly version: number
+  /** The log index of the snapshot. */
+  readonly index: number
+}
+
+export declare const PinnedSnapshot: MessageCodec<PinnedSnapshot>
 
 export interface StepRequest {
   readonly transaction: number
@@ -691,9 +749,29 @@ export declare const StepRequest: MessageCodec<StepRequest>
 export interface CommitRequest {
   readonly transaction: number
   readonly request: RequestKey
+  /** Only for a client with the cluster secret, and if `Begun` had a grant. */
+  readonly loan?: LoanCommit | undefined
 }
 
 export declare const CommitRequest: MessageCodec<CommitRequest>
+
+/**
+ * Commits transactions that a client has run by itself while it had the writer. The leader runs
+ * them again, and commits all if each statement has the same outcome. Otherwise it commits none,
+ * and frees the writer.
+ */
+export interface LoanCommit {
+  /** An encoded TransactionLogs. */
+  readonly logs: Uint8Array
+  /** The number of transactions in `logs`. */
+  readonly count: number
+  /** The number of earlier commits of this loan, so that none overtakes another. */
+  readonly predecessors: number
+  /** The client keeps the writer, as if it had sent BEGIN again. */
+  readonly keepsWriter: boolean
+}
+
+export declare const LoanCommit: MessageCodec<LoanCommit>
 
 export interface RollbackRequest {
   readonly transaction: number
@@ -703,6 +781,8 @@ export interface RollbackRequest {
    * TRANSACTION_LOST.
    */
   readonly confirms?: boolean | undefined
+  /** A statement that the client had run by itself has had another outcome here. It is only counted. */
+  readonly isMismatch?: boolean | undefined
 }
 
 export declare const RollbackRequest: MessageCodec<RollbackRequest>
@@ -921,9 +1001,22 @@ export interface ClientResponseAlternatives {
   readonly importProgress: ImportProgress
   readonly purgeReport: PurgeReport
   readonly accessExport: AccessExport
+  /** Sent unasked, with the id 0, if the BeginRequest had `keepsLog`. */
+  readonly transactionEnded: TransactionEnded
 }
 
 export declare const ClientResponse: MessageCodec<ClientResponse>
+
+/**
+ * A transaction of this stream was cancelled or has timed out, so the driver must not run it again
+ * on the next leader.
+ */
+export interface TransactionEnded {
+  readonly transaction: number
+  readonly failure: Failure
+}
+
+export declare const TransactionEnded: MessageCodec<TransactionEnded>
 
 /** An error as it is sent between processes and threads. */
 export interface Failure {
@@ -1007,6 +1100,8 @@ export declare const RecordedResult: MessageCodec<RecordedResult>
 
 export interface BatchResult {
   readonly results: readonly StatementResult[]
+  /** For a COMMIT: it has changed pages, and so has raised the sequence number of its database. */
+  readonly hasChanged?: boolean | undefined
 }
 
 export declare const BatchResult: MessageCodec<BatchResult>
@@ -1087,9 +1182,25 @@ export interface Begun {
   readonly transaction: number
   readonly position?: LogPosition | undefined
   readonly nodeId: number
+  /** Set if the transaction may write, from protocol 6 on. */
+  readonly grant?: WriterGrant | undefined
 }
 
 export declare const Begun: MessageCodec<Begun>
+
+export interface WriterGrant {
+  /** The id of the database, and the number of commits that have changed it so far. */
+  readonly database: number
+  readonly sequence: number
+  /** For how long the transaction may stay open. */
+  readonly durationMs: number
+  /** The time of the leader, in milliseconds since 1970. */
+  readonly timeMs: number
+  /** The release of the leader. With another one, statements may have other results. */
+  readonly release: string
+}
+
+export declare const WriterGrant: MessageCodec<WriterGrant>
 
 export interface DatabaseList {
   readonly databases: readonly DatabaseState[]

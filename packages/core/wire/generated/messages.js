@@ -2030,6 +2030,7 @@ export const Statement = {
     if (m.columnTypes != null && m.columnTypes !== false) w.uint32(24).bool(m.columnTypes)
     if (m.describe != null && m.describe !== false) w.uint32(32).bool(m.describe)
     if (m.describeTables != null && m.describeTables !== false) w.uint32(40).bool(m.describeTables)
+    if (m.inputs != null) StatementInputs.encode(m.inputs, w.uint32(50).fork(), q + 1).ldelim()
     if (m.rowsBytesMax != null && m.rowsBytesMax !== 0) w.uint32(120).uint32(m.rowsBytesMax)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
@@ -2089,6 +2090,261 @@ export const Statement = {
           if (u !== 0) break
           if ((v = r.uint32())) m.rowsBytesMax = v
           else delete m.rowsBytesMax
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          m.inputs = StatementInputs.decode(r, r.size(), undefined, q + 1, m.inputs)
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const StatementInputs = {
+  create: () => ({ nowMs: undefined, seed: undefined, firstTick: undefined }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.nowMs != null) w.uint32(9).double(m.nowMs)
+    if (m.seed != null) w.uint32(18).bytes(m.seed)
+    if (m.firstTick != null) w.uint32(26).string(m.firstTick)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || StatementInputs.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 1) break
+          m.nowMs = r.double()
+
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          m.seed = r.bytes()
+
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          m.firstTick = r.stringVerify()
+
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const LoggedStatement = {
+  create: () => ({ statement: undefined, outcome: EMPTY_BYTES }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.statement != null) Statement.encode(m.statement, w.uint32(10).fork(), q + 1).ldelim()
+    if (m.outcome != null && m.outcome.length) w.uint32(18).bytes(m.outcome)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || LoggedStatement.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          m.statement = Statement.decode(r, r.size(), undefined, q + 1, m.statement)
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.outcome = v
+          else m.outcome = EMPTY_BYTES
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    if (!m.statement) throw Error('LoggedStatement.statement is missing')
+    return m
+  },
+}
+
+export const TransactionLog = {
+  create: () => ({ statements: [], rollsBack: false }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.statements != null && m.statements.length) {
+      for (var i = 0; i < m.statements.length; ++i)
+        LoggedStatement.encode(m.statements[i], w.uint32(10).fork(), q + 1).ldelim()
+    }
+    if (m.rollsBack != null && m.rollsBack !== false) w.uint32(16).bool(m.rollsBack)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TransactionLog.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.statements && m.statements.length)) m.statements = []
+          m.statements.push(LoggedStatement.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.rollsBack = v
+          else m.rollsBack = false
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const TransactionLogs = {
+  create: () => ({ logs: [] }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.logs != null && m.logs.length) {
+      for (var i = 0; i < m.logs.length; ++i)
+        TransactionLog.encode(m.logs[i], w.uint32(10).fork(), q + 1).ldelim()
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TransactionLogs.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.logs && m.logs.length)) m.logs = []
+          m.logs.push(TransactionLog.decode(r, r.size(), undefined, q + 1))
           continue
         }
       }
@@ -4393,6 +4649,8 @@ export const BeginRequest = {
     if (m.isDefaultDuration != null && m.isDefaultDuration !== false)
       w.uint32(56).bool(m.isDefaultDuration)
     if (m.concurrent != null && m.concurrent !== false) w.uint32(64).bool(m.concurrent)
+    if (m.snapshot != null) PinnedSnapshot.encode(m.snapshot, w.uint32(74).fork(), q + 1).ldelim()
+    if (m.keepsLog != null && m.keepsLog !== false) w.uint32(80).bool(m.keepsLog)
     if (m.attach != null && m.attach.length) {
       for (var i = 0; i < m.attach.length; ++i)
         Attachment.encode(m.attach[i], w.uint32(162).fork(), q + 1).ldelim()
@@ -4489,6 +4747,97 @@ export const BeginRequest = {
           if (u !== 2) break
           if (!(m.attach && m.attach.length)) m.attach = []
           m.attach.push(Attachment.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 9: {
+          if (u !== 2) break
+          m.snapshot = PinnedSnapshot.decode(r, r.size(), undefined, q + 1, m.snapshot)
+          continue
+        }
+        case 10: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.keepsLog = v
+          else delete m.keepsLog
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const PinnedSnapshot = {
+  create: () => ({ store: 0, version: 0, index: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.store != null &&
+      (typeof m.store === 'object' ? m.store.low || m.store.high : m.store !== 0)
+    )
+      w.uint32(8).uint64(m.store)
+    if (
+      m.version != null &&
+      (typeof m.version === 'object' ? m.version.low || m.version.high : m.version !== 0)
+    )
+      w.uint32(16).uint64(m.version)
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(24).uint64(m.index)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || PinnedSnapshot.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.store = v
+          else m.store = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.version = v
+          else m.version = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
           continue
         }
       }
@@ -4612,6 +4961,7 @@ export const CommitRequest = {
     )
       w.uint32(8).uint64(m.transaction)
     if (m.request != null) RequestKey.encode(m.request, w.uint32(18).fork(), q + 1).ldelim()
+    if (m.loan != null) LoanCommit.encode(m.loan, w.uint32(26).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -4648,6 +4998,86 @@ export const CommitRequest = {
           m.request = RequestKey.decode(r, r.size(), undefined, q + 1, m.request)
           continue
         }
+        case 3: {
+          if (u !== 2) break
+          m.loan = LoanCommit.decode(r, r.size(), undefined, q + 1, m.loan)
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const LoanCommit = {
+  create: () => ({ logs: EMPTY_BYTES, count: 0, predecessors: 0, keepsWriter: false }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.logs != null && m.logs.length) w.uint32(10).bytes(m.logs)
+    if (m.count != null && m.count !== 0) w.uint32(16).uint32(m.count)
+    if (m.predecessors != null && m.predecessors !== 0) w.uint32(24).uint32(m.predecessors)
+    if (m.keepsWriter != null && m.keepsWriter !== false) w.uint32(32).bool(m.keepsWriter)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || LoanCommit.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.logs = v
+          else m.logs = EMPTY_BYTES
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.count = v
+          else m.count = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.predecessors = v
+          else m.predecessors = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.keepsWriter = v
+          else m.keepsWriter = false
+          continue
+        }
       }
       r.skipType(u, q, t)
       if (!r.discardUnknown) {
@@ -4678,6 +5108,7 @@ export const RollbackRequest = {
     )
       w.uint32(8).uint64(m.transaction)
     if (m.confirms != null && m.confirms !== false) w.uint32(16).bool(m.confirms)
+    if (m.isMismatch != null && m.isMismatch !== false) w.uint32(24).bool(m.isMismatch)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -4713,6 +5144,12 @@ export const RollbackRequest = {
           if (u !== 0) break
           if ((v = r.bool())) m.confirms = v
           else delete m.confirms
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.isMismatch = v
+          else delete m.isMismatch
           continue
         }
       }
@@ -5997,6 +6434,8 @@ export const ClientResponse = {
     if (m.body.kind === 'joined') Joined.encode(m.body.value, w.uint32(154).fork(), q + 1).ldelim()
     if (m.body.kind === 'exportChunk')
       ExportChunk.encode(m.body.value, w.uint32(162).fork(), q + 1).ldelim()
+    if (m.body.kind === 'transactionEnded')
+      TransactionEnded.encode(m.body.value, w.uint32(170).fork(), q + 1).ldelim()
     if (m.body.kind === 'access')
       AccessList.encode(m.body.value, w.uint32(402).fork(), q + 1).ldelim()
     if (m.body.kind === 'metrics')
@@ -6301,6 +6740,18 @@ export const ClientResponse = {
           m.body = { kind: 'accessExport', value }
           continue
         }
+        case 21: {
+          if (u !== 2) break
+          const value = TransactionEnded.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'transactionEnded' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'transactionEnded', value }
+          continue
+        }
       }
       r.skipType(u, q, t)
       if (!r.discardUnknown) {
@@ -6313,6 +6764,73 @@ export const ClientResponse = {
       r.len = l
     }
     if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const TransactionEnded = {
+  create: () => ({ transaction: 0, failure: undefined }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.transaction != null &&
+      (typeof m.transaction === 'object'
+        ? m.transaction.low || m.transaction.high
+        : m.transaction !== 0)
+    )
+      w.uint32(8).uint64(m.transaction)
+    if (m.failure != null) Failure.encode(m.failure, w.uint32(18).fork(), q + 1).ldelim()
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TransactionEnded.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.transaction = v
+          else m.transaction = 0
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          m.failure = Failure.decode(r, r.size(), undefined, q + 1, m.failure)
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    if (!m.failure) throw Error('TransactionEnded.failure is missing')
     return m
   },
 }
@@ -6818,6 +7336,7 @@ export const BatchResult = {
       for (var i = 0; i < m.results.length; ++i)
         StatementResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim()
     }
+    if (m.hasChanged != null && m.hasChanged !== false) w.uint32(16).bool(m.hasChanged)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -6825,7 +7344,7 @@ export const BatchResult = {
     if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m
+    var c, m, v
     if (l === undefined) c = r.len
     else {
       c = r.pos + l
@@ -6847,6 +7366,12 @@ export const BatchResult = {
           if (u !== 2) break
           if (!(m.results && m.results.length)) m.results = []
           m.results.push(StatementResult.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.hasChanged = v
+          else delete m.hasChanged
           continue
         }
       }
@@ -7416,6 +7941,7 @@ export const Begun = {
       (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
     )
       w.uint32(24).uint64(m.nodeId)
+    if (m.grant != null) WriterGrant.encode(m.grant, w.uint32(34).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -7457,6 +7983,107 @@ export const Begun = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
           else m.nodeId = 0
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          m.grant = WriterGrant.decode(r, r.size(), undefined, q + 1, m.grant)
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const WriterGrant = {
+  create: () => ({ database: 0, sequence: 0, durationMs: 0, timeMs: 0, release: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.database != null &&
+      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
+    )
+      w.uint32(8).uint64(m.database)
+    if (
+      m.sequence != null &&
+      (typeof m.sequence === 'object' ? m.sequence.low || m.sequence.high : m.sequence !== 0)
+    )
+      w.uint32(16).uint64(m.sequence)
+    if (
+      m.durationMs != null &&
+      (typeof m.durationMs === 'object'
+        ? m.durationMs.low || m.durationMs.high
+        : m.durationMs !== 0)
+    )
+      w.uint32(24).uint64(m.durationMs)
+    if (m.timeMs != null && !Object.is(m.timeMs, 0)) w.uint32(33).double(m.timeMs)
+    if (m.release != null && m.release !== '') w.uint32(42).string(m.release)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || WriterGrant.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
+          else m.database = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sequence = v
+          else m.sequence = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.durationMs = v
+          else m.durationMs = 0
+          continue
+        }
+        case 4: {
+          if (u !== 1) break
+          if (!Object.is((v = r.double()), 0)) m.timeMs = v
+          else m.timeMs = 0
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.release = v
+          else m.release = ''
           continue
         }
       }

@@ -218,7 +218,7 @@ export const ERROR_CODES = {
   // Transactions and exactly-once.
   TRANSACTION_LOST: {
     retryable: true,
-    hint: 'Run the transaction again. The node is no longer the leader and rolled it back.',
+    hint: 'Run the transaction again: nothing was committed. Usually the leader has changed.',
   },
   TRANSACTION_CONFLICT: {
     retryable: true,

@@ -98,7 +98,7 @@ export { OneTimeStream } from './collections/one-time-stream.ts'
 export { SequentialIdMap } from './collections/sequential-id-map.ts'
 export * from './sql/change-format.ts'
 export * from './sql/foreign-key-check.ts'
-export { parseOnOff, parsePragma, type Pragma } from './sql/parse-pragma.ts'
+export { describesSchema, parseOnOff, parsePragma, type Pragma } from './sql/parse-pragma.ts'
 export * from './sql/quoting.ts'
 export * from './sql/schema-text.ts'
 export {
@@ -109,6 +109,8 @@ export {
   type SqlParameters,
   type SqlValue,
 } from './sql/sql-value.ts'
+export type * from './sql/local-connection.ts'
+export * from './sql/statement-log.ts'
 export * from './sql/table-list.ts'
 export { createsTemporaryObject } from './sql/temporary-objects.ts'
 export * from './sql/tokenizer.ts'

@@ -77,6 +77,11 @@ export const STREAM_REQUESTS_MAX = 1024
  */
 export const TRANSACTIONS_PER_STREAM_MAX = 8
 /**
+ * The maximum number of unanswered statements in one transaction. The driver sends several only when
+ * it runs a transaction again.
+ */
+export const STEPS_PER_TRANSACTION_MAX = 4
+/**
  * The counterpart of `TRANSACTIONS_PER_STREAM_MAX` for concurrent transactions, which are counted
  * separately.
  */

@@ -28,11 +28,22 @@ export interface Target extends AdapterSettings {
   readonly allowsOverlap?: boolean
 }
 
-/** @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database */
-export function toTarget(database: Database, options: AdapterOptions): Target {
+/**
+ * `reportsRollbacks` says that the error of a ROLLBACK reaches the application. Otherwise it would not
+ * learn that its function has failed because of rows that were never committed, so its transactions
+ * are not pipelined by default.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database
+ */
+export function toTarget(
+  database: Database,
+  options: AdapterOptions,
+  reportsRollbacks: boolean,
+): Target {
   checkDatabase(database)
   const concurrent = beginsConcurrent(database, options)
-  return { database, ...toAdapterSettings(database, { ...options, concurrent }) }
+  const defaults = reportsRollbacks ? {} : { pipelined: false }
+  return { database, ...toAdapterSettings(database, { ...defaults, ...options, concurrent }) }
 }
 
 /**

@@ -1,7 +1,8 @@
 import type { Database } from '@quorumlite/client'
+import { toTarget } from './connection.ts'
 import type { AdapterOptions } from './shared/run-statement.ts'
 import type { Sqlite3Module } from './sqlite3-types.ts'
-import { createSqlite3 } from './sqlite3.ts'
+import { createModule } from './sqlite3.ts'
 
 /** The options of Knex that choose its database. */
 export interface KnexOptions {
@@ -28,7 +29,7 @@ export function knexOptions(
   database: Database,
   options: AdapterOptions = {},
 ): KnexOptions {
-  const sqlite3 = createSqlite3(database, options)
+  const sqlite3 = createModule(toTarget(database, options, true))
   // Without a connection, Knex loads no driver and opens no pool.
   const { client } = createKnex({ client: 'sqlite3', useNullAsDefault: true }) as { client: object }
   class QuorumliteClient extends (client.constructor as new () => object) {

@@ -1,12 +1,16 @@
 // Tools and applications recognize errors by the codes and messages of the native drivers. So an
-// error of SQLite gets that form, with the QuorumliteError as its cause. An error of the cluster,
-// such as TRANSACTION_LOST, has no such form, and stays a QuorumliteError.
+// error of SQLite gets that form, with the QuorumliteError as its cause. Most errors of the cluster
+// have no such form, and stay a QuorumliteError. A transaction that has to run again is reported as
+// SQLITE_BUSY, because applications retry that.
 
 import { QuorumliteError } from '@quorumlite/wire'
+
+const SQLITE_BUSY = 5
 
 /** The names of https://sqlite.org/rescode.html for the errors that a statement itself can cause. */
 const RESULT_CODES: Readonly<Record<number, string>> = {
   1: 'SQLITE_ERROR',
+  5: 'SQLITE_BUSY',
   18: 'SQLITE_TOOBIG',
   19: 'SQLITE_CONSTRAINT',
   20: 'SQLITE_MISMATCH',
@@ -38,7 +42,9 @@ export function toBetterSqlite3Error(cause: Error): Error {
 }
 
 function sqliteCodeOf(error: Error): number {
-  return (error instanceof QuorumliteError && error.details.sqliteCode) || 0
+  if (!(error instanceof QuorumliteError)) return 0
+  const mayRunAgain = error.code === 'TRANSACTION_LOST' || error.code === 'TRANSACTION_CONFLICT'
+  return mayRunAgain ? SQLITE_BUSY : (error.details.sqliteCode ?? 0)
 }
 
 /** Knex and Sequelize write to `message` and `sql`, and a session throws one error many times. */

@@ -42,7 +42,7 @@ export function sequelizeOptions(
   database: Database,
   options: AdapterOptions = {},
 ): SequelizeOptions {
-  const dialectModule = createModule({ ...toTarget(database, options), allowsOverlap: true })
+  const dialectModule = createModule({ ...toTarget(database, options, false), allowsOverlap: true })
   // With the default storage, `:memory:`, all transactions would share one connection. With the
   // default mode, Sequelize would create the folder of the file, synchronously.
   const dialectOptions = { mode: dialectModule.OPEN_READWRITE }

@@ -38,7 +38,7 @@ const MODES = {
  * connection.all('select * from port where id > ?', [7], (error, rows) => console.log(error, rows))
  */
 export function createSqlite3(database: Database, options: AdapterOptions = {}): Sqlite3Module {
-  return createModule(toTarget(database, options))
+  return createModule(toTarget(database, options, false))
 }
 
 export function createModule(target: Target): Sqlite3Module {

@@ -4,7 +4,7 @@
 
 import type { Database } from '@quorumlite/client'
 import { parseSql, type SettingChange } from '@quorumlite/client/internal'
-import { quoteName } from '@quorumlite/wire'
+import { QuorumliteError, quoteName } from '@quorumlite/wire'
 import { Connection, type Target, toTarget } from './connection.ts'
 import { inMigration } from './in-migration.ts'
 import { toBetterSqlite3Error } from './native-errors.ts'
@@ -31,7 +31,7 @@ export function createDataSource<Source extends object, Options>(
   >,
   options: AdapterOptions = {},
 ): Source {
-  const target = toTarget(database, options)
+  const target = toTarget(database, options, true)
   // Any `driver` keeps TypeORM from loading better-sqlite3.
   const fixed = { type: 'better-sqlite3', database: 'quorumlite', driver: {} }
   const dataSource = new DataSource({ ...dataSourceOptions, ...fixed } as Options)
@@ -76,6 +76,8 @@ function replaceConnections(driver: Driver, target: Target): void {
   class QuorumliteQueryRunner extends Base {
     /** This is no private field, because objects that `query` derives from a runner need it too. */
     quorumliteConnection = new Connection(target, settings)
+    /** The errors of ROLLBACK that `release` has yet to throw. */
+    readonly quorumliteLosses: Error[] = []
 
     /**
      * The base class logs, broadcasts events and wraps errors. It awaits `getStmt` and then runs the
@@ -87,13 +89,20 @@ function replaceConnections(driver: Driver, target: Target): void {
       return super.query.call(runner, sql, parameters, isStructured)
     }
 
-    /** Rolls an open transaction back. As with TypeORM's SQLite drivers, the runner stays usable. */
+    /**
+     * Rolls an open transaction back. As with TypeORM's SQLite drivers, the runner stays usable.
+     *
+     * TypeORM discards the error of a ROLLBACK, and reports that of the transaction's function, which
+     * may stem from rows that were never committed. An error of this method replaces that.
+     */
     override async release(): Promise<void> {
       const released = this.quorumliteConnection
       this.quorumliteConnection = new Connection(target, settings)
       inTransaction.delete(released)
       await released.close()
       await super.release()
+      const [loss] = this.quorumliteLosses.splice(0)
+      if (loss) throw loss
     }
 
     async beforeMigration(): Promise<void> {
@@ -119,7 +128,12 @@ function replaceConnections(driver: Driver, target: Target): void {
         lastInsertRowid = 0,
       } = await connection
         .run(parsed, toDriverParameters(values))
-        .catch((cause: Error) => Promise.reject(toBetterSqlite3Error(cause)))
+        .catch((cause: Error) => {
+          const error = toBetterSqlite3Error(cause)
+          const isLost = cause instanceof QuorumliteError && cause.code === 'TRANSACTION_LOST'
+          if (isLost && parsed.kind === 'rollback') this.quorumliteLosses.push(error)
+          throw error
+        })
         .finally(() => {
           if (connection.isInTransaction) inTransaction.add(connection)
           else inTransaction.delete(connection)

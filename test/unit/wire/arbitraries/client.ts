@@ -257,6 +257,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
     writeResult,
     rows,
     begun: fc.record({ transaction: natural, position: maybePosition, nodeId: natural }),
+    transactionEnded: fc.record({ transaction: natural, failure }),
     access: accessList,
     accessExport: fc.record({ position, digests: list(text), ...principalsWithTokens }),
     activity: fc.record({ records: list(activityRecord), omitted: natural }),

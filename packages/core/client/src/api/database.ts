@@ -167,10 +167,15 @@ export interface Database {
    * that time. If `work` throws, the transaction is rolled back. With `readOnly` it reads from one
    * snapshot and blocks no writer.
    *
+   * In a process that embeds a node, short statements run in the calling thread. `work` may then see
+   * earlier transactions of its client that are not acknowledged yet ({@link BeginOptions.pipelined}).
+   * After a failover, the transaction goes on if its statements have the same results again.
+   *
    * Within `work`, use `tx`. A write through the database itself fails with INVALID_ARGUMENT, and a
    * read does not see the changes.
    *
-   * @throws QuorumliteError TRANSACTION_LOST: the leader was lost, and nothing was committed;
+   * @throws QuorumliteError TRANSACTION_LOST: it could not go on after a failover, and nothing was
+   *   committed;
    *   TRANSACTION_TIMEOUT; OUTCOME_UNKNOWN, as for any write, if the outcome of COMMIT could not be
    *   found out
    * @example

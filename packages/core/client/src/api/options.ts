@@ -50,6 +50,10 @@ export interface ConnectOptions {
    */
   readonly concurrent?: boolean
   /**
+   * The default of {@link BeginOptions.pipelined} for all transactions of this client. Default: true.
+   */
+  readonly pipelined?: boolean
+  /**
    * Whether errors include the `params` of their statement in addition to its `sql`. Default:
    * false, because errors are often logged.
    */
@@ -125,8 +129,8 @@ export interface ReadOptions {
    */
   readonly maxStalenessMs?: number
   /**
-   * Which node answers. By default, a query is answered by the node in this process if there is
-   * one and it is recent enough. Other reads go to the leader if it is connected, and otherwise to
+   * Which node answers. By default, a query or a read-only transaction runs on the node in this
+   * process if there is one and it is recent enough. Other reads go to the leader if it is connected, and otherwise to
    * any connected node.
    */
   readonly readFrom?: ReadFrom
@@ -267,6 +271,19 @@ export interface BeginOptions extends ReadOptions, AttachOptions {
    * await db.transaction((tx) => tx.execute('delete from cart'), { concurrent: true })
    */
   readonly concurrent?: boolean
+  /**
+   * In a process that embeds a node, the transaction may begin on top of earlier transactions of its
+   * client whose commit is not acknowledged yet. Its commit, its rollback and the error of its
+   * function are passed on only when all that it has seen is committed. With false, it starts from
+   * committed data only, and so waits for a round of replication. Default:
+   * {@link ConnectOptions.pipelined}.
+   *
+   * @example
+   * await db.transaction(async (tx) => console.log(await tx.query('select * from cart')), {
+   *   pipelined: false,
+   * })
+   */
+  readonly pipelined?: boolean
   /** Aborting this signal rolls the transaction back, with code ABORTED. */
   readonly signal?: AbortSignal
   readonly integers?: IntegerMode

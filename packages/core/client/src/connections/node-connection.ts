@@ -17,6 +17,7 @@ import {
   QuorumliteError,
   type RecordedResult,
   requireKnownRequest,
+  STREAM_REQUESTS_MAX,
 } from '@quorumlite/wire'
 import type { ResultMeter } from '../gateway-hooks.ts'
 import {
@@ -126,6 +127,8 @@ export class NodeConnection {
   /** The unreleased holds of `keepAlive`, one for each open transaction that can write. */
   readonly #keptAlive = new Set<Disposable>()
   #keepAliveTimer: Timer | undefined
+  /** The last transactions that the node has reported as cancelled or timed out, with the error. */
+  readonly #endedTransactions = new Map<number, QuorumliteError>()
 
   constructor(options: NodeConnectionOptions) {
     const { channel, nodeId, address, protocol, clock, onSilent, meter } = options
@@ -158,6 +161,11 @@ export class NodeConnection {
   /** Whether requests are waiting, and the node has sent nothing since it was probed. */
   get isSilent(): boolean {
     return this.#pending.size > 0 && this.#silence.isSilent
+  }
+
+  /** The error with which the node has cancelled a transaction, or ended it for its time. */
+  endOf(transaction: number): QuorumliteError | undefined {
+    return this.#endedTransactions.get(transaction)
   }
 
   onClosed(listener: () => void): void {
@@ -397,6 +405,7 @@ export class NodeConnection {
     const pending = this.#pending.get(id)
     if (!pending) {
       if (id === 0 && body.kind === 'status') return this.#onMembers?.(body.value)
+      if (id === 0 && body.kind === 'transactionEnded') return this.#onTransactionEnded(body.value)
       // The request was cancelled, or sent without waiting for an answer.
       if (id > 0 && id < this.#nextId) return
       throw malformed(`an answer to request ${id}, which was never sent`)
@@ -415,6 +424,11 @@ export class NodeConnection {
       return this.#cancel(id, error as Error)
     }
     if (answer !== undefined) this.#remove(id)?.resolve(answer)
+  }
+
+  #onTransactionEnded({ transaction, failure }: AnswerOf<'transactionEnded'>): void {
+    const ended = this.#endedTransactions.set(transaction, failureToError(failure))
+    if (ended.size > STREAM_REQUESTS_MAX) ended.delete(ended.keys().next().value!)
   }
 
   #onClosed(error: Error | undefined): void {

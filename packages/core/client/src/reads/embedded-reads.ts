@@ -4,10 +4,15 @@
 
 import {
   isSameTimeline,
+  type LocalSnapshot,
+  type LocalTransactions,
+  type LocalWriter,
   type LogPosition,
+  type NowOrSoon,
   type Rows as RowsChunk,
   type Statement,
   type Timeline,
+  type WriterGrant,
 } from '@quorumlite/wire'
 import type { AttachOptions, ReadOptions } from '../api/options.ts'
 import type { Row, Rows } from '../api/result.ts'
@@ -28,6 +33,7 @@ export interface EmbeddedReader {
   readonly timelineId: Uint8Array | undefined
   /** Tries a query, linearizably or on a state that has at least the log index `minimum`. */
   query(database: string, statement: Statement, minimum: number | 'linearizable'): EmbeddedAttempt
+  readonly transactions?: LocalTransactions | undefined
 }
 
 /**
@@ -68,6 +74,44 @@ export class EmbeddedReads {
     if (!timelineId || options.attach || !this.#mayAnswer(options, timelineId)) return undefined
     const minimum = this.#minimumOf(options, timelineId)
     return minimum === undefined ? undefined : reader.query(database, statement, minimum)
+  }
+
+  get nodeId(): number {
+    return this.#node.nodeId
+  }
+
+  /** Undefined while transactions cannot run in the calling thread, for example on a spare. */
+  get transactions(): LocalTransactions | undefined {
+    const { timelineId, transactions } = this.#node.reader
+    return timelineId && this.#mayAnswer({}, timelineId) ? transactions : undefined
+  }
+
+  /** Begins to write in the calling thread, on the state for which the leader has lent its writer. */
+  beginWriting(
+    database: string,
+    position: LogPosition,
+    { release }: WriterGrant,
+  ): NowOrSoon<LocalWriter | undefined> {
+    const { timelineId } = this.#node.reader
+    if (!timelineId || !isSameTimeline(position, { timelineId, index: 0 })) return undefined
+    return this.transactions?.beginWriting(database, position.index, release)
+  }
+
+  /** Begins a read-only transaction in the calling thread, if its options allow that. */
+  beginReading(
+    database: string,
+    options: ReadOptions & AttachOptions,
+  ): NowOrSoon<LocalSnapshot | undefined> {
+    const { timelineId, transactions } = this.#node.reader
+    if (!timelineId || options.attach || !this.#mayAnswer(options, timelineId)) return undefined
+    const minimum = this.#minimumOf(options, timelineId)
+    return minimum === undefined ? undefined : transactions?.beginReading(database, minimum)
+  }
+
+  /** Returns the position of a snapshot, and records that the client has seen it. */
+  observe({ pinned }: LocalSnapshot): LogPosition | undefined {
+    const { timelineId } = this.#node.reader
+    return timelineId && this.#positions.observe({ timelineId, index: pinned.index })
   }
 
   /**

@@ -1,180 +1,263 @@
 // A plain BEGIN does not say whether its transaction will write. If it began on a snapshot, all but
 // one of several transactions that read and then change a row would fail. If it kept the writer, a
 // reader that pauses would block all writes. So it takes the writer, and exchanges that for a
-// snapshot of the same state if it has only read for a while (docs/reference/pragmas.md#a-plain-begin).
+// snapshot of the same state if it has only read for a while. In a process that embeds a node, it
+// begins on a snapshot if its first statement is that of a known reader
+// (docs/reference/pragmas.md#a-plain-begin).
 
-import type { Clock, Timer } from '@quorumlite/runtime'
-import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
-import { createHash } from 'node:crypto'
-import { isUint8Array } from 'node:util/types'
+import { type Clock, settlesWithin, type Timer } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { Database } from '../api/database.ts'
 import type { OpenTransaction } from '../api/transaction.ts'
-import type { WriterTurn } from './writer-turns.ts'
+import { RemoteDatabase } from '../remote-database.ts'
+import { InteractiveTransaction } from '../transactions/interactive-transaction.ts'
+import { SnapshotTransaction } from '../transactions/snapshot-transaction.ts'
+import { PlainBeginHistory } from './plain-begin-history.ts'
+import { UndecidedBegin } from './undecided-begin.ts'
+import { takeTurn, TURN_WAIT_MS_MAX, type WriterTurn } from './writer-turns.ts'
 
 /** A transaction that has only read gives up the writer this long after it has got it. */
 export const READING_HOLD_MS = 500
 /** It checks at this interval whether a write of its client waits, and then gives it up earlier. */
 export const WRITE_CHECK_MS = 50
-/** The limit on the size of the recorded statements and their parameters. */
-const RECORDED_BYTES_MAX = 128 * 1024
-const STATEMENT_BYTES = 256
-/** Hashing more rows than this would block the thread for too long. */
-const RECORDED_ROWS_MAX = 10_000
+/** A BEGIN that may be that of a reader waits at most this long for the writers of its client. */
+const READER_WAIT_MS = 100
+/** A transaction with more savepoints and settings keeps the writer, since a snapshot needs them all. */
+const CONTROLS_MAX = 256
 
 /** A statement that changes no data. */
 export interface ReadingStatement<R> {
   readonly sql: string
-  readonly params: SqlParameters | undefined
   /** True for a savepoint or a setting, which a snapshot needs too. */
   readonly isControl: boolean
   readonly run: (tx: OpenTransaction) => Promise<R>
 }
 
-interface HasRows {
-  readonly rows: readonly unknown[]
-}
-
-interface Recorded {
-  readonly run: (tx: OpenTransaction) => Promise<HasRows>
-  readonly isControl: boolean
-  /** The hash of the rows, or the message of the error. */
-  readonly outcome: string
+export interface DeferredOptions {
+  readonly database: Database
+  /** Opens a transaction that sees all earlier commits. A read-only one has to keep a log. */
+  readonly begin: (readOnly: boolean) => Promise<OpenTransaction>
+  readonly clock: Clock
+  /** Aborts when the transaction is cancelled. */
+  readonly signal: AbortSignal
 }
 
 /**
- * The transaction of a plain BEGIN. If it writes after it has given up the writer, its reads run
+ * The transaction of a plain BEGIN. If it writes after it has read from a snapshot, its reads run
  * again under the writer and must have the same results, so it stays serializable.
  */
 export class DeferredTransaction {
-  #tx: OpenTransaction
-  #state: 'reading' | 'snapshot' | 'writing' | 'ended' = 'reading'
+  /** The transaction of the driver in which statements run at present. Undefined while it is new. */
+  tx: OpenTransaction | undefined
+  #state: 'new' | 'reading' | 'snapshot' | 'writing' | 'ended' = 'new'
   #failure: QuorumliteError | undefined
-  readonly #begin: (readOnly: boolean) => Promise<OpenTransaction>
+  readonly #options: DeferredOptions
   readonly #turn: WriterTurn
-  readonly #clock: Clock
-  #timer: Timer
-  readonly #recorded: Recorded[] = []
-  #recordedBytes = 0
-  /** False if a read was too large to be recorded. */
-  #isRepeatable = true
+  readonly #history: PlainBeginHistory | undefined
+  #undecided: UndecidedBegin | undefined
+  /** The text of the first statement that has only read. */
+  #firstSql: string | undefined
+  #hasWritten = false
+  /** If it has begun on a snapshot, how many reads its client had made by then. */
+  #readsAtSnapshot: number | undefined
+  #timer: Timer | undefined
+  readonly #controls: ReadingStatement<unknown>['run'][] = []
   /** Keeps the change to a snapshot from overlapping with a statement. */
   #queue: Promise<unknown> = Promise.resolve()
 
-  /** `tx` holds the writer. `begin` opens another transaction, which sees all earlier commits. */
-  constructor(
-    tx: OpenTransaction,
-    begin: (readOnly: boolean) => Promise<OpenTransaction>,
-    turn: WriterTurn,
-    clock: Clock,
-  ) {
-    this.#tx = tx
-    this.#begin = begin
-    this.#turn = turn
-    this.#clock = clock
-    this.#timer = this.#checkLater(WRITE_CHECK_MS)
+  /** @throws the errors of BEGIN */
+  static async begin(options: DeferredOptions): Promise<DeferredTransaction> {
+    const deferred = new DeferredTransaction(options)
+    try {
+      if (!deferred.#history?.mayDefer() || !(await deferred.#defer())) await deferred.#takeTurn()
+      return deferred
+    } catch (error) {
+      deferred.end()
+      throw error
+    }
   }
 
-  /** The transaction of the driver in which statements run at present. */
-  get tx(): OpenTransaction {
-    return this.#tx
+  private constructor(options: DeferredOptions) {
+    this.#options = options
+    this.#turn = takeTurn(options.database)
+    this.#history = PlainBeginHistory.of(options.database)
   }
 
-  get isOnSnapshot(): boolean {
-    return this.#state === 'snapshot'
+  get holdsWriter(): boolean {
+    return this.#state === 'reading' || this.#state === 'writing'
   }
 
   /** Why the transaction has ended early, if it has. */
   get ended(): QuorumliteError | undefined {
-    return this.#failure ?? this.#tx.ended
+    return this.#failure ?? this.tx?.ended
   }
 
-  /** Runs a statement that changes no data, and records its outcome. */
-  read<R extends HasRows>(statement: ReadingStatement<R>): Promise<R> {
-    return this.inspect(async (tx) => {
-      if (this.#state === 'writing') return statement.run(tx)
-      try {
-        const result = await statement.run(tx)
-        if (result.rows.length > RECORDED_ROWS_MAX) this.#isRepeatable = false
-        this.#record(statement, () => hashRows(result))
-        return result
-      } catch (error) {
-        if (!statement.isControl) this.#record(statement, () => messageOf(error))
-        throw error
-      }
+  /** Runs a statement that changes no data. */
+  read<R>({ sql, isControl, run }: ReadingStatement<R>): Promise<R> {
+    return this.inspect(sql, async (tx) => {
+      const result = await run(tx)
+      if (isControl && this.#state === 'reading' && this.#controls.push(run) > CONTROLS_MAX)
+        this.#state = 'writing'
+      return result
     })
   }
 
-  /** Runs `work`, which reads no rows, in the present transaction of the driver. */
-  inspect<R>(work: (tx: OpenTransaction) => Promise<R>): Promise<R> {
-    return this.#enqueue(() => (this.#failure ? Promise.reject(this.#failure) : work(this.#tx)))
+  /** Runs `work`, which writes nothing, for the statement with this text. */
+  inspect<R>(sql: string, work: (tx: OpenTransaction) => Promise<R>): Promise<R> {
+    this.#firstSql ??= sql
+    return this.#enqueue(async () => {
+      if (this.#state === 'new') await this.#decide(this.#history!.isReader(sql))
+      return work(this.tx!)
+    })
   }
 
   /**
    * Makes the transaction hold the writer until its end.
    *
-   * @throws QuorumliteError TRANSACTION_CONFLICT, which ends it; the errors of BEGIN, which do not
+   * @throws QuorumliteError TRANSACTION_CONFLICT, which ends it; the errors of BEGIN
    */
   takeWriter(): Promise<void> {
-    this.#timer.cancel()
-    return this.inspect(async () => {
+    if (this.#state === 'writing' && this.#hasWritten) return Promise.resolve()
+    this.#hasWritten = true
+    this.#timer?.cancel()
+    if (this.#firstSql) this.#history?.onWrite(this.#firstSql)
+    return this.#enqueue(async () => {
+      if (this.#state === 'new') await this.#decide(false)
+      this.#timer?.cancel()
+      if (this.#undecided?.isExposed)
+        throw (this.#failure = conflict('its client has read them outside of the transaction'))
       if (this.#state === 'snapshot') await this.#leaveSnapshot()
       if (this.#state !== 'ended') this.#state = 'writing'
-      this.#recorded.length = 0
     }).finally(this.#turn.end)
   }
 
   /** Resolves when `tx` no longer changes, so that the caller can commit it. */
   settle(): Promise<void> {
-    this.#timer.cancel()
+    if (this.#firstSql && !this.#hasWritten) this.#history?.onCommit(this.#firstSql)
+    this.#timer?.cancel()
+    this.#undecided?.end()
     this.#turn.end()
-    return this.inspect(() => Promise.resolve())
+    return this.#enqueue(() => Promise.resolve(this.#timer?.cancel()))
   }
 
   /** Stops all changes of `tx`. The caller rolls it back. */
   end(): void {
-    this.#timer.cancel()
+    this.#undecided?.end()
+    this.#timer?.cancel()
     this.#turn.end()
     this.#state = 'ended'
+  }
+
+  /** Leaves the choice of the writer or a snapshot to the first statement. False if that is unwise. */
+  async #defer(): Promise<boolean> {
+    const { database, clock, signal } = this.#options
+    const { transactions } = RemoteDatabase.contextOf(database)!
+    const admitted = (): Promise<unknown> | undefined => transactions.whenAdmitted(database.name)
+    const earlier = this.#turn.reached?.then(admitted) ?? admitted()
+    const hasTurn = !earlier || (await settlesWithin(clock, READER_WAIT_MS, earlier, signal))
+    if (this.#history!.hasPaused || signal.aborted) return false
+    this.#undecided = new UndecidedBegin(
+      transactions.holders,
+      database.name,
+      clock,
+      hasTurn,
+      () => {
+        this.#history!.onPause()
+        // The error is left to the first statement.
+        this.#enqueue(() => this.#decide(false)).catch(() => undefined)
+      },
+    )
+    return true
+  }
+
+  async #decide(isReader: boolean): Promise<void> {
+    if (this.#state !== 'new') return
+    const undecided = this.#undecided!
+    if (!undecided.hasPaused) undecided.end()
+    try {
+      if (!isReader) return await this.#takeTurn()
+      this.#turn.end()
+      this.#use(await this.#options.begin(true), 'snapshot')
+      this.#readsAtSnapshot = this.#readCount
+    } catch (error) {
+      throw (this.#failure = error as QuorumliteError)
+    } finally {
+      undecided.end()
+    }
+  }
+
+  async #takeTurn(): Promise<void> {
+    const { clock, signal, begin } = this.#options
+    const { reached } = this.#turn
+    if (reached) await settlesWithin(clock, TURN_WAIT_MS_MAX, reached, signal)
+    this.#use(await begin(false), 'reading')
+    if (this.#state === 'reading') this.#checkLater(WRITE_CHECK_MS)
+  }
+
+  #use(tx: OpenTransaction, state: 'reading' | 'snapshot'): void {
+    if (this.#state === 'ended') return void tx.rollback().catch(() => undefined)
+    this.tx = tx
+    this.#state = state
   }
 
   /**
    * The turn lasts for all of READING_HOLD_MS even if the writer is given up earlier. So the next
    * plain BEGIN cannot change a row that this one has read, and is about to write.
    */
-  #checkLater(heldMs: number): Timer {
-    return this.#clock.setTimer(WRITE_CHECK_MS, () => {
+  #checkLater(heldMs: number): void {
+    this.#timer = this.#options.clock.setTimer(WRITE_CHECK_MS, () => {
       const isOver = heldMs >= READING_HOLD_MS
       // If no snapshot can be opened, the transaction keeps the writer.
       if (isOver || this.#turn.isWriteWaiting())
         this.#enqueue(() => this.#giveUpWriter()).catch(() => undefined)
       if (isOver) this.#turn.end()
-      else this.#timer = this.#checkLater(heldMs + WRITE_CHECK_MS)
+      else this.#checkLater(heldMs + WRITE_CHECK_MS)
     })
   }
 
   async #giveUpWriter(): Promise<void> {
-    const writer = this.#tx
+    const writer = this.tx!
     if (this.#state !== 'reading' || writer.ended) return
-    await this.#replace(await this.#begin(true), async (snapshot) => {
-      for (const { run, isControl } of this.#recorded) if (isControl) await run(snapshot)
+    await this.#replace(await this.#options.begin(true), async (snapshot) => {
+      for (const run of this.#controls) await run(snapshot)
       if (writer.ended) throw writer.ended
       // The leader confirms this rollback only if the transaction still held the writer. Nothing was
       // committed since its BEGIN then, so the snapshot has the state that it has read so far.
       await writer.rollback().catch((error: QuorumliteError) => {
         throw (this.#failure = error)
       })
+      asOwn(snapshot).log = asOwn(writer).log
     })
     if (this.#state === 'reading') this.#state = 'snapshot'
   }
 
   async #leaveSnapshot(): Promise<void> {
-    if (!this.#isRepeatable) throw (this.#failure = conflict('it has read too much to check that'))
-    await this.#replace(await this.#begin(false), async (writer) => {
-      for (const { run, outcome } of this.#recorded) {
-        if ((await run(writer).then(hashRows, messageOf)) === outcome) continue
-        throw (this.#failure =
-          writer.ended ?? conflict('one of its queries has another result now'))
-      }
+    const { statements } = asOwn(this.tx!).log
+    if (!statements) throw (this.#failure = conflict('it has read too much to check that'))
+    await this.#replace(await this.#options.begin(false), async (writer) => {
+      const isSame = await asOwn(writer)
+        .repeat(statements)
+        .catch((error: QuorumliteError) => Promise.reject((this.#failure = error)))
+      if (!isSame) throw (this.#failure = conflict('one of its queries has another result now'))
+      if (await this.#hasOutdatedReads())
+        throw (this.#failure = conflict('its client has read outside of the transaction'))
     })
+  }
+
+  /**
+   * What the client has read beside the snapshot cannot run again. If it has read anything, the
+   * database has to be unchanged, as SQLite demands in any case. The caller holds the writer.
+   */
+  async #hasOutdatedReads(): Promise<boolean> {
+    if ((this.#readsAtSnapshot ?? this.#readCount) === this.#readCount) return false
+    await using current = await this.#options.begin(true)
+    const [then, now] = [asOwn(this.tx!).start, asOwn(current).start]
+    const areLocal = then instanceof SnapshotTransaction && now instanceof SnapshotTransaction
+    return !areLocal || !then.hasVersionOf(now)
+  }
+
+  get #readCount(): number {
+    return RemoteDatabase.contextOf(this.#options.database)?.transactions.holders.readCount ?? 0
   }
 
   /** Continues in `next` if `prepare` succeeds. The transaction that is not used is rolled back. */
@@ -185,51 +268,24 @@ export class DeferredTransaction {
     let unused = next
     try {
       await prepare(next)
-      if (this.#state !== 'ended') [unused, this.#tx] = [this.#tx, next]
+      if (this.#state !== 'ended') [unused, this.tx] = [this.tx!, next]
     } finally {
       unused.rollback().catch(() => undefined)
     }
   }
 
-  #record({ sql, params, isControl, run }: ReadingStatement<HasRows>, outcome: () => string): void {
-    this.#recordedBytes += STATEMENT_BYTES + sql.length
-    for (const value of Object.values(params ?? [])) this.#recordedBytes += sizeOf(value)
-    if (this.#recordedBytes > RECORDED_BYTES_MAX) this.#isRepeatable = false
-    if (this.#isRepeatable) this.#recorded.push({ run, isControl, outcome: outcome() })
-    // A snapshot would lack this savepoint or setting, so the transaction keeps the writer.
-    else if (isControl && this.#state === 'reading') this.#state = 'writing'
-  }
-
   #enqueue<R>(work: () => Promise<R>): Promise<R> {
-    const result = this.#queue.then(work)
-    this.#queue = result.then(
-      () => undefined,
-      () => undefined,
-    )
+    const result = this.#queue.then(() => (this.#failure ? Promise.reject(this.#failure) : work()))
+    this.#queue = result.then(ignore, ignore)
     return result
   }
 }
 
-function sizeOf(value: unknown): number {
-  return 8 + (typeof value === 'string' || isUint8Array(value) ? value.length : 0)
-}
+function ignore(): void {}
 
-function hashRows({ rows }: HasRows): string {
-  const hash = createHash('sha256')
-  for (const row of rows) {
-    let text = '\n'
-    for (const value of Object.values(row as object) as unknown[]) {
-      text += `${typeof value} ${sizeOf(value)} `
-      if (isUint8Array(value)) hash.update(`${text}blob`).update(value)
-      text = isUint8Array(value) ? '' : `${text}${String(value)},`
-    }
-    hash.update(text)
-  }
-  return hash.digest('base64')
-}
-
-function messageOf(error: unknown): string {
-  return (error as Error).message
+function asOwn(tx: OpenTransaction): InteractiveTransaction {
+  if (tx instanceof InteractiveTransaction) return tx
+  throw new QuorumliteError('INVALID_ARGUMENT', 'the transaction is not one of the driver')
 }
 
 function conflict(why: string): QuorumliteError {

@@ -35,7 +35,7 @@ export interface SqlSessionOptions {
   readonly keepsChildRows?: boolean
   /** The `memory` of an earlier session, which this one continues. */
   readonly memory?: SessionMemory
-  /** Measures how long a plain BEGIN has only read. Default: the clock of the system. */
+  /** Measures how long a plain BEGIN has only read. Default: the clock of the client. */
   readonly clock?: Clock
   /** A transaction of the host. The session treats it as held (see `hold`), and never commits it. */
   readonly within?: OpenTransaction

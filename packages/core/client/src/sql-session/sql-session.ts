@@ -24,6 +24,8 @@ import {
   parseScript,
   type SettingChange,
 } from '../sql-text/parse-sql.ts'
+import { RemoteDatabase } from '../remote-database.ts'
+import { KEEPS_LOG } from '../transactions/transaction-runner.ts'
 import { DeferredTransaction } from './deferred-transaction.ts'
 import {
   countersAfter,
@@ -41,18 +43,19 @@ import {
   type SessionStatement,
   type SqlSessionOptions,
 } from './session-options.ts'
-import { announcingWrite, takeTurn, type WriterTurn } from './writer-turns.ts'
+import { announcingWrite } from './writer-turns.ts'
 
 /** A transaction of the driver. */
 interface Open {
   readonly kind: 'open'
-  readonly tx: OpenTransaction
+  /** Set unless `deferred` is. Use `txOf` for both cases. */
+  readonly tx?: OpenTransaction
   readonly controller?: AbortController
   readonly isReadOnly?: boolean
   readonly isConcurrent?: boolean
   /** Set from a plain BEGIN that has become a concurrent one until its first statement. */
   mayBeDenied?: boolean
-  /** Set after a plain BEGIN. It may replace `tx`. */
+  /** Set after a plain BEGIN. It chooses a transaction at its first statement, and may replace that. */
   readonly deferred?: DeferredTransaction
   /** Whether it outlasts the COMMIT of its block. */
   isHeld?: boolean
@@ -85,6 +88,8 @@ interface Failed {
 type CodedError = Error & { readonly code: string }
 
 const BLOCK_SAVEPOINT = 'quorumlite_block'
+/** The options of the snapshot on which a plain BEGIN reads. */
+const SNAPSHOT = { readOnly: true, consistency: 'linearizable', [KEEPS_LOG]: true } as const
 
 /**
  * What a connection of SQLite is to its user, on top of the driver: settings, and at most one
@@ -145,12 +150,12 @@ export class SqlSession<T = Row> {
 
   /** The open transaction of the driver, also if it is only held. */
   get transaction(): OpenTransaction | undefined {
-    return this.#open?.tx
+    return txOf(this.#open)
   }
 
   /** Whether a transaction is open that can write, and has not given up the writer. */
   get holdsWriter(): boolean {
-    return this.#open !== undefined && !this.#open.isReadOnly && !this.#open.deferred?.isOnSnapshot
+    return this.#open !== undefined && (this.#open.deferred?.holdsWriter ?? !this.#open.isReadOnly)
   }
 
   /** The error with which statements fail until ROLLBACK, if the transaction has ended early. */
@@ -160,7 +165,7 @@ export class SqlSession<T = Row> {
 
   /** The options with which a transaction of the driver begins with the settings of this session. */
   get beginOptions(): BeginOptions {
-    return this.#withSettings({ ...this.#options.beginOptions })
+    return this.#withSettings(this.#options.beginOptions)
   }
 
   /** Runs one statement, or a script that ends all transactions that it begins. */
@@ -244,7 +249,10 @@ export class SqlSession<T = Row> {
       return { columns: [], parameters: [], readOnly: kind !== 'alterColumn' }
     const describe = (tx: OpenTransaction): Promise<StatementDescription> => tx.describe(sql)
     if (this.#transaction)
-      return this.#use(call, ({ tx, deferred }) => deferred?.inspect(describe) ?? describe(tx))
+      return this.#use(
+        call,
+        ({ tx, deferred }) => deferred?.inspect(sql, describe) ?? describe(tx!),
+      )
     const { signal } = call
     return (await this.#options.database(signal)).describe(sql, signal && { signal })
   }
@@ -282,7 +290,7 @@ export class SqlSession<T = Row> {
       return this.#endHeldBlock(current, undo, call)
     }
     this.#forgetTransaction()
-    if (current.kind === 'open') await current.tx.rollback()
+    if (current.kind === 'open') await txOf(current)?.rollback()
     else if (current.isInDoubt) throw current.error
   }
 
@@ -307,7 +315,7 @@ export class SqlSession<T = Row> {
   useTransaction<R>(call: SessionCall, work: (tx: OpenTransaction) => Promise<R>): Promise<R> {
     return this.#use(call, async (open) => {
       if (open.deferred) await open.deferred.takeWriter()
-      return work(open.tx)
+      return work(txOf(open)!)
     })
   }
 
@@ -337,7 +345,7 @@ export class SqlSession<T = Row> {
   /** Ends an open or failed transaction, without waiting for its rollback. The session stays usable. */
   close(): void {
     // Unlike an abort, a rollback lets the writes of the client that wait for it continue.
-    this.#open?.tx.rollback().catch(() => undefined)
+    this.transaction?.rollback().catch(() => undefined)
     if (this.#transaction) this.#forgetTransaction()
   }
 
@@ -355,7 +363,7 @@ export class SqlSession<T = Row> {
     try {
       return await abortingWith(call.signal, open.controller, () => work(open))
     } catch (error) {
-      const { ended } = open.deferred ?? open.tx
+      const { ended } = open.deferred ?? open.tx!
       // A held transaction stays in place and refuses all statements itself. Otherwise the ROLLBACK
       // of a block would let later statements run outside of it.
       if (ended && !open.isHeld) this.fail(ended)
@@ -443,7 +451,7 @@ export class SqlSession<T = Row> {
     const result =
       deferred && !mayWrite(parsed)
         ? await this.#use(call, () =>
-            deferred.read({ sql, params, run, isControl: parsed.kind !== 'read' }),
+            deferred.read({ sql, run, isControl: parsed.kind !== 'read' }),
           )
         : await this.useTransaction(call, async (tx) => {
             // With the rules `script`, the transaction has begun with these pragmas.
@@ -488,14 +496,12 @@ export class SqlSession<T = Row> {
     const mode = given === 'deferred' && concurrent && !long ? 'concurrent' : given
     const controller = new AbortController()
     const isReadOnly = mode === 'readOnly'
-    const options: BeginOptions = {
-      ...this.beginOptions,
-      ...(isReadOnly && call.readOptions),
-      ...(mode === 'long' && { long: true }),
-      readOnly: isReadOnly,
-      concurrent: mode === 'concurrent',
-      signal: controller.signal,
-    }
+    const options = this.#withSettings<BeginOptions>(
+      this.#options.beginOptions,
+      isReadOnly && call.readOptions,
+      mode === 'long' && { long: true },
+      { readOnly: isReadOnly, concurrent: mode === 'concurrent', signal: controller.signal },
+    )
     const database = await this.#options.database(call.signal)
     const keepsChildRows = this.#keepsChildRows && this.hasForeignKeys
     const begin = async (beginOptions: BeginOptions): Promise<OpenTransaction> => {
@@ -503,41 +509,31 @@ export class SqlSession<T = Row> {
       if (keepsChildRows) await tx.execute(KEEP_CHILD_ROWS)
       return tx
     }
-    const clock = this.#options.clock ?? systemClock
-    let turn: WriterTurn | undefined
     try {
-      const tx = await abortingWith(call.signal, controller, async () => {
-        if (mode === 'deferred' && !options.long)
-          turn = await takeTurn(database, clock, controller.signal)
-        return turn || isReadOnly ? begin(options) : announcingWrite(database, begin(options))
-      })
-      if (!turn)
+      if (mode !== 'deferred' || options.long) {
+        const tx = await abortingWith(call.signal, controller, () =>
+          isReadOnly ? begin(options) : announcingWrite(database, begin(options)),
+        )
+        const isConcurrent = mode === 'concurrent'
         return {
           kind: 'open',
           tx,
           controller,
           isReadOnly,
-          isConcurrent: mode === 'concurrent',
+          isConcurrent,
           mayBeDenied: mode !== given,
         }
-      const beginAgain = (readOnly: boolean): Promise<OpenTransaction> =>
-        begin(
-          this.#withSettings({
-            ...options,
-            ...(readOnly && { readOnly, consistency: 'linearizable' as const }),
-          }),
-        )
-      const deferred = new DeferredTransaction(tx, beginAgain, turn, clock)
-      return {
-        kind: 'open',
-        controller,
-        deferred,
-        get tx() {
-          return deferred.tx
-        },
       }
+      const deferred = await abortingWith(call.signal, controller, () =>
+        DeferredTransaction.begin({
+          database,
+          begin: (readOnly) => begin(this.#withSettings(options, readOnly && SNAPSHOT)),
+          clock: this.#options.clock ?? RemoteDatabase.contextOf(database)?.clock ?? systemClock,
+          signal: controller.signal,
+        }),
+      )
+      return { kind: 'open', controller, deferred }
     } catch (error) {
-      turn?.end()
       controller.abort(error)
       if (mode === 'deferred' && isDenied(error)) return this.#openTransaction('readOnly', call)
       throw error
@@ -545,10 +541,12 @@ export class SqlSession<T = Row> {
   }
 
   async #commit(open: Open, call: SessionCall): Promise<void> {
-    await this.#options.beforeCommit?.(open.tx)
+    const begun = txOf(open)
+    if (begun) await this.#options.beforeCommit?.(begun)
     try {
       if (open.deferred) await open.deferred.settle()
-      await (this.holdsWriter ? reportingWrite(open.tx.commit(), call) : open.tx.commit())
+      const tx = txOf(open)
+      await (this.holdsWriter ? reportingWrite(tx!.commit(), call) : tx?.commit())
     } catch (error) {
       this.failCommit(error as CodedError)
       throw error
@@ -593,23 +591,30 @@ export class SqlSession<T = Row> {
   }
 
   #statementOptions(call: SessionCall): QueryOptions {
-    return this.#withSettings({
-      ...this.#options.statementOptions,
-      ...(call.signal && { signal: call.signal }),
-      ...(call.bytesLeft && { rowsBytesMax: call.bytesLeft() }),
-    })
+    return this.#withSettings<QueryOptions>(
+      this.#options.statementOptions,
+      call.signal && { signal: call.signal },
+      call.bytesLeft && { rowsBytesMax: call.bytesLeft() },
+    )
   }
 
-  /** The driver gets a copy of the settings, so that only the session decides how long they last. */
-  #withSettings<O extends object>(options: O): O {
+  /**
+   * Merges options. The driver gets a copy of the settings with them, so that only the session decides
+   * how long those last.
+   */
+  #withSettings<O extends object>(...parts: (O | false | undefined)[]): O {
     const copy = new HandleSettings()
     copy.remember(this.settings)
-    return Object.assign(options, { [HANDLE_SETTINGS]: copy })
+    return Object.assign({}, ...parts, { [HANDLE_SETTINGS]: copy }) as O
   }
 }
 
 /** After this script, a node lets DROP TABLE change no child rows until the transaction ends. */
 const KEEP_CHILD_ROWS = 'PRAGMA foreign_keys = OFF; PRAGMA foreign_keys = ON'
+
+function txOf(open: Open | undefined): OpenTransaction | undefined {
+  return open?.deferred ? open.deferred.tx : open?.tx
+}
 
 /** Sequelize sets the isolation level of a transaction with `read_uncommitted`, which has no effect. */
 function mayWrite({ sql, kind, verb }: ParsedSql): boolean {

@@ -52,6 +52,11 @@ export class TransactionGuard {
     return this.#transaction?.holdsWriter ?? false
   }
 
+  /** Resolves when the guard delays no more writes. */
+  get ended(): Promise<unknown> {
+    return this.#end
+  }
+
   call<T>(work: () => T): T {
     return this.#function.call(work)
   }

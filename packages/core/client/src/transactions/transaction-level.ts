@@ -1,8 +1,6 @@
 import { RunningFunction } from '@quorumlite/runtime'
 import {
-  encodeStatement as encodeForWire,
   type Attachment,
-  type Begun,
   type LogPosition,
   QuorumliteError,
   type SqlParameters,
@@ -21,7 +19,6 @@ import type {
 } from '../api/result.ts'
 import type { RowSource, StatementInput } from '../api/sql-template.ts'
 import type { Transaction } from '../api/transaction.ts'
-import type { NodeConnection } from '../connections/node-connection.ts'
 import {
   decodeInTurns,
   decodeStatementResult,
@@ -38,13 +35,7 @@ import { checkAttachedAtBegin } from '../reads/attachments.ts'
 import { type CallTracer, traced } from '../tracing/open-telemetry-tracer.ts'
 import { executeMany } from '../writes/execute-many.ts'
 import { closed, StatementQueue } from './statement-queue.ts'
-
-/** A transaction that a node has begun. */
-export interface NodeTransaction {
-  readonly connection: NodeConnection
-  readonly begun: Begun
-  readonly position: LogPosition
-}
+import type { TransactionStart } from './transaction-sites.ts'
 
 export interface LevelContext {
   /** The latest position that the client has seen. */
@@ -75,7 +66,7 @@ export abstract class TransactionLevel implements Transaction {
   }
 
   get position(): LogPosition {
-    return this.nodeTransaction?.position ?? this.#context.position
+    return this.start?.position ?? this.#context.position
   }
 
   /**
@@ -86,14 +77,11 @@ export abstract class TransactionLevel implements Transaction {
     return this.#context.pragmas
   }
 
-  /**
-   * The node's answer to BEGIN, with its connection. Undefined until it arrives; BEGIN may be
-   * delayed until the first statement.
-   */
-  abstract readonly nodeTransaction: NodeTransaction | undefined
+  /** Undefined until the transaction has begun, which may be delayed until the first statement. */
+  abstract readonly start: TransactionStart | undefined
   abstract rollback(): Promise<void>
-  /** Executes an encoded statement now, without the queue. */
-  abstract send(statement: Uint8Array): Promise<StatementResult>
+  /** Executes a statement now, without the queue. */
+  abstract send(statement: Statement): Promise<StatementResult>
   /** Starts a rollback of all levels and does not wait for it. Later calls fail with `reason`. */
   abstract abandon(reason: QuorumliteError): void
 
@@ -120,8 +108,7 @@ export abstract class TransactionLevel implements Transaction {
   ): Promise<Omit<ExecuteManyResult, 'position'>> {
     const executeChunk = async ([chunk]: Statement[]): Promise<ExecuteResult[]> => {
       this.#counters.check(sql)
-      const encoded = encodeForWire(chunk!)
-      const result = await traced(this.#context.tracer.startStatement(sql), this.send(encoded))
+      const result = await traced(this.#context.tracer.startStatement(sql), this.send(chunk!))
       return [decodeStatementResult(result, this.position, this.#format())]
     }
     // The nested transaction keeps other statements waiting, and undoes all chunks if one fails.
@@ -153,7 +140,7 @@ export abstract class TransactionLevel implements Transaction {
         columns,
         columnTypes,
         position: this.position,
-        nodeId: this.nodeTransaction!.begun.nodeId,
+        nodeId: this.start!.nodeId,
       })
     })
   }
@@ -162,7 +149,7 @@ export abstract class TransactionLevel implements Transaction {
     return this.enqueue(async () => {
       const { format } = this.#context
       try {
-        const result = await this.send(encodeForWire({ ...encodeStatement(sql), describe: true }))
+        const result = await this.send({ ...encodeStatement(sql), describe: true })
         const { rows } = decodeStatementResult(result, this.position, { ...format, values: false })
         return toDescription(rows[0]?.['description'])
       } catch (error) {
@@ -191,7 +178,7 @@ export abstract class TransactionLevel implements Transaction {
     options: RowOptions | undefined,
     decode: (result: StatementResult) => T | Promise<T>,
   ): Promise<T> {
-    let statement: Uint8Array
+    let statement: Statement
     try {
       if (options !== undefined) {
         checkCallOptions(options)
@@ -199,7 +186,7 @@ export abstract class TransactionLevel implements Transaction {
       }
       // Encoded now, because the caller may change the parameters while the statement waits.
       const encoded = encodeStatement(input, params, options?.columnTypes)
-      statement = encodeForWire(withRowsLimit(encoded, this.#context.rowsBytesMax))
+      statement = withRowsLimit(encoded, this.#context.rowsBytesMax)
     } catch (error) {
       const failure = callError(error, this.#context, input, params)
       return this.enqueue(() => Promise.reject(failure as Error))
@@ -262,11 +249,11 @@ class NestedTransaction extends TransactionLevel {
     })
   }
 
-  get nodeTransaction(): NodeTransaction | undefined {
-    return this.#outer.nodeTransaction
+  get start(): TransactionStart | undefined {
+    return this.#outer.start
   }
 
-  send(statement: Uint8Array): Promise<StatementResult> {
+  send(statement: Statement): Promise<StatementResult> {
     return this.#outer.send(statement)
   }
 
@@ -288,7 +275,7 @@ class NestedTransaction extends TransactionLevel {
   }
 
   #control(sql: string): Promise<StatementResult> {
-    return this.send(encodeForWire(encodeStatement(sql)))
+    return this.send(encodeStatement(sql))
   }
 }
 

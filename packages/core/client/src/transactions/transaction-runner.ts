@@ -3,6 +3,7 @@ import {
   type ClientRequestBody,
   type LogPosition,
   LONGEST_TRANSACTION,
+  type PinnedSnapshot,
   QuorumliteError,
   TRANSACTION_DEFAULT_MS,
   writeWithAttachments,
@@ -17,20 +18,20 @@ import type { Router } from '../connections/request-router.ts'
 import type { RowFormat } from '../encoding/decode-result.ts'
 import { CONCURRENT_BEGINS_MAX, OPERATION_TIMEOUT_MS, WAITING_BEGINS_MAX } from '../limits.ts'
 import { toAttachments } from '../reads/attachments.ts'
+import type { EmbeddedReads } from '../reads/embedded-reads.ts'
 import type { ReadRequests, ReadRequirement } from '../reads/read-requests.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { Semaphore } from '../timing/semaphore.ts'
 import { type CallTracer, traced } from '../tracing/open-telemetry-tracer.ts'
 import type { ExactlyOnceRequests } from '../writes/exactly-once-requests.ts'
 import type { WriteSessions } from '../writes/write-sessions.ts'
-import {
-  type BeginOutcome,
-  InteractiveTransaction,
-  toReason,
-  type TransactionContext,
-} from './interactive-transaction.ts'
-import type { NodeTransaction } from './transaction-level.ts'
+import { InteractiveTransaction, type TransactionContext } from './interactive-transaction.ts'
+import { FailedLoans, LoanQueue } from './loan-queue.ts'
+import { SnapshotTransaction } from './snapshot-transaction.ts'
+import { toReason } from './transaction-errors.ts'
 import { TransactionGuard, writeWithinTransaction } from './transaction-guard.ts'
+import { type LocalTransaction, type NodeTransaction, rollBack } from './transaction-sites.ts'
+import { WriterHolders } from './writer-holders.ts'
 
 /** No node lets a transaction stay open for longer than a day. */
 const DAY_MS = 24 * 3_600_000
@@ -40,7 +41,24 @@ const DAY_MS = 24 * 3_600_000
  */
 const CONFLICTS_MAX = 2
 
+/**
+ * The key of an internal option of `begin()`. The read-only transaction of a plain BEGIN keeps a log,
+ * because it may write later.
+ */
+export const KEEPS_LOG: unique symbol = Symbol('keeps log')
+
 type BeginRequest = Extract<ClientRequestBody, { kind: 'begin' }>['value']
+type BeginMode = Omit<BeginRequest, keyof ReadRequirement>
+
+/** How one BEGIN is sent. */
+interface BeginAttempt {
+  readonly mode: BeginMode
+  readonly deadline: Deadline
+  /** Returns the encoded statement that may follow BEGIN at once. */
+  readonly first?: (() => Uint8Array | undefined) | undefined
+  /** The transactions that have to run again first. Absent if this is one of them. */
+  readonly holders?: WriterHolders
+}
 
 export interface TransactionRunnerOptions {
   readonly router: Router
@@ -61,6 +79,9 @@ export interface TransactionDefaults {
   readonly format: RowFormat
   readonly rowsBytesMax: number
   readonly concurrent: boolean
+  readonly pipelined: boolean
+  /** The node in this process, if it is known to belong to the cluster of the database. */
+  readonly embedded: EmbeddedReads | undefined
   readonly paramsInErrors: boolean
   readonly tracer: CallTracer
   /**
@@ -75,23 +96,28 @@ export interface TransactionDefaults {
     begin: (
       cluster: { transactions: TransactionRunner },
       options: BeginOptions,
-    ) => Promise<BeginOutcome>,
-  ) => Promise<BeginOutcome>
+    ) => Promise<NodeTransaction>,
+  ) => Promise<NodeTransaction>
 }
 
 /** Implements `Database.begin` and `Database.transaction`, including the retries of the latter. */
 export class TransactionRunner {
+  readonly holders: WriterHolders = new WriterHolders()
   readonly #options: TransactionRunnerOptions
   /**
    * The semaphores that limit unanswered BEGINs, keyed by mode (concurrent or not) and database.
    * Idle ones are removed.
    */
   readonly #begins = new Map<string, Semaphore>()
+  /** The transactions that wait to run in the calling thread, by database. Idle queues are removed. */
+  readonly #loans = new Map<string, LoanQueue>()
+  readonly #failedLoans: FailedLoans
   /** The guards of open transactions, by database name. */
   readonly #guards = new Map<string, Set<TransactionGuard>>()
 
   constructor(options: TransactionRunnerOptions) {
     this.#options = options
+    this.#failedLoans = new FailedLoans(options.clock)
   }
 
   /** Returns a runner whose read-only transactions use the given `reads`. */
@@ -164,6 +190,23 @@ export class TransactionRunner {
       : undefined
   }
 
+  /** Like `admit`, but without a deadline, and it never rejects. */
+  whenAdmitted(database: string): Promise<unknown> | undefined {
+    const delaying = [...(this.#guards.get(database) ?? [])].filter((guard) => guard.delaysWrites)
+    return delaying.length > 0 ? Promise.all(delaying.map(({ ended }) => ended)) : undefined
+  }
+
+  /**
+   * Returns a promise if a read has to wait for the transactions of this client. See
+   * `WriterHolder.beforeRead`.
+   */
+  beforeRead(database: string, options: BeginOptions, sql?: string): Promise<unknown> | undefined {
+    if (options.consistency === 'stale') return undefined
+    if (!options.attach) return this.holders.beforeRead(database, sql)
+    const names = [database, ...Object.values(options.attach)]
+    return Promise.all(names.flatMap((name) => this.holders.beforeRead(name) ?? []))
+  }
+
   #addGuard(database: string, guard: TransactionGuard): () => void {
     const guards = this.#guards.get(database) ?? new Set()
     this.#guards.set(database, guards.add(guard))
@@ -220,48 +263,129 @@ export class TransactionRunner {
     const attach = toAttachments(options)
     if (attach && !readOnly) throw writeWithAttachments()
     if (!readOnly) this.checkOutsideTransaction(database)
-    const duration = durationOf(options, defaults)
+    const { durationMs, isDefaultDuration } = durationOf(options, defaults)
     const hasRaisedTimeout = !concurrent && asksForThread(options)
-    const mode = { long: long ?? false, hasRaisedTimeout, concurrent }
-    const request = { database, readOnly, ...duration, ...mode }
-    const begin = async (deadline: Deadline, first?: Uint8Array): Promise<BeginOutcome> => {
-      const admitted = !readOnly && this.admit(database, deadline)
+    const keepsLog = readOnly ? KEEPS_LOG in options : !long
+    const mode = {
+      database,
+      readOnly,
+      durationMs,
+      isDefaultDuration,
+      long: long ?? false,
+      hasRaisedTimeout,
+      concurrent,
+      keepsLog: keepsLog && !readOnly,
+    }
+    const onNode = (attempt: BeginAttempt, given = options): Promise<NodeTransaction> =>
+      defaults.route(given, attempt.deadline, ({ transactions }, routed) =>
+        transactions.#begin(attempt, routed),
+      )
+    const { holders } = this
+    const { embedded, pipelined } = defaults
+    const begin: TransactionContext['begin'] = async (deadline, first) => {
+      if (readOnly) {
+        const wait = this.beforeRead(database, options)
+        if (wait) await deadline.race(wait)
+        const onWorker = (snapshot: PinnedSnapshot, until: Deadline): Promise<NodeTransaction> =>
+          onNode(
+            { mode: { ...mode, snapshot }, deadline: until },
+            { consistency: 'stale', readFrom: embedded!.nodeId },
+          )
+        const local = embedded && (await this.#beginSnapshot(database, options, embedded, onWorker))
+        if (local) return local
+        // On the node of this process, the transaction does not depend on the leader once it has begun.
+        const given = embedded?.transactions ? { readFrom: 'any' as const, ...options } : options
+        return await onNode({ mode, deadline, first, holders }, given)
+      }
+      const admitted = this.admit(database, deadline)
       if (admitted) await admitted
-      return await defaults.route(options, deadline, ({ transactions }, routed) =>
-        transactions.#begin(request, routed, deadline, first),
+      if (long || hasRaisedTimeout || concurrent || !embedded?.transactions)
+        return await onNode({ mode, deadline, first, holders })
+      const borrow = (): Promise<NodeTransaction> => onNode({ mode, deadline, holders })
+      return await this.#loansOf(database).begin(
+        { durationMs, isDefaultDuration, pipelined },
+        embedded,
+        deadline,
+        borrow,
       )
     }
+    // The defaults are named one by one, because V8 is very slow to extend a copy made with `...`.
+    const { timeoutMs, format, rowsBytesMax, paramsInErrors, tracer, pragmas } = defaults
     return {
-      ...defaults,
-      begin: (deadline, first) =>
-        traced(defaults.tracer.startStatement('BEGIN'), begin(deadline, first)),
+      timeoutMs,
+      format,
+      rowsBytesMax,
+      paramsInErrors,
+      tracer,
+      pragmas,
+      concurrent,
+      database,
+      begin: (deadline, first) => traced(tracer.startStatement('BEGIN'), begin(deadline, first)),
+      beginAgain: (deadline, leftMs) => onNode({ mode: { ...mode, durationMs: leftMs }, deadline }),
       position: reads.observe(undefined),
       readOnly,
+      keepsLog,
       attach,
-      durationMs: duration.durationMs,
+      durationMs,
       clock,
       scope,
+      holders,
       addGuard: (guard) => this.#addGuard(database, guard),
     }
   }
 
-  async #begin(
-    mode: Omit<BeginRequest, keyof ReadRequirement>,
+  #loansOf(database: string): LoanQueue {
+    let queue = this.#loans.get(database)
+    if (queue) return queue
+    queue = new LoanQueue(database, this.#options.clock, this.#failedLoans, () => {
+      if (this.#loans.get(database) === queue) this.#loans.delete(database)
+    })
+    this.#loans.set(database, queue)
+    return queue
+  }
+
+  /** Returns undefined unless the node in this process is known to be recent enough. */
+  async #beginSnapshot(
+    database: string,
     options: BeginOptions,
-    deadline: Deadline,
-    first: Uint8Array | undefined,
-  ): Promise<BeginOutcome> {
+    embedded: EmbeddedReads,
+    onWorker: (snapshot: PinnedSnapshot, deadline: Deadline) => Promise<NodeTransaction>,
+  ): Promise<LocalTransaction | undefined> {
+    this.#options.reads.throwIfTimelineChanged()
+    const thread = embedded.transactions
+    const snapshot = thread && (await embedded.beginReading(database, options))
+    const position = snapshot && embedded.observe(snapshot)
+    if (position)
+      return new SnapshotTransaction(thread, snapshot, position, embedded.nodeId, onWorker)
+    snapshot?.release()
+    return undefined
+  }
+
+  async #begin(attempt: BeginAttempt, options: BeginOptions): Promise<NodeTransaction> {
     const { router, reads, commitSessions, majority } = this.#options
+    const { mode, deadline, holders } = attempt
     const { database, readOnly, concurrent } = mode
     const attach = toAttachments(options)
-    const request = { ...mode, ...reads.requirement(options), ...(attach && { attach }) }
+    const request = Object.assign({}, mode, reads.requirement(options), attach && { attach })
     if (!readOnly || options.consistency !== 'stale') deadline.endWith(majority.calls)
-    const send = (to: NodeConnection): Promise<BeginOutcome> =>
-      this.#sendBegin(to, request, deadline, first)
+    const send = (to: NodeConnection): Promise<NodeTransaction> =>
+      this.#sendBegin(to, request, attempt)
     if (readOnly) return reads.tryNodes(options.readFrom, deadline, send)
+    const sendInOrder = async (to: NodeConnection): Promise<NodeTransaction> => {
+      for (let earlier = holders?.beforeWrite(database, to); ;) {
+        if (earlier) await deadline.race(earlier)
+        const node = await send(to)
+        // Transactions may have lost the writer while this one was waiting for it.
+        earlier = holders?.beforeWrite(database)
+        if (!earlier) return node
+        rollBack(node)
+      }
+    }
     // The session for COMMIT is opened before BEGIN, so that COMMIT need not wait for one while the
     // transaction blocks other writers.
     await commitSessions.prepare(deadline)
+    // A transaction that runs again passes the others, which are waiting for it.
+    if (!holders) return router.withLeader(deadline, send)
     // BEGINs of concurrent transactions are answered at once, so they have their own semaphore and
     // do not queue behind BEGINs that wait for the writer.
     const key = `${concurrent} ${database}`
@@ -270,7 +394,7 @@ export class TransactionRunner {
       new Semaphore(concurrent ? CONCURRENT_BEGINS_MAX : WAITING_BEGINS_MAX)
     this.#begins.set(key, begins)
     try {
-      return await begins.run(() => router.withLeader(deadline, send), deadline)
+      return await begins.run(() => router.withLeader(deadline, sendInOrder), deadline)
     } finally {
       if (begins.isIdle) this.#begins.delete(key)
     }
@@ -284,16 +408,16 @@ export class TransactionRunner {
   async #sendBegin(
     connection: NodeConnection,
     value: BeginRequest,
-    deadline: Deadline,
-    statement: Uint8Array | undefined,
-  ): Promise<BeginOutcome> {
+    { deadline, first: encodeFirst, holders }: BeginAttempt,
+  ): Promise<NodeTransaction> {
     const { reads, commits, majority } = this.#options
-    reads.throwIfTimelineChanged()
-    const isInThread = value.long || value.hasRaisedTimeout
+    // No caller may be waiting for a transaction that runs again, so the error is left to the next call.
+    if (holders) reads.throwIfTimelineChanged()
+    const statement = value.long || value.hasRaisedTimeout ? undefined : encodeFirst?.()
     let first: Promise<Uint8Array> | undefined
     const begun = await connection.request({ kind: 'begin', value }, 'begun', deadline, {
       onSent: (beginRequest) => {
-        if (!statement || isInThread) return
+        if (!statement) return
         const step = { transaction: 0, beginRequest, statement }
         first = connection.request({ kind: 'step', value: step }, 'stepResult', deadline)
         // The statement fails whenever BEGIN does, and nobody awaits it then.
@@ -306,8 +430,10 @@ export class TransactionRunner {
       },
     })
     const observe = (position: LogPosition | undefined): void => void reads.observe(position)
+    const { nodeId, grant } = begun
     const position = reads.observe(begun.position)
-    return { connection, begun, position, first, commits, majority, observe }
+    const ownSequence = { value: grant?.sequence ?? 0 }
+    return { connection, begun, position, nodeId, first, ownSequence, commits, majority, observe }
   }
 }
 
@@ -417,9 +543,9 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
    * Sends BEGIN and starts the guard. The caller may be waiting for another write of this client,
    * which must not be committed without this transaction.
    */
-  override async begin(): Promise<NodeTransaction> {
-    if (this.nodeTransaction || !this.#guard) return super.begin()
-    const nodeTransaction = await super.begin()
+  override async begin(): Promise<void> {
+    if (this.start || !this.#guard) return super.begin()
+    await super.begin()
     const guard = this.#guard
     const expire = (): void => {
       for (const each of this.guards) each.expire()
@@ -432,7 +558,6 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
       timer?.cancel()
       guard.onEnded()
     })
-    return nodeTransaction
   }
 
   /**

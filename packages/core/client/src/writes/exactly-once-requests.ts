@@ -28,6 +28,13 @@ export type SendWrite = (
   onSent: () => void,
 ) => Promise<RecordedOutcome>
 
+/** A request that only one connection can carry, and that is not sent again. */
+export interface SentOnce {
+  readonly connection: NodeConnection
+  readonly number: SequenceNumber
+  readonly answer: Promise<RecordedOutcome>
+}
+
 export interface ExactlyOnceRequestsOptions {
   readonly router: Router
   readonly sessions: WriteSessions
@@ -98,14 +105,45 @@ export class ExactlyOnceRequests {
    *
    * @throws WriteError NOT_EXECUTED if it certainly was not executed; otherwise as `run`
    */
-  async runOnce(
+  runOnce(connection: NodeConnection, send: SendWrite, deadline: Deadline): Promise<ExecutedWrite> {
+    return this.#whileRunning(async () => {
+      const number = await this.#acquire(deadline)
+      let isSent = false
+      const answer = send(connection, number.key(), deadline, () => (isSent = true))
+      return this.#awaitOnce({ connection, number, answer }, deadline, () => isSent)
+    })
+  }
+
+  /**
+   * Sends a COMMIT for several callers, each of which passes the result to `awaitShared`. Returns
+   * undefined if it would have to wait for a sequence number.
+   */
+  sendShared(
     connection: NodeConnection,
     send: SendWrite,
-    deadline: Deadline,
-  ): Promise<ExecutedWrite> {
+    lifetime: Deadline,
+  ): SentOnce | undefined {
+    const number = this.#sessions.acquireNow(lifetime)
+    return (
+      number && {
+        connection,
+        number,
+        answer: send(connection, number.key(), lifetime, () => undefined),
+      }
+    )
+  }
+
+  /** Waits for the outcome within the deadline of one caller. It throws as `runOnce` does. */
+  awaitShared(sent: SentOnce, deadline: Deadline): Promise<ExecutedWrite> {
+    // The request counts as sent, because it may still leave after this caller has stopped waiting.
+    const answer = deadline.race(sent.answer)
+    return this.#whileRunning(() => this.#awaitOnce({ ...sent, answer }, deadline, () => true))
+  }
+
+  async #whileRunning(run: () => Promise<RecordedOutcome>): Promise<ExecutedWrite> {
     this.#running++
     try {
-      return toExecuted(await this.#sendOnce(connection, send, deadline))
+      return toExecuted(await run())
     } finally {
       this.#onEnd()
     }
@@ -221,23 +259,18 @@ export class ExactlyOnceRequests {
     return outcome
   }
 
-  async #sendOnce(
-    connection: NodeConnection,
-    send: SendWrite,
+  async #awaitOnce(
+    { connection, number, answer }: SentOnce,
     deadline: Deadline,
+    isSent: () => boolean,
   ): Promise<RecordedOutcome> {
-    const number = await this.#acquire(deadline)
-    let isSent = false
     let error: QuorumliteError
     try {
-      const outcome = await send(connection, number.key(), deadline, () => {
-        isSent = true
-      })
-      return this.#complete(number, outcome)
+      return this.#complete(number, await answer)
     } catch (cause) {
       error = toSendError(cause, number)
     }
-    if (!isSent || isRejected(error)) {
+    if (!isSent() || isRejected(error)) {
       number.release()
       if (error.code === 'SESSION_EXPIRED') this.#sessions.removeExpired(number.session)
       throw deadline.reason
@@ -301,7 +334,7 @@ const UNCERTAIN_CODES: ReadonlySet<ErrorCode> = new Set([
 function toExecuted({ position, result }: RecordedOutcome): ExecutedWrite {
   switch (result.kind) {
     case 'ok':
-      return { position, results: result.value.results }
+      return { position, results: result.value.results, hasChanged: result.value.hasChanged }
     case 'failure':
       throw failureToError(result.value)
     case 'resultNotKept': {

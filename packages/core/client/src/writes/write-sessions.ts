@@ -88,8 +88,9 @@ export class SequenceNumber {
    * rises while a write is retried.
    */
   key(): RequestKey {
-    const { id, lowWatermark } = this.#session
-    return { session: id, sequenceNumber: this.number, lowWatermark }
+    // One caller of a shared commit may still ask for its outcome when another has released the number.
+    const lowWatermark = Math.min(this.#session.lowWatermark, this.number)
+    return { session: this.#session.id, sequenceNumber: this.number, lowWatermark }
   }
 
   /**

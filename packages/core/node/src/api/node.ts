@@ -2,7 +2,7 @@ import type { MessagePort } from 'node:worker_threads'
 import type { Connection } from '@quorumlite/sqlite'
 import type { BudgetedRows, ConnectionOwner } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
-import type { Member, NodeMetrics, Statement, Role } from '@quorumlite/wire'
+import type { LocalTransactions, Member, NodeMetrics, Statement, Role } from '@quorumlite/wire'
 import type { NodeEvent } from './events.ts'
 import type { StopOptions } from './stop-options.ts'
 
@@ -175,12 +175,14 @@ export interface LocalAccess {
   readonly reader: LocalReader
 }
 
-/** Answers short queries in the calling thread. */
+/** Answers short queries, and runs short transactions, in the calling thread. */
 export interface LocalReader {
   /** The timeline of the node's log indexes. Undefined while the reader cannot be used. */
   readonly timelineId: Uint8Array | undefined
   /** Tries a query, linearizably or on a state that has at least the log index `minimum`. */
   query(database: string, statement: Statement, minimum: number | 'linearizable'): LocalAttempt
+  /** Absent in a process that only uses the node of another. */
+  readonly transactions?: LocalTransactions
 }
 
 /**

@@ -1,7 +1,15 @@
 import type { Clock, Wakeup } from '@quorumlite/runtime'
 import type { BudgetedReader, DatabaseAddress } from '@quorumlite/sql'
-import type { Statement } from '@quorumlite/wire'
+import {
+  describesSchema,
+  type LocalSnapshot,
+  type LocalTransactions,
+  type LocalWriter,
+  type NowOrSoon,
+  type Statement,
+} from '@quorumlite/wire'
 import type { LocalAnswer, LocalAttempt, LocalReader } from '../api/node.ts'
+import { PRODUCT_VERSION } from '../api/product-version.ts'
 import type { SharedLease } from '../replica/leases/shared-lease.ts'
 import type { QueryTally } from './query-tally.ts'
 import type { SharedTimeline } from './shared-timeline.ts'
@@ -13,7 +21,9 @@ export interface PublishedDatabases {
   /** Returns what is woken after the next publication. Read `publishedIndex` after this call. */
   watchPublications(): Pick<Wakeup, 'wait'>
   /** Undefined while SQLite is being started in this thread, and after the node was closed. */
-  readonly reader: Pick<BudgetedReader, 'query' | 'tablesOf'> | undefined
+  readonly reader:
+    | (Pick<BudgetedReader, 'query' | 'tablesOf'> & Partial<BudgetedReader>)
+    | undefined
   /**
    * Returns the address of a database, the same object for as long as it is valid. Undefined if
    * there is no such database, or if the address may be out of date.
@@ -31,11 +41,17 @@ export const CALLING_THREAD_BYTES_MAX: number = 256 * 1024
 const TIME_SLICE_MS = 1
 /** A query waits this long for the commits that it needs. Then it is sent to the leader. */
 const WAIT_MS = 10
+/**
+ * A node without a lease learns of commits late, so a transaction waits only this long for them. It
+ * holds the writer meanwhile.
+ */
+const WAIT_WITHOUT_LEASE_MS = 1
 /** A query without this word reads no table. */
 const FROM = /\bfrom\b/i
 
-/** Answers queries of the driver in the thread of the application, without any message. */
-export class CallingThreadReader implements LocalReader {
+/** Runs queries and transactions of the driver in the thread of the application, without any message. */
+export class CallingThreadReader implements LocalReader, LocalTransactions {
+  readonly transactions: LocalTransactions = this
   readonly #databases: PublishedDatabases
   readonly #timeline: SharedTimeline
   readonly #lease: SharedLease
@@ -71,6 +87,65 @@ export class CallingThreadReader implements LocalReader {
     return attempt.then((answer) => this.#count(name, answer, nowMs))
   }
 
+  beginWriting(name: string, index: number, release: string): NowOrSoon<LocalWriter | undefined> {
+    const nowMs = this.#clock.nowMs()
+    // The node asks for a lease, because the leader tells its holders of each commit at once.
+    this.#lease.noteRead(nowMs)
+    if (release !== PRODUCT_VERSION) return undefined
+    const endMs = nowMs + (this.#hasLease(nowMs) ? WAIT_MS : WAIT_WITHOUT_LEASE_MS)
+    return this.#whenPublished(index, nowMs, endMs, () => {
+      const { database = 0, store } = this.#databases.addressOf(name) ?? {}
+      return store && this.#databases.reader?.beginWriting?.(database, store)
+    })
+  }
+
+  beginReading(
+    name: string,
+    minimum: number | 'linearizable',
+  ): NowOrSoon<LocalSnapshot | undefined> {
+    const nowMs = this.#clock.nowMs()
+    const isLinearizable = minimum === 'linearizable'
+    if (isLinearizable) this.#lease.noteRead(nowMs)
+    const address = this.#databases.addressOf(name)
+    const hasLease = this.#hasLease(nowMs)
+    if (!address?.store || (isLinearizable && !hasLease)) return undefined
+    const { database, store } = address
+    const { required } = this.#lease
+    const index = isLinearizable
+      ? Math.max(required.common, required.ofDatabase(database))
+      : Math.max(minimum, this.#databases.publishedIndex)
+    return this.#whenPublished(index, nowMs, nowMs + (hasLease ? WAIT_MS : 0), () => {
+      if (!this.#isCurrent(address)) return undefined
+      const snapshot = this.#databases.reader?.beginReading?.(database, store, index)
+      if (this.#isCurrent(address)) return snapshot
+      snapshot?.release()
+      return undefined
+    })
+  }
+
+  inTurn<T>(work: () => T, nowMs: number = this.#clock.nowMs()): NowOrSoon<T> {
+    if (this.#hasTime(nowMs)) return work()
+    return new Promise((resolve, reject) => {
+      this.#queued.push(() => {
+        try {
+          resolve(work())
+        } catch (error) {
+          reject(error as Error)
+        }
+      })
+    })
+  }
+
+  tablesOf(name: string, sql: string): readonly string[] | undefined {
+    const address = this.#databases.addressOf(name)
+    if (!address?.store || !this.#hasLease(this.#clock.nowMs())) return undefined
+    const { database, store } = address
+    const { required } = this.#lease
+    const schema = required.ofSchema(database)
+    if (Math.max(schema, required.common) > this.#databases.publishedIndex) return undefined
+    return this.#databases.reader?.tablesOf(database, store, sql, schema)
+  }
+
   #count(
     name: string,
     answer: LocalAnswer | undefined,
@@ -93,10 +168,11 @@ export class CallingThreadReader implements LocalReader {
     // The lease is checked first: indexes from before it began would say nothing.
     if (isLinearizable && !this.#hasLease(nowMs)) return undefined
     const index = isLinearizable ? this.#requiredIndex(address, statement.sql) : minimum
-    if (index <= this.#databases.publishedIndex) return this.#runInTurn(address, statement, nowMs)
+    const run = (): LocalAnswer | undefined => this.#run(address, statement)
+    if (index <= this.#databases.publishedIndex) return this.inTurn(run, nowMs)
     // Only holders of a lease learn of commits at once. Other nodes do better to ask the leader.
     if (!isLinearizable && !this.#hasLease(nowMs)) return undefined
-    return this.#runWhenPublished(index, address, statement, nowMs + WAIT_MS)
+    return this.#awaitPublication(index, nowMs + WAIT_MS, run)
   }
 
   #hasLease(nowMs: number): boolean {
@@ -111,9 +187,11 @@ export class CallingThreadReader implements LocalReader {
     const { required } = this.#lease
     const { ofNode } = required
     const { publishedIndex } = this.#databases
-    // Applications use a query without tables as a barrier: its position covers all earlier writes.
-    if (ofNode <= publishedIndex || !FROM.test(sql)) return ofNode
+    if (ofNode <= publishedIndex) return ofNode
     const { common } = required
+    if (describesSchema(sql)) return Math.max(common, required.ofSchema(database))
+    // Applications use a query without tables as a barrier: its position covers all earlier writes.
+    if (!FROM.test(sql)) return ofNode
     const ofDatabase = Math.max(common, required.ofDatabase(database))
     if (ofDatabase <= publishedIndex || common > publishedIndex) return ofDatabase
     // The tables of a text are known only for the published schema.
@@ -127,32 +205,25 @@ export class CallingThreadReader implements LocalReader {
     return index
   }
 
-  async #runWhenPublished(
+  #whenPublished<T>(
     index: number,
-    address: DatabaseAddress,
-    statement: Statement,
+    nowMs: number,
     endMs: number,
-  ): Promise<LocalAnswer | undefined> {
+    work: () => T,
+  ): NowOrSoon<T | undefined> {
+    if (index <= this.#databases.publishedIndex) return this.inTurn(work, nowMs)
+    return this.#awaitPublication(index, endMs, work)
+  }
+
+  /** Calls `work` when this log index is published. Returns undefined if it is not by `endMs`. */
+  async #awaitPublication<T>(index: number, endMs: number, work: () => T): Promise<T | undefined> {
     for (;;) {
       const publication = this.#databases.watchPublications()
       const nowMs = this.#clock.nowMs()
-      if (index <= this.#databases.publishedIndex) return this.#runInTurn(address, statement, nowMs)
+      if (index <= this.#databases.publishedIndex) return this.inTurn(work, nowMs)
       if (nowMs >= endMs) return undefined
       await publication.wait(endMs - nowMs)
     }
-  }
-
-  #runInTurn(address: DatabaseAddress, statement: Statement, nowMs: number): LocalAttempt {
-    if (this.#hasTime(nowMs)) return this.#run(address, statement)
-    return new Promise((resolve, reject) => {
-      this.#queued.push(() => {
-        try {
-          resolve(this.#run(address, statement))
-        } catch (error) {
-          reject(error as Error)
-        }
-      })
-    })
   }
 
   #run(address: DatabaseAddress, statement: Statement): LocalAnswer | undefined {

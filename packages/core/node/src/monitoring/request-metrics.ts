@@ -39,7 +39,7 @@ export interface CallingThreadQueries {
 interface PendingResponse {
   readonly count: number
   readonly startedMs: number
-  whenAnswered(then: () => void): void
+  whenAnswered(then: (response: ClientResponseBody | undefined) => void): void
 }
 
 /** Durations and errors of the requests of all clients. */
@@ -48,6 +48,8 @@ export class RequestMetrics {
   readonly #durations = new Map<string, Histogram>()
   readonly #errors: MetricFamily<Counter>
   readonly #refusals: MetricFamily<Counter>
+  readonly #localTransactions: Counter
+  readonly #mismatches: Counter
 
   constructor(metrics: MetricRegistry, clock: Clock) {
     this.#clock = clock
@@ -62,9 +64,23 @@ export class RequestMetrics {
     )
     for (const code of ALARMING_CODES) this.#errors.with({ code })
     this.#refusals = metrics.counter('limit_exceeded_total', 'Requests that failed at a limit.')
+    this.#localTransactions = metrics
+      .counter(
+        'local_transactions_total',
+        'Transactions that have run in the thread of an application, and that this node has verified.',
+      )
+      .with({})
+    this.#mismatches = metrics
+      .counter(
+        'local_transaction_mismatches_total',
+        'Statements that had another outcome on this node than in the thread of their application.',
+      )
+      .with({})
   }
 
-  onRequest(kind: ClientRequestBody['kind'], response: PendingResponse): void {
+  onRequest({ kind, value }: ClientRequestBody, response: PendingResponse): void {
+    if (kind === 'commit' && value.loan) this.#countLoanCommit(value.loan.count, response)
+    if (kind === 'rollback' && value.isMismatch) this.#mismatches.add()
     const duration = this.#durations.get(kind)
     if (!duration) return
     const { startedMs, count } = response
@@ -82,6 +98,15 @@ export class RequestMetrics {
     if (body.kind !== 'writeResult' || body.value.count > 1) return
     const failure = decodeRecordedFailure(body.value.result)
     if (failure) this.#count(failure)
+  }
+
+  #countLoanCommit(transactions: number, response: PendingResponse): void {
+    response.whenAnswered((body) => {
+      if (body?.kind === 'writeResult' && !decodeRecordedFailure(body.value.result))
+        this.#localTransactions.add(transactions)
+      else if (body?.kind === 'failure' && body.value.code === 'TRANSACTION_CONFLICT')
+        this.#mismatches.add()
+    })
   }
 
   #count({ code, message, hint }: Failure): void {

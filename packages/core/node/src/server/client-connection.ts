@@ -239,7 +239,7 @@ export class ClientConnection implements ActiveClient {
       this.#transactions.keepAlive()
       this.#followsMembers ||= request.body.value.followsMembers === true
     }
-    this.#metrics?.onRequest(request.body.kind, responder)
+    this.#metrics?.onRequest(request.body, responder)
     try {
       this.#admitOfPrincipal(request, responder)
       if (frame.length > SMALL_REQUEST_BYTES) this.#admitLarge(request, frame.length, responder)

@@ -4,6 +4,7 @@ import {
   QuorumliteError,
   failureToError,
   RESULT_PART_BYTES,
+  STEPS_PER_TRANSACTION_MAX,
   TRANSACTIONS_PER_STREAM_MAX,
   limitExceeded,
   writeWithAttachments,
@@ -11,9 +12,11 @@ import {
   type ClientRequest,
   type CommitRequest,
   type Failure,
+  errorToFailure,
   type RollbackRequest,
   type StepRequest,
 } from '@quorumlite/wire'
+import { PRODUCT_VERSION } from '../api/product-version.ts'
 import { assertFormed } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { WriteOperation } from '../replica/writes/write-operation-types.ts'
@@ -21,10 +24,9 @@ import { unconfirmed } from '../replica/writes/write-errors.ts'
 import type { ReadBasis } from '../replica/writes/writer-epochs.ts'
 import { peekStatement } from './activity-sql.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
-import type { StreamIds } from './quotas/quota.ts'
 import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey, requireAttached, requireDatabase } from './request-validation.ts'
-import type { Responder, ResponseBody } from './responder.ts'
+import type { Responder, ResponseBody, ResponseStream } from './responder.ts'
 import type { TransactionRegistry } from './transaction-registry.ts'
 import { grantTime } from './transaction-time-limits.ts'
 import { respondWith } from './write-handler.ts'
@@ -57,12 +59,11 @@ export interface OpenTransaction {
   /** The statements of the transaction that are not answered yet. */
   readonly steps: Set<Responder>
   lastStep: Responder | undefined
+  /** Whether its driver may run it again on the next leader. */
+  readonly keepsLog: boolean
+  /** How often the client has committed and kept the writer, which it has borrowed. */
+  loanCommits: number
 }
-
-/**
- * The maximum number of unanswered statements in one transaction. The driver sends one at a time.
- */
-export const STEPS_PER_TRANSACTION_MAX = 4
 
 /**
  * For each stream, the errors of at most this many ended transactions are kept until the client
@@ -91,7 +92,7 @@ export class TransactionHandler {
   readonly #registry: TransactionRegistry
   readonly #uploads: Uploads
   readonly #quotas: ClientQuotas
-  readonly #stream: StreamIds
+  readonly #stream: ResponseStream
   readonly #open = new Map<number, OpenTransaction>()
   /**
    * The transactions that have ended without their client asking for it, each with the error that
@@ -106,7 +107,7 @@ export class TransactionHandler {
     registry: TransactionRegistry,
     uploads: Uploads,
     quotas: ClientQuotas,
-    stream: StreamIds,
+    stream: ResponseStream,
   ) {
     this.#replica = replica
     this.#registry = registry
@@ -156,6 +157,7 @@ export class TransactionHandler {
     if (!open) return
     for (const { stepId } of open.steps) this.#replica.sql.interrupt(stepId)
     if (open.refuseBegin) return open.refuseBegin(error)
+    this.#announceEnd(transaction, error)
     this.abandon(transaction)
     this.#onEnded(transaction, error, open.basis)
   }
@@ -224,6 +226,8 @@ export class TransactionHandler {
       hasRaisedTimeout,
       concurrent: mayYield,
       attach: names,
+      snapshot,
+      keepsLog = false,
     }: BeginRequest,
     time: TransactionTime,
     timeoutMs: number,
@@ -255,6 +259,8 @@ export class TransactionHandler {
       beginning: 0,
       steps,
       lastStep: undefined,
+      keepsLog,
+      loanCommits: 0,
     }
     this.#open.set(transaction, open)
     if (!readOnly) writes.openTransactions.set(transaction, name)
@@ -276,6 +282,8 @@ export class TransactionHandler {
         long,
         concurrent,
         attach,
+        // The index of the snapshot is not checked, so only the node's own process may name one.
+        snapshot: responder.isInProcess ? snapshot : undefined,
         stream,
         principal,
       },
@@ -286,7 +294,16 @@ export class TransactionHandler {
         open.beginning = 0
         if (report.kind === 'begun') {
           const position = reads.positionAt(report.index ?? state.appliedIndex)
-          return responder.send({ kind: 'begun', value: { transaction, position, nodeId } })
+          const grant = readOnly
+            ? undefined
+            : {
+                database,
+                sequence: state.databases.get(database)?.sequence ?? 0,
+                durationMs: time.durationMs,
+                timeMs: clock.wallMs(),
+                release: PRODUCT_VERSION,
+              }
+          return responder.send({ kind: 'begun', value: { transaction, position, nodeId, grant } })
         }
         this.#forget(transaction)
         if (timedOut)
@@ -401,7 +418,7 @@ export class TransactionHandler {
     return ended && isReason ? ended : failureToError(failure)
   }
 
-  #commit({ transaction, request }: CommitRequest, responder: Responder): void {
+  #commit({ transaction, request, loan }: CommitRequest, responder: Responder): void {
     const { writes, sql } = this.#replica
     const open = this.#open.get(transaction)
     if (open?.readOnly) return this.#rollback({ transaction }, responder)
@@ -410,18 +427,29 @@ export class TransactionHandler {
     // The transaction was rolled back before its first COMMIT arrived, so no copy of this request
     // can have succeeded.
     if (ended) throw ended
+    if (open && open.loanCommits !== (loan?.predecessors ?? open.loanCommits)) {
+      const error = new QuorumliteError(
+        'TRANSACTION_LOST',
+        'an earlier commit of the loan is missing',
+      )
+      this.interrupt(transaction, error)
+      throw error
+    }
     // A transaction that is not open on this stream may be committing, or committed. If it is
     // neither, this records that the request was not executed: another copy may still arrive on the
     // stream of the transaction.
     const operation: WriteOperation = open
-      ? { kind: 'commit', transaction, database: open.database }
+      ? { kind: 'commit', transaction, database: open.database, loan }
       : { kind: 'outcome' }
-    if (open) responder.stream.attribute(responder, open.name, undefined, 0)
-    this.#forget(transaction)
+    if (open) this.#stream.attribute(responder, open.name, loan && 'writes', loan?.logs.length ?? 0)
+    if (open && loan?.keepsWriter) open.loanCommits++
+    else this.#forget(transaction)
     const willRun = writes.submit(request, operation, respondWith(this.#replica, responder))
     // If the commit will not run, the transaction is rolled back. Otherwise it would keep holding
     // the writer.
-    if (open && !willRun) sql.ask({ kind: 'rollback', transaction }, () => undefined)
+    if (!open || willRun) return
+    this.#forget(transaction)
+    sql.ask({ kind: 'rollback', transaction }, () => undefined)
   }
 
   #rollback({ transaction, confirms }: RollbackRequest, responder: Responder): void {
@@ -444,11 +472,23 @@ export class TransactionHandler {
   }
 
   #onEnded(transaction: number, error: QuorumliteError, basis: ReadBasis | undefined): void {
+    this.#announceEnd(transaction, error)
     this.#forget(transaction)
     this.#ended.set(transaction, { error, basis })
     if (this.#ended.size <= ENDED_MAX) return
     const [oldest] = this.#ended.keys()
     if (oldest !== undefined) this.#ended.delete(oldest)
+  }
+
+  /**
+   * Tells a driver at once that a transaction was cancelled or has timed out. If this node failed
+   * before the next statement, the driver would otherwise run the transaction on the next leader.
+   */
+  #announceEnd(transaction: number, error: QuorumliteError): void {
+    const isFinal = error.code === 'CANCELLED' || error.code === 'TRANSACTION_TIMEOUT'
+    if (!isFinal || !this.#open.get(transaction)?.keepsLog) return
+    const value = { transaction, failure: errorToFailure(error) }
+    this.#stream.sendUnasked({ kind: 'transactionEnded', value })
   }
 
   #requireOpen(transaction: number): OpenTransaction {

@@ -117,8 +117,8 @@ export function encodeOk(results: readonly StatementResult[], budget: ResultBudg
 }
 
 /** Encodes the result of a successful write that has no statements, such as a commit or a load. */
-export function encodeDone(): Uint8Array {
-  return encodeRecordedResult({ kind: 'ok', value: { results: [] } })
+export function encodeDone(hasChanged: boolean = false): Uint8Array {
+  return encodeRecordedResult({ kind: 'ok', value: { results: [], hasChanged } })
 }
 
 /**

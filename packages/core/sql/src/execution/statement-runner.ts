@@ -23,6 +23,8 @@ import { parseVectorIndex, withDimensions } from './vector-index.ts'
 /** The savepoint that stands for BEGIN in the SQL of a client. */
 const BLOCK = 'quorumlite_block'
 
+type Timer = Pick<RequestTimer, 'check'>
+
 export interface StatementObserver {
   /** Calls `run`, which runs this ordinary statement, once. */
   around<T>(statement: Statement, run: () => T): T
@@ -83,7 +85,7 @@ export class StatementRunner {
    * Runs one text of a batch. If the text is a script, the result has the rows of its last ordinary
    * statement, and the total changes of all.
    */
-  run(text: StatementText, budget: ResultBudget, timer: RequestTimer): StatementResult {
+  run(text: StatementText, budget: ResultBudget, timer: Timer): StatementResult {
     const statement = prepareOrdinary(this.#connection, text)
     if (!statement) return this.#runScript(text, budget, timer)
     return this.#runOrdinary(statement, text, budget)
@@ -110,7 +112,7 @@ export class StatementRunner {
    * Runs one request of an interactive transaction. If it fails within a block, the block is rolled
    * back.
    */
-  step(text: StatementText, budget: ResultBudget, timer: RequestTimer): StatementResult {
+  step(text: StatementText, budget: ResultBudget, timer: Timer): StatementResult {
     if (text.describe) {
       const cells = describeStatement(this.#connection, text)
       return { ...EMPTY_RESULT, columns: ['description'], rowCount: 1, cells }
@@ -143,7 +145,7 @@ export class StatementRunner {
     }
   }
 
-  #runScript(text: StatementText, budget: ResultBudget, timer: RequestTimer): StatementResult {
+  #runScript(text: StatementText, budget: ResultBudget, timer: Timer): StatementResult {
     if (text.parameters.cells.length > 0) {
       throw new QuorumliteError(
         'INVALID_ARGUMENT',

@@ -19,7 +19,7 @@ export class TransactionDeadline {
   readonly #time: TransactionTime
   readonly #contention: () => Contention
   readonly #onTimeout: (error: QuorumliteError) => void
-  readonly #beganAtMs: number
+  #beganAtMs: number
   #usedAtMs: number
   #heardAtMs: number
   #timer: Timer
@@ -52,6 +52,12 @@ export class TransactionDeadline {
   touch(isKeepAlive: boolean): void {
     this.#heardAtMs = this.#scheduler.clock.nowMs()
     if (!isKeepAlive) this.#usedAtMs = this.#heardAtMs
+  }
+
+  /** Counts the time from now on, for the next transaction of a client that keeps the writer. */
+  restart(): void {
+    this.touch(false)
+    this.#beganAtMs = this.#usedAtMs
   }
 
   cancel(): void {

@@ -33,6 +33,7 @@ const Tag = {
   commit: 10,
   stepped: 11,
   beginEntry: 12,
+  commitLoan: 13,
 } as const
 
 export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
@@ -72,11 +73,16 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         writer.number(command.transaction)
         writer.bytes(command.statement)
         return true
-      case 'commit':
-        writer.u8(Tag.commit)
+      case 'commit': {
+        const { loan } = command
+        if (loan && loan.logs.length > COALESCED_WRITES_BYTES_MAX) return false
+        writer.u8(loan ? Tag.commitLoan : Tag.commit)
         writer.number(command.requestId)
         writer.number(command.transaction)
+        if (loan) writer.bytes(loan.logs)
+        if (loan) writer.flag(loan.keepsWriter)
         return true
+      }
       case 'query': {
         const { requestId, database, statement, credit } = command
         if (statement.length > PACKED_BYTES_MAX || command.time || command.attach) return false
@@ -129,6 +135,13 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         }
       case Tag.commit:
         return { kind: 'commit', requestId: reader.number(), transaction: reader.number() }
+      case Tag.commitLoan:
+        return {
+          kind: 'commit',
+          requestId: reader.number(),
+          transaction: reader.number(),
+          loan: { logs: reader.bytes(), keepsWriter: reader.flag() },
+        }
       default: {
         assert(tag === Tag.query, 'a tag stands for a command')
         const requestId = reader.number()

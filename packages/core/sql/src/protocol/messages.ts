@@ -1,4 +1,4 @@
-import type { StoreAddress } from '@quorumlite/sqlite'
+import type { LentVersion, StoreAddress } from '@quorumlite/sqlite'
 import type { Statement } from '@quorumlite/wire'
 import type {
   AddressCommand,
@@ -92,6 +92,12 @@ export interface ReaderBegin extends ReaderRead {
   readonly transaction: number
   readonly time: TransactionTime | undefined
   readonly store: StoreAddress
+  readonly lent?: LentSnapshot | undefined
+}
+/** The snapshot on which a read-only transaction continues, with its log index. */
+export interface LentSnapshot {
+  readonly version: LentVersion
+  readonly index: number
 }
 /** Ends the reads of a store that is being closed. */
 export interface CloseStoreCommand {

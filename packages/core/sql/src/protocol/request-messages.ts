@@ -1,5 +1,11 @@
 import type { OverlayChanges } from '@quorumlite/sqlite'
-import type { CaptureRequest, Failure, TableList } from '@quorumlite/wire'
+import type {
+  CaptureRequest,
+  Failure,
+  LoanCommit,
+  PinnedSnapshot,
+  TableList,
+} from '@quorumlite/wire'
 
 // Requests of clients: writes, interactive transactions, queries, and exports.
 
@@ -186,6 +192,8 @@ export interface BeginCommand extends FromStream {
    * thread. Default: false.
    */
   readonly concurrent?: boolean | undefined
+  /** The snapshot of a read-only transaction that has begun in the thread of the application. */
+  readonly snapshot?: PinnedSnapshot | undefined
   /** Further databases to read. Only a read-only transaction may have them. */
   readonly attach?: readonly AttachedDatabase[] | undefined
 }
@@ -226,7 +234,10 @@ export interface CommitCommand {
   readonly kind: 'commit'
   readonly requestId: number
   readonly transaction: number
+  /** The transactions to run first, if the client has borrowed the writer. */
+  readonly loan?: LoanLogs | undefined
 }
+export type LoanLogs = Pick<LoanCommit, 'logs' | 'keepsWriter'>
 /**
  * Rolls a transaction back. Answer: `rolledBack`, even if it has already ended. If its `begin` is
  * still queued, that is refused with ABORTED.

@@ -1,5 +1,8 @@
-import type { Connection } from '@quorumlite/sqlite'
+import { type Connection, lendVersion, type PageStore, useVersion } from '@quorumlite/sqlite'
+import type { Failure, PinnedSnapshot } from '@quorumlite/wire'
+import { failure } from '../execution/errors.ts'
 import type { VersionHistory } from '../execution/version-history.ts'
+import type { LentSnapshot } from '../protocol/messages.ts'
 import type { ConnectionSource } from './connection-pool.ts'
 
 /** A connection in a read transaction. */
@@ -13,19 +16,21 @@ export interface BegunSnapshot {
  * Opens a read transaction on the committed version, and determines its log index. That is done
  * before the query runs, because its first rows may take so long that `versions` no longer covers
  * that moment. The caller releases the connection. Throws errors that `toStatementFailure`
- * converts.
+ * converts. With `lent`, it reads that snapshot instead of the committed version.
  */
 export function beginSnapshot(
   versions: VersionHistory,
   pool: ConnectionSource,
-  options?: { fresh?: boolean },
+  options?: { fresh?: boolean; lent?: LentSnapshot | undefined },
 ): BegunSnapshot {
   for (;;) {
     const mark = versions.mark()
     const connection = pool.acquire(options)
     try {
+      if (options?.lent) useVersion(connection, options.lent.version)
       connection.begin('deferred')
       connection.refresh()
+      if (options?.lent) return { connection, index: options.lent.index }
       const seen = pool.stores.map((store) => ({
         id: store.address.id,
         version: store.committedVersion,
@@ -38,4 +43,19 @@ export function beginSnapshot(
     }
     pool.release(connection)
   }
+}
+
+/**
+ * Pins the snapshot that the thread of the application has, for the reader thread with this number
+ * or else for this thread. Returns a failure if it is gone.
+ */
+export function lendSnapshot(
+  store: PageStore,
+  snapshot: PinnedSnapshot,
+  reader?: number,
+): LentSnapshot | Failure {
+  const version =
+    store.address.id === snapshot.store && lendVersion(store, snapshot.version, reader)
+  if (version) return { version, index: snapshot.index }
+  return failure('SNAPSHOT_TOO_OLD', 'the snapshot of the transaction was evicted or replaced')
 }

@@ -9,7 +9,12 @@ import {
   type Statement,
   type StoreAddress,
 } from '@quorumlite/sqlite'
-import { firstWord, fromTableList, type Statement as StatementText } from '@quorumlite/wire'
+import {
+  describesSchema,
+  firstWord,
+  fromTableList,
+  type Statement as StatementText,
+} from '@quorumlite/wire'
 import { LRUCache } from 'lru-cache'
 import { findReadTables, QUERY_WORDS } from '../execution/find-read-tables.ts'
 import { areNamesShort } from '../execution/result-encoding.ts'
@@ -48,10 +53,10 @@ export const READ_BUDGET = {
 /** The number of calls for which a failing text is skipped. It counts calls, not milliseconds. */
 const SKIPPED_CALLS: Backoff = { firstMs: 8, maxMs: 1_024 }
 /** The number of SQL texts for which a connection keeps the statement and the past failures. */
-const TEXTS_MAX = 256
+export const TEXTS_MAX = 256
 
 /** Counts the failures of an attempt that is repeated, and says when it is not worth making. */
-class Failures {
+export class Failures {
   #count = 0
   #skipsLeft = 0
 
@@ -74,8 +79,9 @@ class Failures {
 
 /** What a connection remembers of an SQL text. */
 interface KnownText {
-  /** False for texts that never run here, such as pragmas and writes. */
+  /** False for texts that never run here, such as writes and most pragmas. */
   readonly isQuery: boolean
+  readonly describesSchema: boolean
   readonly failures: Failures
   /** The last result of `tablesOf`, and the schema that it is valid for. */
   tables?: { readonly schema: number; readonly names: readonly string[] | undefined }
@@ -85,7 +91,7 @@ interface KnownText {
 export class BudgetedConnection {
   readonly storeId: number
   readonly #engine: ReaderEngine
-  readonly #store: ReaderStore
+  readonly store: ReaderStore
   readonly #versions: VersionHistory
   readonly #bytesMax: number
   readonly #texts = new LRUCache<string, KnownText>({ max: TEXTS_MAX })
@@ -105,7 +111,7 @@ export class BudgetedConnection {
   ) {
     this.storeId = address.id
     this.#engine = engine
-    this.#store = engine.open(address)
+    this.store = engine.open(address)
     this.#versions = versions
     this.#bytesMax = bytesMax
   }
@@ -118,7 +124,9 @@ export class BudgetedConnection {
     const known = this.#lookUp(text.sql)
     if (!known?.isQuery || known.failures.skips() || this.#slowCompilations.skips())
       return undefined
-    const rows = this.#withinBudget(text.sql, (statement) => this.#run(statement, text))
+    const rows = known.describesSchema
+      ? this.#describeSchema(text)
+      : this.#withinBudget(text.sql, (statement) => this.#run(statement, text))
     if (rows) known.failures.clear()
     else known.failures.add()
     return rows
@@ -139,16 +147,35 @@ export class BudgetedConnection {
   }
 
   close(): void {
-    this.#store[Symbol.dispose]()
+    this.store[Symbol.dispose]()
   }
 
   #lookUp(sql: string): KnownText | undefined {
     if (sql.length > READ_BUDGET.textUnitsMax) return undefined
     let known = this.#texts.get(sql)
     if (known) return known
-    const isQuery = QUERY_WORDS.has(firstWord(sql)) && !INTEGRITY_CHECK.test(sql)
-    this.#texts.set(sql, (known = { isQuery, failures: new Failures() }))
+    const isPragma = describesSchema(sql)
+    const isQuery = isPragma || (QUERY_WORDS.has(firstWord(sql)) && !INTEGRITY_CHECK.test(sql))
+    this.#texts.set(sql, (known = { isQuery, describesSchema: isPragma, failures: new Failures() }))
     return known
+  }
+
+  /**
+   * SQLite answers such a pragma while it compiles it, from the schema that it has read last. So a
+   * transaction has to pin a version and read its schema first.
+   */
+  #describeSchema(text: StatementText): BudgetedRows | undefined {
+    const mark = this.#versions.mark()
+    return this.#withinBudget('SELECT 1', (refresh) => {
+      const connection = this.#connect()
+      connection.begin('deferred')
+      try {
+        refresh.run()
+        return this.#run(connection.cached(text.sql), text, mark)
+      } finally {
+        connection.rollback()
+      }
+    })
   }
 
   /** Compiles a text and passes it to `use`. Returns undefined after any error of the statement. */
@@ -174,26 +201,29 @@ export class BudgetedConnection {
   /** Opens the connection at first, and again after the watchdog has had to close it. */
   #connect(): Connection {
     if (this.#connection && !this.#connection.closed) return this.#connection
-    return (this.#connection = this.#store.connect({
+    return (this.#connection = this.store.connect({
       profile: 'reader',
       valueBytesMax: this.#bytesMax,
       cachedStatements: TEXTS_MAX,
     }))
   }
 
-  #run(statement: Statement, text: StatementText): BudgetedRows | undefined {
+  #run(
+    statement: Statement,
+    text: StatementText,
+    mark = this.#versions.mark(),
+  ): BudgetedRows | undefined {
     // The time limit cannot stop a function in JavaScript.
     if (statement.mayCallFunction || !statement.readonly) return undefined
     this.#engine.setTimeLimit(READ_BUDGET.runMs)
     bindParameters(statement, text.parameters)
-    const mark = this.#versions.mark()
     // SQLite reports the end only when it is asked for a further row.
     const { rowCount, cells, done } = statement.stepCells(READ_BUDGET.rowsMax + 1, this.#bytesMax)
     if (!done) {
       statement.reset()
       return undefined
     }
-    const version = this.#store.committedVersion
+    const version = this.store.committedVersion
     const index = this.#versions.indexOf(mark, [{ id: this.storeId, version }])
     const { columns } = statement
     const columnTypes = text.columnTypes ? statement.columnTypes : undefined

@@ -4,13 +4,16 @@ import {
   type ReaderEngine,
   type StoreAddress,
 } from '@quorumlite/sqlite'
-import type { Statement } from '@quorumlite/wire'
+import type { LocalSnapshot, LocalWriter, Statement } from '@quorumlite/wire'
 import type { ConnectionBudget, ConnectionOwner } from '../execution/connection-budget.ts'
 import type { VersionHistory } from '../execution/version-history.ts'
 import { BudgetedConnection, type BudgetedRows } from './budgeted-connection.ts'
+import { BudgetedTransactions } from './budgeted-transactions.ts'
 
 interface Connected extends ConnectionOwner {
   readonly connection: BudgetedConnection
+  /** Created for the first transaction. */
+  transactions?: BudgetedTransactions
 }
 
 /**
@@ -42,7 +45,7 @@ export class BudgetedReader {
   /** All rows of a query on the store at `address`; undefined if the workers have to run it. */
   query(database: number, address: StoreAddress, statement: Statement): BudgetedRows | undefined {
     if (statement.describe || statement.parameters.cells.length > this.#bytesMax) return undefined
-    return this.#use(database, address, (connection) => connection.query(statement))
+    return this.#use(database, address, ({ connection }) => connection.query(statement))
   }
 
   /**
@@ -56,7 +59,23 @@ export class BudgetedReader {
     sql: string,
     schema: number,
   ): readonly string[] | undefined {
-    return this.#use(database, address, (connection) => connection.tablesOf(sql, schema))
+    return this.#use(database, address, ({ connection }) => connection.tablesOf(sql, schema))
+  }
+
+  /** Begins to write on top of the committed version, without changing it for anybody else. */
+  beginWriting(database: number, address: StoreAddress): LocalWriter | undefined {
+    return this.#use(database, address, (known) => this.#transactionsOf(known).beginWriting())
+  }
+
+  /** Begins to read a version with at least the log index `minimum`, which has to be published. */
+  beginReading(
+    database: number,
+    address: StoreAddress,
+    minimum: number,
+  ): LocalSnapshot | undefined {
+    return this.#use(database, address, (known) =>
+      this.#transactionsOf(known).beginReading(minimum),
+    )
   }
 
   /** Closes the connection to a database whose store was dropped or replaced. */
@@ -68,11 +87,7 @@ export class BudgetedReader {
     if (!this.#engine.closed) known.connection.close()
   }
 
-  #use<T>(
-    database: number,
-    address: StoreAddress,
-    use: (connection: BudgetedConnection) => T,
-  ): T | undefined {
+  #use<T>(database: number, address: StoreAddress, use: (known: Connected) => T): T | undefined {
     // A function of `db.local` may call the driver while the engine is in use.
     if (this.#engine.isInFunction) return undefined
     try {
@@ -84,14 +99,26 @@ export class BudgetedReader {
     }
   }
 
-  #connect(database: number, address: StoreAddress): BudgetedConnection {
+  #transactionsOf(known: Connected): BudgetedTransactions {
+    const { store, storeId } = known.connection
+    return (known.transactions ??= new BudgetedTransactions(
+      this.#engine,
+      store,
+      storeId,
+      this.#versions,
+      this.#bytesMax,
+    ))
+  }
+
+  #connect(database: number, address: StoreAddress): Connected {
     let known = this.#connected.get(database)
     if (known?.connection.storeId !== address.id) {
       this.forget(database)
       known = {
         connection: new BudgetedConnection(this.#engine, address, this.#versions, this.#bytesMax),
-        // A connection is always idle, because a query ends within the call that begins it.
+        // Only a transaction outlasts the call that begins it.
         disconnectIfIdle: () => {
+          if (known?.transactions?.isIdle === false) return false
           this.forget(database)
           return true
         },
@@ -99,6 +126,6 @@ export class BudgetedReader {
       this.#connected.set(database, known)
     }
     this.#budget.touch(known)
-    return known.connection
+    return known
   }
 }

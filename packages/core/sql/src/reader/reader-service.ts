@@ -104,11 +104,12 @@ export class ReaderService {
       case 'cancel':
         return this.#queries.cancel(command.requestId)
       case 'begin': {
-        const { requestId, owner } = command
-        return this.#withPool(command, (pool) => {
+        const { requestId, owner, store, lent } = command
+        this.#withPool(command, (pool) => {
           this.#services.running.begin(requestId, owner.database, owner.principal)
-          beginReadTransaction(this.#services, command, owner, pool)
+          beginReadTransaction(this.#services, command, owner, pool, lent)
         })
+        return lent && this.#engine.returnVersion(store, lent.version)
       }
       case 'step':
         return transactions.step(command)

@@ -17,6 +17,7 @@ import type {
   ReaderReport,
   SendReaderReport,
 } from '../protocol/messages.ts'
+import { lendSnapshot } from './begin-snapshot.ts'
 import { ReaderMemory } from './reader-memory.ts'
 import type { ReadServices } from './snapshot-registry.ts'
 import { chooseThread, type ThreadLoad } from './choose-thread.ts'
@@ -133,11 +134,14 @@ export class ReaderThreads {
   }
 
   begin(
-    { requestId, transaction, time }: BeginCommand,
+    { requestId, transaction, time, snapshot }: BeginCommand,
     owner: RequestOwner,
     stores: ReadStores,
   ): void {
     const thread = this.#place(owner)
+    const lent = snapshot && lendSnapshot(stores.store, snapshot, thread.reader)
+    if (lent && 'code' in lent)
+      return this.#services.report({ kind: 'refused', requestId, failure: lent })
     thread.run(requestId, { owner, stores, begins: transaction })
     thread.hold(transaction, { owner, stores })
     thread.post({
@@ -146,6 +150,7 @@ export class ReaderThreads {
       owner: copyOf(owner),
       transaction,
       time,
+      lent,
       ...addressesOf(stores),
     })
   }

@@ -7,6 +7,7 @@ import { failure, toStatementFailure } from '../execution/errors.ts'
 import type { Attached } from '../protocol/messages.ts'
 import type { BeginCommand, QueryCommand } from '../protocol/request-messages.ts'
 import { AttachingPool } from '../reader/attaching-pool.ts'
+import { lendSnapshot } from '../reader/begin-snapshot.ts'
 import type { ConnectionSource } from '../reader/connection-pool.ts'
 import type { QueryRunner } from '../reader/query-runner.ts'
 import { beginReadTransaction } from '../reader/read-transaction.ts'
@@ -82,10 +83,14 @@ export class ReadRouter {
   begin(command: BeginCommand, { readers, store }: Database): void {
     const attached = this.#findAttached(command)
     if (!attached) return
-    if (!this.#threads)
-      return beginReadTransaction(this.#services, command, command, sourceOf(readers, attached))
-    this.#allowRemote(command, { store, attached })
-    this.#threads.begin(command, command, { store, attached })
+    if (this.#threads) {
+      this.#allowRemote(command, { store, attached })
+      return this.#threads.begin(command, command, { store, attached })
+    }
+    const lent = command.snapshot && lendSnapshot(store, command.snapshot)
+    if (lent && 'code' in lent)
+      return this.#services.report({ kind: 'refused', requestId: command.requestId, failure: lent })
+    beginReadTransaction(this.#services, command, command, sourceOf(readers, attached), lent)
   }
 
   /**

@@ -47,6 +47,8 @@ const REFUSALS: ReadonlySet<string> = new Set([
 export interface WriteOutcome {
   /** An encoded RecordedResult. */
   readonly result: Uint8Array
+  /** Replaces `result` if pages have changed. */
+  readonly resultIfChanged?: Uint8Array
   /** True if the request has failed, and so has changed nothing. */
   readonly failed: boolean
   /** True if the write failed because memory is low, and may succeed later. */

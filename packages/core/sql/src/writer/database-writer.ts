@@ -21,6 +21,7 @@ import type {
   BeginCommand,
   ExecuteCommand,
   ExecutedAnswer,
+  FromStream,
   StepCommand,
 } from '../protocol/request-messages.ts'
 import { executeBatch, failedOutcome, type WriteOutcome } from './batch-execution.ts'
@@ -332,6 +333,15 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     this.#runAtSliceEnd()
   }
 
+  beginAgain(owner: FromStream): TransactionExecutor | Failure {
+    this.#writer.endRequest()
+    try {
+      return new ShortExecutor(this, owner, this.#connect())
+    } catch (error) {
+      return toStatementFailure(error, {})
+    }
+  }
+
   reportExecuted(
     requestId: number,
     outcome: WriteOutcome,
@@ -352,7 +362,8 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     }
     assert(!(written && outcome.failed), 'a failed request leaves nothing behind')
     if (outcome.refusal) return this.#refuse({ requestId }, outcome.refusal)
-    const { result, draft } = outcome
+    const { draft } = outcome
+    const result = (written && outcome.resultIfChanged) ?? outcome.result
     const pages = written?.commit.bytes ?? NO_PAGES
     const speculation = draft ? this.#speculation.reserve() : (written?.speculation ?? 0)
     report(
@@ -397,10 +408,14 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
       this.services.transactions.end(transaction, why)
   }
 
+  #connect(): Connection {
+    return connectOrRefuse(() => this.services.memory.retry(() => this.#writer.connection))
+  }
+
   /** Refuses the task and returns false if there is no memory for a connection. */
   #connectFor(task: WriterTask): boolean {
     try {
-      connectOrRefuse(() => this.services.memory.retry(() => this.#writer.connection))
+      this.#connect()
       return true
     } catch (error) {
       this.#refuse(task, toStatementFailure(error, {}))

@@ -10,9 +10,10 @@ import {
 } from '@quorumlite/wire'
 import { ChangeCapture } from '../capture/change-capture.ts'
 import { encodeOk, ResultBudget } from '../execution/result-encoding.ts'
-import { isOrdinarySqlError, toStatementFailure, wasStopped } from '../execution/errors.ts'
+import { toStatementFailure, wasStopped } from '../execution/errors.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import { changesRows, prepareOrNot, runPrepared } from '../execution/prepare-and-run.ts'
+import { CHANGES, schemaMayShare } from '../execution/shared-transactions.ts'
 import type { ExecutedAnswer } from '../protocol/request-messages.ts'
 import type { ExecuteTask } from './writer-queue.ts'
 
@@ -199,48 +200,4 @@ function mayShare(statement: Statement): boolean {
     shareable.set(statement, may)
   }
   return may
-}
-
-/**
- * Matches SQL that may call changes(). It cannot share a transaction, because changes() would count
- * the rows that FTS5 writes when the next statement begins.
- */
-const CHANGES = /\bchanges\b/i
-/**
- * Matches schema text with which requests could affect each other in a shared transaction: calls of
- * changes(), and deferred constraints. SQLite counts violations of those for the whole transaction.
- * If there were violations before, made with foreign keys off, one request could cancel out the
- * violation of another.
- */
-const TELLS_REQUESTS_APART = new RegExp(`\\bdeferred\\b|${CHANGES.source}`, 'i')
-
-interface KnownSchema {
-  readonly version: unknown
-  readonly mayShare: boolean
-}
-
-/**
- * Caches the result of `schemaMayShare`. The cache is per connection, because a schema version can
- * occur again after speculative commits were aborted.
- */
-const schemas = new WeakMap<Connection, KnownSchema>()
-
-/**
- * Whether the schema allows shared transactions. It has to be examined because triggers and
- * defaults can also call changes().
- */
-function schemaMayShare(writer: Connection): boolean {
-  try {
-    const version = writer.cached('PRAGMA schema_version').get()?.[0]
-    let schema = schemas.get(writer)
-    if (schema?.version !== version) {
-      const texts = writer.cached('SELECT sql FROM sqlite_schema WHERE sql NOT NULL').all()
-      const mayShare = !texts.some(([sql]) => TELLS_REQUESTS_APART.test(String(sql)))
-      schemas.set(writer, (schema = { version, mayShare }))
-    }
-    return schema!.mayShare
-  } catch (error) {
-    if (isOrdinarySqlError(error)) return false
-    throw error
-  }
 }

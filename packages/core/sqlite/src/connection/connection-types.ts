@@ -20,7 +20,7 @@ export interface ConnectOptions {
   readonly view: ConnectionView
   /**
    * Whether the connection may write. That requires the speculative view, because a write is based
-   * on the newest version. Default: false.
+   * on the newest version. The exception is `ReaderStore.connect`. Default: false.
    */
   readonly writable?: boolean
   readonly profile: ConnectionProfile
@@ -131,9 +131,9 @@ export interface Connection extends Disposable {
    */
   resetRequestState(): void
   /**
-   * Separates requests that share a transaction, each of which is a single INSERT, UPDATE or
-   * DELETE: sets last_insert_rowid() and changes() to 0. Throws SqliteError if the previous request
-   * violates a deferred constraint.
+   * Separates requests that share a transaction: restores the settings, and sets
+   * last_insert_rowid() and changes() to 0. Throws SqliteError if the previous request violates a
+   * deferred constraint.
    */
   nextRequest(): void
   /**

@@ -59,6 +59,10 @@ export class RemotePages {
     this.#reader = reader
   }
 
+  unpin(store: Pointer, pin: number): void {
+    this.#exports.ql_reader_unpin(store, pin)
+  }
+
   /**
    * Imports of the reader's module: see "Readers in other threads" in wasm/include/quorumlite.h.
    */

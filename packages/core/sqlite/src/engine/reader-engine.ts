@@ -18,6 +18,7 @@ import {
   RemotePages,
 } from './page-reader.ts'
 import type { ScratchFile } from './scratch-handles.ts'
+import type { LentVersion } from '../page-store/lend-version.ts'
 import { Overlay, type OverlayOptions } from '../page-store/overlay.ts'
 import type { WebAssemblyModule } from '../module/web-assembly.ts'
 import type { AttachableStore } from '../page-store/page-store-types.ts'
@@ -47,9 +48,12 @@ export interface ReaderStore extends AttachableStore, Disposable {
   readonly committedVersion: number
   /**
    * Reads fail with SQLITE_ERROR_SNAPSHOT if the store's engine has evicted the snapshot, and with
-   * SQLITE_ABORT_ROLLBACK if the store was disposed.
+   * SQLITE_ABORT_ROLLBACK if the store was disposed. The changes of a `writable` connection stay in
+   * its page cache, where no other connection sees them. It can only roll them back.
    */
-  connect(options: Omit<ConnectOptions, 'view' | 'writable'>): Connection
+  connect(options: Omit<ConnectOptions, 'view'>): Connection
+  /** Keeps the version of the last read, whose transaction is still open, beyond its end. */
+  keepVersion(): Disposable
   /**
    * Begins to write on top of the committed version. An engine has one overlay at a time, and
    * disposing the overlay closes all connections of the engine.
@@ -61,6 +65,8 @@ export interface ReaderStore extends AttachableStore, Disposable {
 export interface ReaderEngine extends EngineBase {
   /** Throws ClosedError if the store was disposed, PageStoreError STATE if it is empty. */
   open(store: StoreAddress): ReaderStore
+  /** Releases a version that was lent to this engine, unless `useVersion` has taken it over. */
+  returnVersion(store: StoreAddress, lent: LentVersion): void
 }
 
 /**
@@ -88,9 +94,10 @@ export function instantiateReader(
   module: WebAssemblyModule,
   pageReader: WebAssemblyModule,
 ): ReaderEngine {
+  const remote = new RemotePages(options.sharing, options.reader, pageReader)
   const runtime = new Runtime({
     module,
-    remote: new RemotePages(options.sharing, options.reader, pageReader),
+    remote,
     createScratchFile: options.createScratchFile,
     now: options.now,
     random: options.random,
@@ -99,16 +106,22 @@ export function instantiateReader(
     onPoll: options.onPoll,
     monotonicMs: options.monotonicMs ?? (() => performance.now()),
   })
-  return new WasmReaderEngine(runtime)
+  return new WasmReaderEngine(runtime, remote)
 }
 
 class WasmReaderEngine extends WasmEngineBase implements ReaderEngine {
   readonly #runtime: Runtime
+  readonly #remote: RemotePages
   #opened = 0
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, remote: RemotePages) {
     super(runtime)
     this.#runtime = runtime
+    this.#remote = remote
+  }
+
+  returnVersion({ pointer }: StoreAddress, { pin, isUsed }: LentVersion): void {
+    if (!isUsed) this.#remote.unpin(pointer, pin)
   }
 
   open({ name, pointer, id }: StoreAddress): ReaderStore {
@@ -137,8 +150,12 @@ class RemoteStore implements ReaderStore {
     return this.#store.committedVersion
   }
 
-  connect(options: Omit<ConnectOptions, 'view' | 'writable'>): Connection {
+  connect(options: Omit<ConnectOptions, 'view'>): Connection {
     return this.#store.connect({ ...options, view: 'committed' })
+  }
+
+  keepVersion(): Disposable {
+    return this.#store.pin()
   }
 
   beginOverlay(options: OverlayOptions): Overlay {

@@ -3,7 +3,7 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 19
+export const ABI_VERSION = 20
 export const PAGE_BYTES = 4096
 export const ROOT_BYTES = 32
 export const HASH_BYTES = 8
@@ -181,6 +181,8 @@ export interface Exports {
   ql_abandon(connection: Pointer): void
   ql_conn_attach(connection: Pointer, store: Pointer, alias: Pointer): number
   ql_conn_freeze(connection: Pointer): number
+  ql_conn_use_version(connection: Pointer, lent: Pointer, pin: number): number
+  ql_version_lend(store: Pointer, version: number, reader: number, out: Pointer): number
   ql_step(statement: Pointer): number
   ql_conn_profile(connection: Pointer, profile: number): number
   ql_conn_allow_transactions(connection: Pointer, allow: number): void

@@ -17,10 +17,14 @@ interface Imports {
  * is first used. See `EngineBase.withInputs`.
  */
 export interface StatementInputs {
-  nowMs?: number
-  seed?: Uint8Array
+  /** Replaces the clock of the engine. */
+  clock?: () => number
+  nowMs?: number | undefined
+  seed?: Uint8Array | undefined
   /** The time in the first result of `uuid7()`, in ticks. Each later result is one tick later. */
-  firstTick?: bigint
+  firstTick?: bigint | undefined
+  /** Set when a statement asks for the time zone, which another machine may not share. */
+  usesTimeZone?: boolean
   /** The tick of the latest result of `uuid7()` in the running call of `withInputs`. */
   lastTick?: bigint | undefined
 }
@@ -123,10 +127,14 @@ export function instantiate(options: InstantiateOptions): Instance {
       memory,
       now: (): number => {
         const kept = options.keptInputs()
-        return kept ? (kept.nowMs ??= now()) : now()
+        return kept ? (kept.nowMs ??= (kept.clock ?? now)()) : now()
       },
       next_tick: createUuid7Clock(now, options.keptInputs),
-      utc_offset: (atMs: number): number => -60 * new Date(atMs).getTimezoneOffset(),
+      utc_offset: (atMs: number): number => {
+        const kept = options.keptInputs()
+        if (kept) kept.usesTimeZone = true
+        return -60 * new Date(atMs).getTimezoneOffset()
+      },
       poll: options.poll,
       watchdog: options.watchdog,
       may_grow: (pages: number): number =>
@@ -140,7 +148,7 @@ export function instantiate(options: InstantiateOptions): Instance {
         const seed = kept?.seed ?? new Uint8Array(bytes)
         if (!kept?.seed) random(seed)
         if (kept) kept.seed = seed
-        new Uint8Array(memory.buffer, address >>> 0, bytes).set(seed)
+        new Uint8Array(memory.buffer, address >>> 0, bytes).set(seed.subarray(0, bytes))
       },
       ...(options.remote?.importsFor(memory) ?? NO_REMOTE_PAGES),
       ...options.scratch.importsFor(memory),

@@ -1,5 +1,6 @@
 /** The ticks that a statement has used, which it gets again when it is repeated. */
 export interface KeptTicks {
+  readonly clock?: () => number
   firstTick?: bigint | undefined
   lastTick?: bigint | undefined
 }
@@ -15,13 +16,13 @@ export function createUuid7Clock(
   keptInputs: () => KeptTicks | undefined,
 ): () => bigint {
   let highest = 0n
-  const fresh = (): bigint => {
-    const current = BigInt(Math.floor(now())) * TICKS_PER_MS
+  const fresh = (clock = now): bigint => {
+    const current = BigInt(Math.floor(clock())) * TICKS_PER_MS
     return current > highest ? current : highest + 1n
   }
   const repeatable = (kept: KeptTicks): bigint =>
     (kept.lastTick =
-      kept.lastTick === undefined ? (kept.firstTick ??= fresh()) : kept.lastTick + 1n)
+      kept.lastTick === undefined ? (kept.firstTick ??= fresh(kept.clock)) : kept.lastTick + 1n)
   return () => {
     const kept = keptInputs()
     const tick = kept ? repeatable(kept) : fresh()

@@ -131,7 +131,6 @@ export class WasmPageStore implements StoreHandle {
   connect(options: ConnectOptions): WasmConnection {
     const store = this.usePointer()
     const speculative = options.view === 'speculative'
-    assert(speculative || !options.writable, 'a writable connection has the speculative view')
     const { exports, heap } = this.runtime
     const flags = (speculative ? OPEN_SPECULATIVE : 0) | (options.writable ? OPEN_WRITABLE : 0)
     const code = exports.ql_open(store, flags, heap.out)

@@ -45,7 +45,8 @@ function writeBody(body: ClientRequestBody): Body {
     }
     case 'begin': {
       const consistency = CONSISTENCIES.indexOf(body.value.consistency)
-      return { ...body, value: { ...pb.BeginRequest.create(), ...body.value, consistency } }
+      const value = Object.assign(pb.BeginRequest.create(), body.value, { consistency })
+      return { kind: 'begin', value }
     }
     case 'query':
     case 'pages':

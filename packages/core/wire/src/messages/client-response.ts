@@ -18,6 +18,7 @@ export type {
   Rows,
   SessionOpened,
   WriteResult,
+  WriterGrant,
 } from '../../generated/messages.js'
 
 export interface ClientResponse extends Omit<pb.ClientResponse, 'body'> {

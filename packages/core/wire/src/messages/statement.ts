@@ -5,9 +5,11 @@ import type * as pb from '../../generated/messages.js'
 export type {
   BatchResult,
   ExecuteBatch,
+  LoggedStatement,
   Statement,
   StatementDescription,
   StatementResult,
+  TransactionLog,
 } from '../../generated/messages.js'
 
 /** One transaction: all statements or none. */

@@ -37,3 +37,13 @@ export function parseOnOff(value: Pragma['value'] = ''): boolean | undefined {
   if (/^(1|on|true|yes)$/.test(value)) return true
   return /^(0|off|false|no)$/.test(value) ? false : undefined
 }
+
+const SCHEMA_PRAGMA = /^(table_x?info|index_x?info|index_list|foreign_key_list)$/
+
+/**
+ * Whether the text is a pragma whose result depends only on the schema. ORMs send these often:
+ * Sequelize does before each SELECT.
+ */
+export function describesSchema(sql: string): boolean {
+  return /^\s*pragma\b/i.test(sql) && SCHEMA_PRAGMA.test(parsePragma(sql)?.name ?? '')
+}

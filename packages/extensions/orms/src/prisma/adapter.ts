@@ -61,7 +61,13 @@ export class PrismaQuorumlite implements SqlDriverAdapterFactory {
         "timestampFormat must be 'iso8601' or 'unixepoch-ms'",
       )
     }
-    const settings = toAdapterSettings(database, { ...options, integers: 'bigint' })
+    // Prisma discards the error of a rollback. So it could not report that a callback has failed
+    // because of rows that were never committed.
+    const settings = toAdapterSettings(database, {
+      pipelined: false,
+      ...options,
+      integers: 'bigint',
+    })
     this.#database = database
     this.#settings = { options: settings.options, timestampFormat }
   }

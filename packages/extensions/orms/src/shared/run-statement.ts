@@ -21,7 +21,7 @@ import { fromDriverRows, toDriverParameters } from './adapter-values.ts'
  * or the client has set it to `mixed` or `bigint`.
  */
 export type AdapterOptions = Omit<QueryOptions, 'values' | 'columnTypes'> &
-  Pick<BeginOptions, 'concurrent'>
+  Pick<BeginOptions, 'concurrent' | 'pipelined'>
 
 export interface AdapterSettings {
   /** The options that the adapter passes to each call of the driver. */

@@ -4,6 +4,7 @@ import type {
   CaptureRequest,
   EncodedWrites,
   FleetChange,
+  LoanCommit,
   PutCommitRequest,
 } from '@quorumlite/wire'
 
@@ -74,7 +75,12 @@ type Action =
    * COMMIT of an interactive transaction. It cannot run again: if its speculative commit is lost,
    * so is the transaction.
    */
-  | { readonly kind: 'commit'; readonly transaction: number; readonly database: number }
+  | {
+      readonly kind: 'commit'
+      readonly transaction: number
+      readonly database: number
+      readonly loan?: LoanCommit | undefined
+    }
   /**
    * Asks for the outcome of the sequence number. If there is none, records that the request was not
    * executed.

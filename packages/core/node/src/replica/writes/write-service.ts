@@ -433,7 +433,11 @@ export class WriteService {
         }))
       }
       case 'commit':
-        return this.#execute(write, { kind: 'commit', transaction: operation.transaction })
+        return this.#execute(write, {
+          kind: 'commit',
+          transaction: operation.transaction,
+          loan: operation.loan,
+        })
       case 'putCommit':
         return this.#putCommit(write, operation)
       case 'changeFleet':

@@ -59,6 +59,8 @@ export function authorize(
       if (value.database === undefined) return needsWriter(principal)
       return needsRole(principal, 'admin', value.database)
     case 'commit':
+      // A log has the time and the random values of its statements.
+      if (value.loan) return needsSecret('borrowing the writer')
       // A read-only transaction has no session.
       return value.request.session === 0
         ? undefined

@@ -4,7 +4,7 @@ import { failure } from '../../execution/errors.ts'
 import type { FromStream } from '../../protocol/request-messages.ts'
 import { failedOutcome, type WriteOutcome } from '../batch-execution.ts'
 import { ShortExecutor } from './short-executor.ts'
-import { StatementLog } from './statement-log.ts'
+import { ConcurrentLog } from './concurrent-log.ts'
 import type { StepOutcome } from './transaction-statements.ts'
 import {
   type TransactionHost,
@@ -38,7 +38,7 @@ export class ConcurrentExecutor implements TransactionExecutor {
   readonly transaction: WriteTransaction
   readonly #host: ConcurrentHost
   readonly #owner: FromStream
-  readonly #log: StatementLog
+  readonly #log: ConcurrentLog
   #holding: Holding | undefined
   /** The request of this transaction that waits for the writer, if any. */
   #waiting: ResumeTask | undefined
@@ -47,7 +47,7 @@ export class ConcurrentExecutor implements TransactionExecutor {
   constructor(host: ConcurrentHost, task: BeginTask) {
     this.#host = host
     this.#owner = { stream: task.stream, principal: task.principal }
-    this.#log = new StatementLog(host.services)
+    this.#log = new ConcurrentLog(host.services)
     this.transaction = new WriteTransaction(host, task, this)
   }
 

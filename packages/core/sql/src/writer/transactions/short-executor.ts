@@ -1,9 +1,15 @@
 import type { Connection } from '@quorumlite/sqlite'
-import type { Statement } from '@quorumlite/wire'
+import type { Failure, Statement } from '@quorumlite/wire'
+import { inputsOf } from '../../execution/repeatable-statements.ts'
 import { RequestTimer } from '../../execution/request-timer.ts'
 import type { FromStream } from '../../protocol/request-messages.ts'
 import { needsThread, type WriteOutcome } from '../batch-execution.ts'
-import { type StepOutcome, TransactionStatements } from './transaction-statements.ts'
+import { runLogs } from './run-logs.ts'
+import {
+  type AroundStatement,
+  type StepOutcome,
+  TransactionStatements,
+} from './transaction-statements.ts'
 import type { TransactionHost, TransactionExecutor } from './write-transaction.ts'
 
 const LONG_HINT =
@@ -30,8 +36,21 @@ export class ShortExecutor implements TransactionExecutor {
   }
 
   step(requestId: number, statement: Statement, done: (outcome: StepOutcome) => void): void {
-    const budget = this.#host.services.unsentResults.budgetFor(this.#owner, statement)
-    done(this.run(requestId, (timer) => this.statements.step(statement, budget, timer)))
+    const { unsentResults, engine } = this.#host.services
+    const budget = unsentResults.budgetFor(this.#owner, statement)
+    // The holder of a token must not choose the time, with which it could backdate a trigger.
+    const around: AroundStatement | undefined =
+      statement.inputs && !this.#owner.principal
+        ? (run) => engine.withInputs(inputsOf(statement), run)
+        : undefined
+    done(this.run(requestId, (timer) => this.statements.step(statement, budget, timer, around)))
+  }
+
+  runLogs(requestId: number, logs: Uint8Array): Failure | undefined {
+    return this.run(requestId, (timer) => {
+      const failure = runLogs(logs, this.#host.services, this.#writer, this.statements, timer)
+      return failure && { failure, endsTransaction: true }
+    })?.failure
   }
 
   /**

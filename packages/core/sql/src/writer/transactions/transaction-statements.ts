@@ -42,7 +42,7 @@ export class TransactionStatements {
   readonly #writer: Connection
   readonly #running: RunningRequest
   readonly #capacity: CapacityErrors
-  readonly #runner: StatementRunner
+  #runner: StatementRunner
   readonly #capture: ChangeCapture
   /**
    * Whether change capture has begun. That happens with the first statement, so that there is a
@@ -61,11 +61,18 @@ export class TransactionStatements {
     this.#running = running
     this.#capacity = capacity
     this.#capture = ChangeCapture.of(writer)
-    this.#runner = new StatementRunner(writer, 'interactive', {
-      observer: this.#capture,
-    })
+    this.#runner = this.#createRunner()
     writer.begin()
     writer.allowTemporaryObjects(temporaryBytesMax)
+  }
+
+  /**
+   * Prepares for the next of several transactions of a client that share this one. Throws errors
+   * that `toStatementFailure` converts.
+   */
+  beginNext(): void {
+    this.#beginCapture()
+    this.#runner = this.#createRunner()
   }
 
   /**
@@ -80,8 +87,7 @@ export class TransactionStatements {
   ): StepOutcome {
     const writer = this.#writer
     try {
-      if (!this.#isCapturing) this.#capture.begin()
-      this.#isCapturing = true
+      this.#beginCapture()
       const run = (): StatementResult => this.#runner.step(statement, budget, timer)
       const result = encodeStepped(around ? around(run) : run(), budget)
       if (writer.autocommit) throw endedTransaction()
@@ -97,10 +103,9 @@ export class TransactionStatements {
 
   commit(): WriteOutcome {
     try {
-      const result = encodeDone()
       if (this.#isCapturing) this.#capture.commit()
       else this.#writer.commit()
-      return { result, failed: false }
+      return { result: encodeDone(), resultIfChanged: encodeDone(true), failed: false }
     } catch (error) {
       // A commit can fail, for example if a deferred constraint is violated.
       this.#writer.rollback()
@@ -111,6 +116,15 @@ export class TransactionStatements {
         failed: true,
       }
     }
+  }
+
+  #beginCapture(): void {
+    if (!this.#isCapturing) this.#capture.begin()
+    this.#isCapturing = true
+  }
+
+  #createRunner(): StatementRunner {
+    return new StatementRunner(this.#writer, 'interactive', { observer: this.#capture })
   }
 
   /**

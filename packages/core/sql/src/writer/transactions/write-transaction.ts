@@ -1,10 +1,10 @@
 import type { PageStore } from '@quorumlite/sqlite'
-import type { Failure, Statement } from '@quorumlite/wire'
+import { decodeRecordedFailure, type Failure, type Statement } from '@quorumlite/wire'
 import { failure } from '../../execution/errors.ts'
 import type { OpenTransaction } from '../../execution/open-transactions.ts'
 import { transferable } from '../../execution/result-encoding.ts'
 import { type Contention, TransactionDeadline } from '../../execution/transaction-deadline.ts'
-import type { FromStream } from '../../protocol/request-messages.ts'
+import type { FromStream, LoanLogs } from '../../protocol/request-messages.ts'
 import type { WriteOutcome } from '../batch-execution.ts'
 import type { GrowthLimits } from '../growth-limits.ts'
 import type { StepOutcome } from './transaction-statements.ts'
@@ -25,6 +25,8 @@ export interface TransactionHost {
   /** Called when a transaction has ended. If it held the writer, the next request may use it. */
   onTransactionEnd(transaction: WriteTransaction): void
   reportExecuted(requestId: number, outcome: WriteOutcome): void
+  /** Begins the next transaction for the holder of the writer, or returns why that has failed. */
+  beginAgain(owner: FromStream): TransactionExecutor | Failure
 }
 
 /**
@@ -35,20 +37,24 @@ export interface TransactionExecutor {
   /** True if the executor gives up the writer for other requests. Default: false. */
   readonly canYield?: boolean
   step(requestId: number, statement: Statement, done: (outcome: StepOutcome) => void): void
+  /** See run-logs.ts. Only an executor that keeps the writer in the SQL worker has this. */
+  runLogs?(requestId: number, logs: Uint8Array): Failure | undefined
   commit(requestId: number, done: (outcome: WriteOutcome) => void): void
   rollback(): void
 }
 
+const NOT_LENT = failure('INVALID_ARGUMENT', 'this kind of transaction cannot lend the writer')
+
 /**
  * An interactive transaction. Unless it is concurrent, it holds the writer of its database until it
- * ends.
+ * ends. A client that has borrowed the writer commits several times with one such object.
  */
 export class WriteTransaction implements OpenTransaction {
   readonly transaction: number
   readonly #host: TransactionHost
   readonly #owner: FromStream
-  readonly #executor: TransactionExecutor
   readonly #deadline: TransactionDeadline
+  #executor: TransactionExecutor
 
   constructor(
     host: TransactionHost,
@@ -97,7 +103,8 @@ export class WriteTransaction implements OpenTransaction {
     return this.#host.cancel(requestId, failure('NOT_EXECUTED', message))
   }
 
-  commit(requestId: number): void {
+  commit(requestId: number, loan?: LoanLogs): void {
+    if (loan) return this.#commitLogs(requestId, loan)
     this.#unregister()
     this.#executor.commit(requestId, (outcome) => {
       this.#host.reportExecuted(requestId, outcome)
@@ -109,6 +116,35 @@ export class WriteTransaction implements OpenTransaction {
     this.#executor.rollback()
     this.#unregister()
     this.#host.onTransactionEnd(this)
+  }
+
+  /**
+   * A failure is not recorded in the log: it ends the loan, so no copy of the request can run. The
+   * driver then runs each transaction by itself, and so learns which one fails, and why.
+   */
+  #commitLogs(requestId: number, { logs, keepsWriter }: LoanLogs): void {
+    const { transactions, report } = this.#host.services
+    const refuse = (why: Failure): void => {
+      const lost = failure('TRANSACTION_LOST', why.message)
+      transactions.end(this, lost)
+      const refusal = why.code === 'TRANSACTION_CONFLICT' ? why : lost
+      report({ kind: 'refused', requestId, failure: refusal })
+    }
+    const executor = this.#executor
+    const why = executor.runLogs ? executor.runLogs(requestId, logs) : NOT_LENT
+    if (why) return refuse(why)
+    executor.commit(requestId, (outcome) => {
+      if (outcome.failed) return refuse(decodeRecordedFailure(outcome.result)!)
+      this.#host.reportExecuted(requestId, outcome)
+      if (!keepsWriter) {
+        this.#unregister()
+        return this.#host.onTransactionEnd(this)
+      }
+      const next = this.#host.beginAgain(this.#owner)
+      if ('code' in next) return transactions.end(this, failure('TRANSACTION_LOST', next.message))
+      this.#executor = next
+      this.#deadline.restart()
+    })
   }
 
   #endRolledBack(cause: Failure): void {

@@ -6,27 +6,27 @@ import type { Connection, StatementInputs } from '@quorumlite/sqlite'
 import {
   decodeParameters,
   decodeRows,
-  type Failure,
   firstTokens,
   firstWord,
+  hasSameOutcome,
   type SqlValue,
   type Statement,
+  STATEMENT_LOG_BYTES_MAX as BYTES_MAX,
+  StatementLog,
   type StatementResult,
-  tokenize,
   unquoteName,
 } from '@quorumlite/wire'
 import { failure } from '../../execution/errors.ts'
 import type { RequestTimer } from '../../execution/request-timer.ts'
 import { EMPTY_RESULT, ResultBudget } from '../../execution/result-encoding.ts'
-import { prepareOrNot } from '../../execution/prepare-and-run.ts'
+import { inputsOf, isRepeatable, withUsedInputs } from '../../execution/repeatable-statements.ts'
 import type { StepOutcome, TransactionStatements } from './transaction-statements.ts'
 import type { WriterServices } from '../writer-services.ts'
 
 // All recorded statements run again before each later one, so the work grows with the square of
-// their number. A transaction that exceeds one of these four limits keeps the writer instead.
+// their number. A transaction that exceeds one of these limits, or `BYTES_MAX` with its results,
+// keeps the writer instead.
 const STATEMENTS_MAX = 32
-/** The limit on the total size of the recorded SQL, parameters and results. */
-const BYTES_MAX = 128 * 1024
 /**
  * Running the recorded statements again may take this many steps of SQLite's virtual machine, which
  * is a few milliseconds.
@@ -43,8 +43,6 @@ const TIME_MS_MAX = 100
  * again after them.
  */
 const FINAL_CODES = new Set(['CANCELLED', 'ENGINE_FAILED'])
-const DATA_VERBS = new Set(['select', 'values', 'with', 'insert', 'replace', 'update', 'delete'])
-const CONTROL_VERBS = new Set(['savepoint', 'release', 'rollback', 'pragma'])
 const LISTED_INTEGER = /(?<=[(,\s])-?\d+(?=\s*[,)])/g
 /**
  * A query that tells whether a table's key is its rowid: it has an INTEGER PRIMARY KEY, or it is a
@@ -52,26 +50,12 @@ const LISTED_INTEGER = /(?<=[(,\s])-?\d+(?=\s*[,)])/g
  */
 const HAS_INTEGER_KEY = `select sum(pk > 0) = 1 and sum(pk > 0 and type = 'INTEGER' collate nocase) or sum(hidden = 1) from temp.pragma_table_xinfo(?)`
 
-interface LoggedStatement {
-  readonly statement: Statement
-  readonly inputs: StatementInputs
-  readonly hidesRowid: boolean
-  /** The encoded result or the failure of the statement, as its client has seen it. */
-  readonly outcome: Uint8Array | Failure
-}
-
-/**
- * The statements of a concurrent transaction with their outcomes, by which they can run again on a
- * later version.
- */
-export class StatementLog {
+/** The log of a concurrent transaction, which ends when running it again would cost too much. */
+export class ConcurrentLog {
   readonly #services: WriterServices
-  /**
-   * The recorded statements. Undefined once a statement cannot be repeated, or repeating them would
-   * cost too much.
-   */
-  #logged: LoggedStatement[] | undefined = []
-  #bytes = 0
+  readonly #log = new StatementLog()
+  /** The logged inserts whose rowid the client has not seen. */
+  readonly #hidesRowid = new Set<Statement>()
   /** The steps (and, in `#timeMs`, the time) that the last run of all statements took. */
   #steps = 0
   #timeMs = 0
@@ -81,7 +65,7 @@ export class StatementLog {
   }
 
   get canRepeat(): boolean {
-    return this.#logged !== undefined
+    return this.#log.statements !== undefined
   }
 
   /** Runs a statement for the first time. */
@@ -106,10 +90,19 @@ export class StatementLog {
       }),
     )
     const seen = 'result' in outcome ? outcome.result : outcome.failure
+    const isFull =
+      this.#log.statements?.length === STATEMENTS_MAX || !this.#log.hasRoomFor(statement)
     // An error that does not come from SQLite depends on the state of the node, so it cannot be
     // repeated.
-    if (!repeats || ('code' in seen && seen.sqliteCode === undefined)) this.#logged = undefined
-    else this.#keep({ statement, inputs, hidesRowid, outcome: seen })
+    if (isFull || !repeats || ('code' in seen && seen.sqliteCode === undefined)) this.#log.discard()
+    if (!this.canRepeat) return outcome
+    // The parameters are copied, because they are a view of a request of any size.
+    const { cells } = statement.parameters
+    const parameters = { ...statement.parameters, cells: new Uint8Array(cells) }
+    const kept = withUsedInputs({ ...statement, parameters, inputs: undefined }, inputs)
+    if (hidesRowid) this.#hidesRowid.add(kept)
+    this.#log.add(kept, seen)
+    if (this.#log.bytes + this.#log.resultBytes > BYTES_MAX) this.#log.discard()
     return outcome
   }
 
@@ -117,40 +110,25 @@ export class StatementLog {
   repeat(statements: TransactionStatements, timer: RequestTimer): StepOutcome | undefined {
     const { engine } = this.#services
     this.#steps = this.#timeMs = 0
-    for (const [index, { statement, inputs, hidesRowid, outcome }] of this.#logged!.entries()) {
+    for (const [index, logged] of this.#log.statements!.entries()) {
+      const { statement } = logged
       const budget = new ResultBudget(BYTES_MAX, statement.rowsBytesMax)
       const again = this.#measure(() =>
         statements.step(statement, budget, timer, (run) => {
           timer.check()
-          return visiblePart(engine.withInputs(inputs, run), hidesRowid)
+          const result = engine.withInputs(inputsOf(statement), run)
+          return visiblePart(result, this.#hidesRowid.has(statement))
         }),
       )
-      if (isSame(outcome, again)) continue
-      if ('failure' in again && FINAL_CODES.has(again.failure.code)) return again
+      if ('result' in again && hasSameOutcome(logged, again.result)) continue
+      if ('failure' in again) {
+        if (!again.endsTransaction && hasSameOutcome(logged, again.failure)) continue
+        if (FINAL_CODES.has(again.failure.code)) return again
+      }
       const message = `another transaction has changed the outcome of statement ${index + 1} of this one, which was rolled back`
       return { failure: failure('TRANSACTION_CONFLICT', message), endsTransaction: true }
     }
     return undefined
-  }
-
-  /**
-   * Records a statement, unless the log is full. Its bytes are copied, because a statement is a
-   * view of a request of any size, and the buffer of a result may move to another thread.
-   */
-  #keep(logged: LoggedStatement): void {
-    const { statement, outcome } = logged
-    const { cells, names } = statement.parameters
-    this.#bytes += statement.sql.length + cells.length
-    this.#bytes += ('code' in outcome ? outcome.message : outcome).length
-    for (const name of names) this.#bytes += name.length + 1
-    const isFull = this.#bytes > BYTES_MAX || this.#logged?.length === STATEMENTS_MAX
-    if (!this.#logged || isFull) return void (this.#logged = undefined)
-    const parameters = { ...statement.parameters, cells: new Uint8Array(cells) }
-    this.#logged.push({
-      ...logged,
-      statement: { ...statement, parameters },
-      outcome: 'code' in outcome ? outcome : new Uint8Array(outcome),
-    })
   }
 
   #measure(run: () => StepOutcome): StepOutcome {
@@ -160,38 +138,9 @@ export class StatementLog {
     const outcome = run()
     this.#steps += engine.steps - stepsBefore
     this.#timeMs += scheduler.clock.nowMs() - startedMs
-    if (this.#steps > STEPS_MAX || this.#timeMs > TIME_MS_MAX) this.#logged = undefined
+    if (this.#steps > STEPS_MAX || this.#timeMs > TIME_MS_MAX) this.#log.discard()
     return outcome
   }
-}
-
-function isSame(first: Uint8Array | Failure, again: StepOutcome): boolean {
-  if ('result' in again) return !('code' in first) && Buffer.compare(first, again.result) === 0
-  const { code, message } = again.failure
-  return (
-    !again.endsTransaction && 'code' in first && first.code === code && first.message === message
-  )
-}
-
-/**
- * Whether a statement may run again. That is false for changes of the schema, for scripts, and for
- * calls of functions in JavaScript, which may have side effects.
- */
-function isRepeatable(writer: Connection, { sql, describe }: Statement): boolean {
-  const verb = firstWord(sql)
-  if (describe) return true
-  if (CONTROL_VERBS.has(verb)) return sql.length <= BYTES_MAX && isOnlyControl(sql)
-  return DATA_VERBS.has(verb) && prepareOrNot(writer, sql)?.mayCallFunction === false
-}
-
-function isOnlyControl(sql: string): boolean {
-  let isAtStart = true
-  for (const { kind, text } of tokenize(sql)) {
-    if (kind === 'blank') continue
-    if (isAtStart && text !== ';' && !CONTROL_VERBS.has(text.toLowerCase())) return false
-    isAtStart = text === ';'
-  }
-  return true
 }
 
 /**

@@ -1,0 +1,328 @@
+// A process that embeds a node borrows the writer of a database from the leader, and runs its waiting
+// transactions in its own thread, one on top of the other. Their logs go to the leader, which runs
+// them again and commits them if each statement has the same outcome. To the leader, a loan is a
+// transaction that commits several times. The README of this package has the rules.
+
+import { type Clock, type Timer, withResolvers } from '@quorumlite/runtime'
+import {
+  encodeTransactionLogs,
+  foldName,
+  fromTableList,
+  type LocalOutcome,
+  type LocalTransactions,
+  type LocalWriter,
+  type LogPosition,
+  type NowOrSoon,
+  QuorumliteError,
+  type Statement,
+  STATEMENT_LOG_BYTES_MAX,
+  type StatementLog,
+  type TransactionLog,
+} from '@quorumlite/wire'
+import { WriteError } from '../api/write-error.ts'
+import { LOAN_MS, LOG_DELAY_MS } from '../limits.ts'
+import { Deadline } from '../timing/deadline.ts'
+import type { SendWrite, SentOnce } from '../writes/exactly-once-requests.ts'
+import { type LocalTransaction, type NodeTransaction, rollBack } from './transaction-sites.ts'
+
+export interface LoanOptions {
+  readonly database: string
+  /** The transaction on the leader that holds the writer. */
+  readonly node: NodeTransaction
+  /** When the answer to its BEGIN arrived. */
+  readonly grantedAtMs: number
+  readonly thread: LocalTransactions
+  readonly writer: LocalWriter
+  readonly clock: Clock
+  /** Called when the next transaction may be able to begin. */
+  readonly onChange: () => void
+  /** Called when `failure` is set. */
+  readonly onFailure: () => void
+}
+
+/** Transactions that have ended, and are committed together or not at all. */
+interface Group {
+  readonly logs: TransactionLog[]
+  bytes: number
+  /** Resolves with undefined if the loan has failed before the group was sent. */
+  readonly sent: Promise<SentOnce | undefined>
+  readonly onSent: (sent: SentOnce | undefined) => void
+  timer: Timer
+  /** Whether the commit is counted in `NodeTransaction.ownSequence`. */
+  isCounted: boolean
+}
+
+export class Loan {
+  readonly node: NodeTransaction
+  /** Why the leader has not committed a group, or may not have. No later group is sent then. */
+  failure: QuorumliteError | undefined
+  readonly #options: LoanOptions
+  readonly #endsAtMs: number
+  /** Undefined once the loan takes no more transactions. */
+  #writer: LocalWriter | undefined
+  #isInUse = false
+  /** Whether a statement has run since the timer of the unsent group was set. */
+  #hasRun = false
+  #unsent: Group | undefined
+  #sentCount = 0
+  /** The answers that the groups in flight wait for. They never reject. */
+  readonly #unanswered = new Set<Promise<void>>()
+  /** The ends of the transactions whose log is made, and whose caller has no outcome yet. */
+  readonly #unsettled = new Set<Promise<void>>()
+
+  constructor(options: LoanOptions) {
+    this.node = options.node
+    this.#options = options
+    this.#writer = options.writer
+    this.#endsAtMs = options.clock.nowMs() + LOAN_MS
+  }
+
+  /** Whether further transactions can run on top of the earlier ones. */
+  get isOpen(): boolean {
+    return this.#writer !== undefined
+  }
+
+  /** Whether a transaction is running. */
+  get isInUse(): boolean {
+    return this.#isInUse && this.isOpen
+  }
+
+  get hasTimeLeft(): boolean {
+    return this.#options.clock.nowMs() < this.#endsAtMs
+  }
+
+  /** Whether all transactions so far are committed. */
+  get isCommitted(): boolean {
+    return !this.#unsent && this.#unanswered.size === 0
+  }
+
+  begin(): LoanTransaction {
+    this.#isInUse = true
+    return new LoanTransaction(this, this.#options.thread)
+  }
+
+  run(statement: Statement): LocalOutcome | undefined {
+    this.#hasRun = true
+    return this.#writer?.run(statement, this.#leaderTimeMs)
+  }
+
+  /** Undoes the running transaction, whose outcomes nobody relies on. */
+  abandon(): void {
+    this.#isInUse = false
+    if (this.#writer?.endTransaction(true) === false) this.giveBack()
+    this.#options.onChange()
+  }
+
+  /**
+   * Ends the running transaction, and resolves when the leader has verified and committed it. Returns
+   * undefined if it has to be handed over instead. `settled` resolves when its caller has an outcome.
+   *
+   * @throws WriteError as `ExactlyOnceRequests.runOnce`
+   */
+  end(
+    { statements, bytes }: StatementLog,
+    rollsBack: boolean,
+    settled: Promise<void>,
+    deadline: Deadline,
+  ): Promise<void> | undefined {
+    const writer = this.#writer
+    if (!statements || !writer?.endTransaction(rollsBack)) return undefined
+    this.#isInUse = false
+    this.#unsettled.add(settled)
+    void settled.then(() => this.#unsettled.delete(settled))
+    const group = (this.#unsent ??= this.#createGroup())
+    group.logs.push({ statements, rollsBack })
+    group.bytes += bytes
+    if (group.bytes > STATEMENT_LOG_BYTES_MAX || !writer.mayShareCommit) this.flush()
+    this.#options.onChange()
+    return this.#awaitOutcome(group, deadline)
+  }
+
+  /**
+   * Leaves the writer to the running transaction, which continues on the leader. Resolves when all
+   * earlier ones are committed, as BEGIN does.
+   *
+   * @throws the `failure` of the loan; the deadline's reason
+   */
+  async handOver(deadline: Deadline): Promise<NodeTransaction> {
+    this.flush()
+    this.#close()
+    this.#options.onChange()
+    await deadline.race(Promise.all(this.#unanswered)).catch((error: QuorumliteError) => {
+      rollBack(this.node)
+      throw error
+    })
+    if (this.failure) throw this.failure
+    return this.node
+  }
+
+  /**
+   * Returns a promise if a read outside the running transaction has to wait for earlier ones. That
+   * transaction has seen their changes, and may write what the read returns.
+   */
+  awaitEarlier(sql: string | undefined): Promise<unknown> | undefined {
+    if (this.#unsettled.size === 0 && this.#unanswered.size === 0) return undefined
+    if (sql !== undefined && !this.#mayHaveWritten(sql)) return undefined
+    this.flush()
+    return Promise.all([...this.#unanswered, ...this.#unsettled])
+  }
+
+  /** Sends the logs that wait, and keeps the writer. */
+  flush(): void {
+    this.#send(true)
+  }
+
+  /** Sends the logs that wait, and frees the writer. No transaction may be running. */
+  giveBack(): void {
+    this.#close()
+    if (this.#unsent) this.#send(false)
+    else rollBack(this.node)
+  }
+
+  /** Leaves an SQL text to the leader from now on, because it had another outcome there. */
+  avoid({ sql }: Statement): void {
+    this.#options.writer.avoid(sql)
+  }
+
+  /**
+   * Statements get the time of the leader, as if they ran there. It is behind by the delay of the
+   * grant, so it never goes back from one loan to the next, whatever the clocks of the machines say.
+   */
+  readonly #leaderTimeMs = (): number => {
+    const { clock, grantedAtMs } = this.#options
+    return Math.floor(this.node.begun.grant!.timeMs + clock.nowMs() - grantedAtMs)
+  }
+
+  #mayHaveWritten(sql: string): boolean {
+    const { thread, database } = this.#options
+    const written = this.#writer?.writtenTables
+    const read = written === undefined ? undefined : thread.tablesOf(database, sql)
+    // A query without tables serves as a barrier for all earlier writes.
+    if (!read?.length) return true
+    const names = fromTableList(written!).map(foldName)
+    return read.some((table) => names.includes(foldName(table)))
+  }
+
+  #createGroup(): Group {
+    const { promise: sent, resolve: onSent } = withResolvers<SentOnce | undefined>()
+    return { logs: [], bytes: 0, sent, onSent, timer: this.#flushOnPause(), isCounted: false }
+  }
+
+  /** Logs wait for later transactions only while those make progress: one may be waiting for them. */
+  #flushOnPause(): Timer {
+    this.#hasRun = false
+    return this.#options.clock.setTimer(LOG_DELAY_MS, () => {
+      if (this.#hasRun && this.hasTimeLeft) this.#unsent!.timer = this.#flushOnPause()
+      else this.flush()
+    })
+  }
+
+  #send(keepsWriter: boolean): void {
+    const group = this.#unsent
+    if (!group) return
+    this.#unsent = undefined
+    group.timer.cancel()
+    const { connection, begun, commits } = this.node
+    const { transaction } = begun
+    const send: SendWrite = (to, request, until) => {
+      const logs = encodeTransactionLogs(group.logs)
+      const loan = { logs, count: group.logs.length, predecessors: this.#sentCount++, keepsWriter }
+      return to.requestOutcome({ kind: 'commit', value: { transaction, request, loan } }, until)
+    }
+    // The request has no time limit, because each of its transactions has its own.
+    const unlimited = new Deadline({ clock: this.#options.clock })
+    const sent = this.failure ? undefined : commits.sendShared(connection, send, unlimited)
+    group.onSent(sent)
+    if (!sent) return this.#fail(notCommitted('its commit had no sequence number'))
+    const answered = sent.answer
+      .then(
+        ({ result }) => {
+          if (result.kind === 'ok') this.#count(group, result.value.hasChanged)
+          else this.#fail(notCommitted('its commit was not executed'))
+        },
+        (error: QuorumliteError) => this.#onRefused(group, error),
+      )
+      .then(() => {
+        this.#unanswered.delete(answered)
+        this.#options.onChange()
+      })
+    this.#unanswered.add(answered)
+  }
+
+  async #awaitOutcome(group: Group, deadline: Deadline): Promise<void> {
+    const unsubscribe = deadline.onEnd(() => this.flush())
+    const sent = await group.sent
+    unsubscribe()
+    if (!sent) {
+      const cause = this.failure!
+      throw new WriteError('NOT_EXECUTED', 'not-executed', cause.message, { cause })
+    }
+    this.#count(group, (await this.node.commits.awaitShared(sent, deadline)).hasChanged)
+  }
+
+  #count(group: Group, hasChanged: boolean | undefined): void {
+    if (hasChanged && !group.isCounted) this.node.ownSequence.value++
+    group.isCounted = true
+  }
+
+  #onRefused({ logs }: Group, error: QuorumliteError): void {
+    if (error.code !== 'TRANSACTION_CONFLICT') return this.#fail(error)
+    const differing = logs.flatMap(({ statements }) => statements)[error.details.statementIndex!]
+    if (differing) this.avoid(differing.statement)
+    this.#fail(notCommitted(error.message))
+  }
+
+  #fail(error: QuorumliteError): void {
+    if (this.failure) return
+    this.failure = error
+    this.#options.onFailure()
+    this.#close()
+    this.flush()
+    rollBack(this.node)
+    this.#options.onChange()
+  }
+
+  #close(): void {
+    this.#writer?.release()
+    this.#writer = undefined
+  }
+}
+
+/** One transaction of a loan. */
+export class LoanTransaction implements LocalTransaction {
+  readonly loan: Loan
+  readonly #thread: LocalTransactions
+
+  constructor(loan: Loan, thread: LocalTransactions) {
+    this.loan = loan
+    this.#thread = thread
+  }
+
+  get position(): LogPosition {
+    return this.loan.node.position
+  }
+
+  get nodeId(): number {
+    return this.loan.node.nodeId
+  }
+
+  inTurn<T>(work: () => T): NowOrSoon<T> {
+    return this.#thread.inTurn(work)
+  }
+
+  run(statement: Statement): LocalOutcome | undefined {
+    return this.loan.run(statement)
+  }
+
+  handOver(deadline: Deadline): Promise<NodeTransaction> {
+    return this.loan.handOver(deadline)
+  }
+
+  abandon(): void {
+    this.loan.abandon()
+  }
+}
+
+function notCommitted(why: string): QuorumliteError {
+  return new QuorumliteError('TRANSACTION_LOST', `the loan of the writer has ended: ${why}`)
+}

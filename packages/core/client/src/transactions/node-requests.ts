@@ -1,0 +1,127 @@
+// The requests of a transaction that a node has begun.
+
+import {
+  encodeStatement,
+  hasSameOutcome,
+  INLINE_PARAMETERS_BYTES_MAX,
+  type LoggedStatement,
+  QuorumliteError,
+  type StepRequest,
+} from '@quorumlite/wire'
+import { INLINE_BATCH_BYTES, STEP_RETRY_MS } from '../limits.ts'
+import type { Deadline } from '../timing/deadline.ts'
+import { toRereadable, withUpload } from '../writes/chunked-upload.ts'
+import type { SendWrite } from '../writes/exactly-once-requests.ts'
+import { lost, toQuorumliteError } from './transaction-errors.ts'
+import type { NodeTransaction } from './transaction-sites.ts'
+
+/**
+ * Sends one statement, or awaits its result if it was sent with BEGIN. The statement is sent again
+ * after TOO_MANY_REQUESTS, which is safe: it has either changed nothing or ended the transaction.
+ */
+export async function sendStatement(
+  node: NodeTransaction,
+  statement: Uint8Array,
+  readOnly: boolean,
+  deadline: Deadline,
+): Promise<Uint8Array> {
+  const { connection, first } = node
+  node.first = undefined
+  try {
+    if (first) return await first
+  } catch (error) {
+    // NOT_EXECUTED means that the statement arrived before the node had accepted BEGIN, so it is
+    // sent again below.
+    const { code } = toQuorumliteError(error)
+    if (code !== 'NOT_EXECUTED' && code !== 'TOO_MANY_REQUESTS') throw error
+  }
+  // A read-only transaction may not upload, so it sends as much inline as a query can.
+  const isInline = statement.length <= (readOnly ? INLINE_PARAMETERS_BYTES_MAX : INLINE_BATCH_BYTES)
+  for (;;) {
+    try {
+      if (isInline) return await sendStep(node, statement, deadline)
+      const source = toRereadable(statement)
+      return await withUpload({ connection, purpose: 'steps', source, deadline }, (upload) =>
+        sendStep(node, { upload }, deadline),
+      )
+    } catch (error) {
+      if (toQuorumliteError(error).code !== 'TOO_MANY_REQUESTS') throw error
+      await deadline.sleep(STEP_RETRY_MS).catch(() => deadline.throwIfEnded(error))
+    }
+  }
+}
+
+export function sendStep(
+  { connection, begun }: NodeTransaction,
+  statement: StepRequest['statement'],
+  deadline: Deadline,
+  onSent?: () => void,
+): Promise<Uint8Array> {
+  const value = { transaction: begun.transaction, statement }
+  return connection.request({ kind: 'step', value }, 'stepResult', deadline, onSent && { onSent })
+}
+
+/**
+ * Runs logged statements again, `window` at a time. Resolves with the first one that has another
+ * outcome, if there is one. None is retried, because that could change their order.
+ *
+ * @throws an error that does not follow from the rows, such as DATABASE_FULL
+ */
+export async function findMismatch(
+  node: NodeTransaction,
+  statements: readonly LoggedStatement[],
+  window: number,
+  deadline: Deadline,
+): Promise<LoggedStatement | undefined> {
+  for (let at = 0; at < statements.length; at += window) {
+    const batch = statements.slice(at, at + window)
+    const outcomes: Promise<Uint8Array | QuorumliteError>[] = []
+    // Each is sent only after the one before it, because a congested connection reorders waiting requests.
+    const send = (index: number): Promise<Uint8Array | QuorumliteError> => {
+      const sendNext = index + 1 < batch.length ? () => void send(index + 1) : undefined
+      const statement = encodeStatement(batch[index]!.statement)
+      return (outcomes[index] = sendStep(node, statement, deadline, sendNext).catch(
+        toQuorumliteError,
+      ))
+    }
+    for (const [index, logged] of batch.entries()) {
+      const again = await (outcomes[index] ?? send(index))
+      if (hasSameOutcome(logged, again)) continue
+      const isError = again instanceof QuorumliteError
+      if (isError && again.code !== 'SQL_ERROR' && !again.code.startsWith('CONSTRAINT')) throw again
+      return logged
+    }
+  }
+  return undefined
+}
+
+/** @throws TRANSACTION_LOST if nothing was committed for reasons of the cluster */
+export async function sendCommit(node: NodeTransaction, deadline: Deadline): Promise<void> {
+  const { connection, begun, commits, ownSequence } = node
+  const { transaction } = begun
+  const send: SendWrite = (to, request, until, onSent) =>
+    to.requestOutcome({ kind: 'commit', value: { transaction, request } }, until, onSent)
+  try {
+    if ((await commits.runOnce(connection, send, deadline)).hasChanged) ownSequence.value++
+  } catch (error) {
+    const { code, cause } = toQuorumliteError(error)
+    // Only a NOT_EXECUTED with a cause is translated below. After a timeout, the error is already
+    // the right one for the caller.
+    if (code !== 'NOT_EXECUTED' || deadline.reason || !(cause instanceof QuorumliteError)) {
+      throw error
+    }
+    if (cause.code === 'TRANSACTION_TIMEOUT' || cause.code === 'TRANSACTION_CONFLICT') throw cause
+    throw cause.retryable || cause.code === 'SESSION_EXPIRED' ? lost(cause) : cause
+  }
+}
+
+/** With `confirms`, the leader answers when all that the transaction has read is committed. */
+export async function sendRollback(
+  node: NodeTransaction,
+  confirms: boolean,
+  deadline: Deadline,
+): Promise<void> {
+  const value = { transaction: node.begun.transaction, ...(confirms && { confirms }) }
+  const { position } = await node.connection.request({ kind: 'rollback', value }, 'done', deadline)
+  node.observe(position)
+}

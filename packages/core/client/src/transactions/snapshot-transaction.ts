@@ -1,0 +1,78 @@
+import {
+  encodeStatement,
+  isSameTimeline,
+  type LocalOutcome,
+  type LocalSnapshot,
+  type LocalTransactions,
+  type LogPosition,
+  type NowOrSoon,
+  type PinnedSnapshot,
+  QuorumliteError,
+  type Statement,
+} from '@quorumlite/wire'
+import type { Deadline } from '../timing/deadline.ts'
+import { sendStep } from './node-requests.ts'
+import { type LocalTransaction, type NodeTransaction, rollBack } from './transaction-sites.ts'
+
+/** Begins a read-only transaction on a worker of the node that has this snapshot. */
+type BeginOnWorker = (snapshot: PinnedSnapshot, deadline: Deadline) => Promise<NodeTransaction>
+
+/**
+ * A read-only transaction in the calling thread. It sends no message, unless a statement exceeds the
+ * budget. A worker then continues on the same version, so the transaction never has a conflict.
+ */
+export class SnapshotTransaction implements LocalTransaction {
+  readonly position: LogPosition
+  readonly nodeId: number
+  readonly #thread: LocalTransactions
+  readonly #snapshot: LocalSnapshot
+  readonly #beginOnWorker: BeginOnWorker
+
+  constructor(
+    thread: LocalTransactions,
+    snapshot: LocalSnapshot,
+    position: LogPosition,
+    nodeId: number,
+    beginOnWorker: BeginOnWorker,
+  ) {
+    this.#thread = thread
+    this.#snapshot = snapshot
+    this.position = position
+    this.nodeId = nodeId
+    this.#beginOnWorker = beginOnWorker
+  }
+
+  /** Whether no commit has changed the database between the two snapshots. */
+  hasVersionOf(other: SnapshotTransaction): boolean {
+    const [own, theirs] = [this.#snapshot.pinned, other.#snapshot.pinned]
+    return own.store === theirs.store && own.version === theirs.version
+  }
+
+  inTurn<T>(work: () => T): NowOrSoon<T> {
+    return this.#thread.inTurn(work)
+  }
+
+  run(statement: Statement): LocalOutcome | undefined {
+    return this.#snapshot.run(statement)
+  }
+
+  async handOver(deadline: Deadline): Promise<NodeTransaction> {
+    const { pinned, settings } = this.#snapshot
+    const node = await this.#beginOnWorker(pinned, deadline).finally(() => this.abandon())
+    try {
+      // After a move of the database, a node of another cluster answers, with its own version.
+      const { position } = node.begun
+      if (!isSameTimeline(position!, this.position) || position!.index !== pinned.index)
+        throw new QuorumliteError('TRANSACTION_LOST', 'no worker has its version of the database')
+      for (const setting of settings) await sendStep(node, encodeStatement(setting), deadline)
+    } catch (error) {
+      rollBack(node)
+      throw error
+    }
+    return node
+  }
+
+  abandon(): void {
+    this.#snapshot.release()
+  }
+}

@@ -1,0 +1,48 @@
+// The two places in which the statements of a transaction run: on a node, or in the calling thread
+// of a process that embeds one. A transaction can go from the calling thread to a node, and from one
+// leader to the next.
+
+import type { Begun, LocalOutcome, LogPosition, NowOrSoon, Statement } from '@quorumlite/wire'
+import type { MajorityWatch } from '../connections/majority-watch.ts'
+import type { NodeConnection } from '../connections/node-connection.ts'
+import type { Deadline } from '../timing/deadline.ts'
+import type { ExactlyOnceRequests } from '../writes/exactly-once-requests.ts'
+
+/** What the results of a transaction report of its beginning. */
+export interface TransactionStart {
+  readonly position: LogPosition
+  readonly nodeId: number
+}
+
+/** A transaction that a node has begun. */
+export interface NodeTransaction extends TransactionStart {
+  readonly connection: NodeConnection
+  readonly begun: Begun
+  /** The pending result of the first statement, if that was sent together with BEGIN. */
+  first: Promise<Uint8Array> | undefined
+  /**
+   * The number of commits that have changed the database: at BEGIN, and since then by this client
+   * alone. The transactions of a loan share it.
+   */
+  readonly ownSequence: { value: number }
+  /** The last three belong to the cluster that has begun the transaction. */
+  readonly commits: ExactlyOnceRequests
+  readonly majority: MajorityWatch
+  readonly observe: (position: LogPosition | undefined) => void
+}
+
+/** A transaction that runs in the calling thread. */
+export interface LocalTransaction extends TransactionStart {
+  /** Calls `work` now, or in a later turn of the event loop if SQL has had its time in this one. */
+  inTurn<T>(work: () => T): NowOrSoon<T>
+  /** Returns undefined if the statement does not fit. `handOver` or `abandon` has to follow then. */
+  run(statement: Statement): LocalOutcome | undefined
+  /** Ends the transaction in this thread, and resolves with one that has the same state on a node. */
+  handOver(deadline: Deadline): Promise<NodeTransaction>
+  abandon(): void
+}
+
+/** Sends a rollback without waiting for it. It arrives before any later request on its connection. */
+export function rollBack({ connection, begun }: NodeTransaction, isMismatch = false): void {
+  connection.send({ kind: 'rollback', value: { transaction: begun.transaction, isMismatch } })
+}

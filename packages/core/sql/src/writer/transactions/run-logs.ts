@@ -1,0 +1,59 @@
+// Runs the transactions again that a client has run by itself while it had borrowed the writer. The
+// loan only prevents conflicts. What makes the commit safe is the comparison in this file.
+
+import type { Connection } from '@quorumlite/sqlite'
+import { decodeTransactionLogs, type Failure, hasSameOutcome } from '@quorumlite/wire'
+import { failure, toStatementFailure } from '../../execution/errors.ts'
+import { inputsOf } from '../../execution/repeatable-statements.ts'
+import type { RequestTimer } from '../../execution/request-timer.ts'
+import { ResultBudget } from '../../execution/result-encoding.ts'
+import { beginInner, endInner } from '../../execution/shared-transactions.ts'
+import type { WriterServices } from '../writer-services.ts'
+import type { TransactionStatements } from './transaction-statements.ts'
+
+/**
+ * Runs encoded TransactionLogs in the open transaction of `statements`. Returns why they must not be
+ * committed, if so. That is TRANSACTION_CONFLICT if a statement had another outcome, with its number
+ * among all statements as `statementIndex`.
+ */
+export function runLogs(
+  encoded: Uint8Array,
+  { engine, limits }: WriterServices,
+  writer: Connection,
+  statements: TransactionStatements,
+  timer: RequestTimer,
+): Failure | undefined {
+  let statementIndex = 0
+  try {
+    for (const [position, log] of decodeTransactionLogs(encoded).entries()) {
+      // The deferred constraints of the last transaction are checked by COMMIT.
+      if (position > 0) writer.nextRequest()
+      statements.beginNext()
+      beginInner(writer)
+      for (const logged of log.statements) {
+        const { statement } = logged
+        const budget = new ResultBudget(limits.resultBytesMax, statement.rowsBytesMax)
+        const again = statements.step(statement, budget, timer, (run) =>
+          statement.inputs ? engine.withInputs(inputsOf(statement), run) : run(),
+        )
+        if ('failure' in again && !isOfData(again.failure)) return again.failure
+        if ('failure' in again || !hasSameOutcome(logged, again.result))
+          return { ...failure('TRANSACTION_CONFLICT', MISMATCH), statementIndex }
+        statementIndex++
+      }
+      endInner(writer, log.rollsBack)
+      timer.check()
+    }
+    return undefined
+  } catch (error) {
+    return toStatementFailure(error, {})
+  }
+}
+
+const MISMATCH =
+  'a statement had another outcome on the leader than in the thread of its application'
+
+/** Whether an error follows from the rows, and not from a limit or the state of this node. */
+function isOfData({ code }: Failure): boolean {
+  return code === 'SQL_ERROR' || code.startsWith('CONSTRAINT')
+}

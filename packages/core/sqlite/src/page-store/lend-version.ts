@@ -1,0 +1,43 @@
+// Lets a connection read the version that a reader in another thread has pinned, although newer ones
+// are committed. A read-only transaction can so continue in another thread.
+import assert from 'node:assert'
+import type { Connection } from '../connection/connection-types.ts'
+import { WasmConnection } from '../connection/wasm-connection.ts'
+import { READER_MARK_BYTES, SQLITE_OK } from '../module/abi.ts'
+import type { AttachableStore } from './page-store-types.ts'
+
+/** It can be posted to the thread of the reader. */
+export interface LentVersion {
+  readonly mark: Uint8Array
+  readonly pin: number
+  /** Whether a connection has taken over the pin. */
+  isUsed: boolean
+}
+
+/**
+ * Pins a version of a store for the reader engine with this number, which has to call `useVersion`
+ * or `returnVersion`. Without a number, a connection of the store itself has to use it at once.
+ * Returns undefined if the version is not readable any more.
+ */
+export function lendVersion(
+  { handle }: AttachableStore,
+  version: number,
+  reader: number = -1,
+): LentVersion | undefined {
+  const { exports, heap } = handle.runtime
+  const pin = exports.ql_version_lend(handle.usePointer(), version, reader, heap.out)
+  if (pin < 0) return undefined
+  heap.refresh()
+  return { mark: new Uint8Array(heap.readBytes(heap.out, READER_MARK_BYTES)), pin, isUsed: false }
+}
+
+/** Makes a connection read this version until `resetRequestState`. Throws SqliteError, ClosedError. */
+export function useVersion(connection: Connection, lent: LentVersion): void {
+  assert(connection instanceof WasmConnection, 'a store has opened the connection')
+  const pointer = connection.usePointer()
+  const { exports, heap } = connection.runtime
+  const mark = heap.writeBytes(lent.mark)
+  lent.isUsed = true
+  const code = exports.ql_conn_use_version(pointer, mark, lent.pin)
+  if (code !== SQLITE_OK) throw connection.error(code)
+}

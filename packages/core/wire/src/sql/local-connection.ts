@@ -1,0 +1,70 @@
+// The connections on which a driver runs transactions in the thread of the application. The node in
+// that process implements them, in @quorumlite/sql.
+
+import type { PinnedSnapshot } from '../messages/client-request.ts'
+import type { Statement, StatementResult } from '../messages/statement.ts'
+import type { TableList } from './table-list.ts'
+
+export interface LocalOutcome {
+  /** The statement, with the time and the random values that it has used. */
+  readonly statement: Statement
+  readonly result: StatementResult
+  /** The encoded result. */
+  readonly encoded: Uint8Array
+}
+
+export interface LocalConnection {
+  /**
+   * Runs a statement within the budget of the calling thread. Returns undefined if a worker has to
+   * run it, which is also the case after any error. The connection must then be released.
+   *
+   * @param clock returns the current time for the statement, in milliseconds since 1970
+   */
+  run(statement: Statement, clock?: () => number): LocalOutcome | undefined
+  /** Discards all changes, and lets others use the connection. Call it only once. */
+  release(): void
+}
+
+/** A connection that reads one version of a database. */
+export interface LocalSnapshot extends LocalConnection {
+  /** Names the version for a worker, for as long as this connection is not released. */
+  readonly pinned: PinnedSnapshot
+  /** The statements that have changed a setting, which a worker would have to repeat. */
+  readonly settings: readonly Statement[]
+}
+
+/**
+ * A connection whose changes nothing else sees. It runs transactions one after the other, each on
+ * top of those before it.
+ */
+export interface LocalWriter extends LocalConnection {
+  /** False if the transactions could notice that they share a commit on the leader. */
+  readonly mayShareCommit: boolean
+  /** The tables that its transactions may have written. Undefined means any table. */
+  readonly writtenTables: TableList
+  /**
+   * Ends a transaction, and begins the next. Returns false if the leader has to end it, for example
+   * because it violates a deferred constraint. The connection must then be released.
+   */
+  endTransaction(rollsBack: boolean): boolean
+  /** Leaves this SQL text to the leader from now on, because it had another outcome there. */
+  avoid(sql: string): void
+}
+
+/** A value, or a promise of it if the call has to wait, which takes a few milliseconds. */
+export type NowOrSoon<T> = T | Promise<T>
+
+/** The methods that begin a transaction return undefined if it has to run on a worker. */
+export interface LocalTransactions {
+  /** Begins to write on top of the state at this log index, for a leader of this release. */
+  beginWriting(database: string, index: number, release: string): NowOrSoon<LocalWriter | undefined>
+  /** Begins to read, linearizably or on a state that has at least the log index `minimum`. */
+  beginReading(
+    database: string,
+    minimum: number | 'linearizable',
+  ): NowOrSoon<LocalSnapshot | undefined>
+  /** Calls `work` now, or in a later turn of the event loop if SQL has had its time in this one. */
+  inTurn<T>(work: () => T): NowOrSoon<T>
+  /** The tables on which the result of a query depends. Undefined if they are not known. */
+  tablesOf(database: string, sql: string): readonly string[] | undefined
+}

@@ -1,0 +1,89 @@
+// A transaction can run again: on the leader after it has run in the thread of the application, on
+// the next leader after a failover, or on a newer version after it has given up the writer. If each
+// statement then has the same outcome, its application cannot tell this run from the first one. This
+// file has the one log and the one comparison that all these cases use.
+
+import { createHash } from 'node:crypto'
+import * as pb from '../../generated/messages.js'
+import { decodeMessage, encodeMessage } from '../codecs/protobuf.ts'
+import type { LoggedStatement, Statement, TransactionLog } from '../messages/statement.ts'
+
+/** What the application has seen of a statement: its encoded StatementResult, or its error. */
+export type StatementOutcome = Uint8Array | { readonly code: string; readonly message: string }
+
+/** The limit on the size of a log: of its SQL texts, parameters and digests. */
+export const STATEMENT_LOG_BYTES_MAX: number = 128 * 1024
+/** The limit on the size of all results. Hashing more would take more than a few milliseconds. */
+const RESULT_BYTES_MAX = 4 * 1024 * 1024
+/** A result up to this size is its own digest, because copying it costs less than hashing it. */
+const UNHASHED_BYTES_MAX = 256
+/** Counted for each statement, so that the limit also bounds their number. */
+const ENTRY_BYTES = 64
+
+/** The statements of a transaction with their outcomes. A transaction that is too large has none. */
+export class StatementLog {
+  #statements: LoggedStatement[] | undefined = []
+  #bytes = 0
+  #resultBytes = 0
+
+  /** Undefined if the transaction cannot run again. */
+  get statements(): readonly LoggedStatement[] | undefined {
+    return this.#statements
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  get resultBytes(): number {
+    return this.#resultBytes
+  }
+
+  /** Whether the log has room for this statement, with a result of up to `resultBytes`. */
+  hasRoomFor(statement: Statement, resultBytes: number = 0): boolean {
+    if (this.#resultBytes + resultBytes > RESULT_BYTES_MAX) return false
+    return this.#bytes + sizeOf(statement) + UNHASHED_BYTES_MAX <= STATEMENT_LOG_BYTES_MAX
+  }
+
+  /** The log keeps `statement`, but not the buffer of `outcome`. */
+  add(statement: Statement, outcome: StatementOutcome): void {
+    if (!this.#statements) return
+    if (!('code' in outcome)) this.#resultBytes += outcome.length
+    if (!this.hasRoomFor(statement)) return this.discard()
+    const digest = digestOf(outcome)
+    this.#bytes += sizeOf(statement) + digest.length
+    this.#statements.push({ statement, outcome: digest })
+  }
+
+  /** Makes sure that the transaction does not run again. */
+  discard(): void {
+    this.#statements = undefined
+  }
+}
+
+export function hasSameOutcome(logged: LoggedStatement, again: StatementOutcome): boolean {
+  return Buffer.compare(logged.outcome, digestOf(again)) === 0
+}
+
+export function encodeTransactionLogs(logs: readonly TransactionLog[]): Uint8Array {
+  return encodeMessage(pb.TransactionLogs, { logs })
+}
+
+/** Byte fields are views of `bytes`. Throws MALFORMED. */
+export function decodeTransactionLogs(bytes: Uint8Array): readonly TransactionLog[] {
+  return decodeMessage(pb.TransactionLogs, bytes).logs
+}
+
+/** A hash begins with a byte that no message begins with, because protobuf has no field 0. */
+function digestOf(outcome: StatementOutcome): Uint8Array {
+  const isError = 'code' in outcome
+  if (!isError && outcome.length <= UNHASHED_BYTES_MAX) return Buffer.from(outcome)
+  const hash = createHash('sha256').update(isError ? `${outcome.code} ${outcome.message}` : outcome)
+  return Buffer.concat([Uint8Array.of(Number(isError)), hash.digest()])
+}
+
+function sizeOf({ sql, parameters }: Statement): number {
+  let bytes = ENTRY_BYTES + sql.length + parameters.cells.length
+  for (const name of parameters.names) bytes += name.length
+  return bytes
+}

@@ -1,0 +1,231 @@
+// Transactions in the threads of three real processes, which fail while they have the writer.
+
+import { type ChildProcess, execFileSync, fork, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { freeAddresses, generateSecret, type OpenOptions } from 'quorumlite'
+import { expect, onTestFinished, test } from 'vitest'
+import { checkListAppend, type ListStep, type ListTransaction } from '../../checkers/list-append.ts'
+import { SeededRandom } from '../../sim/random.ts'
+import { SEED } from '../../support/seed.ts'
+import { directoryOfTest } from '../lifecycle/hosting/service-process.ts'
+
+const KILLS = Number(process.env['QUORUMLITE_LEADER_KILLS'] ?? 50)
+const CAN_UNSHARE = spawnSync('unshare', ['--net', 'true']).status === 0
+const CALLERS = 3
+/** The transactions move on to other lists after so many calls, which keeps the results short. */
+const CALLS_PER_LIST = 30
+const LONG = { timeout: 900_000 }
+const POLL = { timeout: 60_000 }
+
+type Fault = 'kill' | 'freeze' | 'cut off'
+interface Reply {
+  readonly result?: unknown
+  readonly error?: { readonly code: string; readonly message: string }
+}
+
+/** One machine, which runs service.js. */
+class Machine {
+  child!: ChildProcess
+  isUp = false
+  /** The command that runs a program in its network namespace; empty if it has none. */
+  readonly enter: readonly string[]
+  readonly #options: OpenOptions
+  readonly #waiting = new Map<number, (reply: Reply) => void>()
+  #lastId = 0
+
+  constructor(options: OpenOptions, enter: readonly string[] = []) {
+    this.#options = options
+    this.enter = enter
+    onTestFinished(() => void this.child.kill('SIGKILL'))
+  }
+
+  async start(): Promise<void> {
+    const [execPath, ...execArgv] = [...this.enter, process.execPath]
+    const file = join(import.meta.dirname, 'service.js')
+    this.child = fork(file, [JSON.stringify(this.#options)], { execPath: execPath!, execArgv })
+    this.child.on('message', (reply: 'striking' | (Reply & { id: number })) =>
+      reply === 'striking' ? this.child.emit(reply) : this.#waiting.get(reply.id)?.(reply),
+    )
+    this.child.once('close', () => {
+      this.isUp = false
+      for (const answer of this.#waiting.values())
+        answer({ error: { code: 'KILLED', message: '' } })
+    })
+    expect(await this.#reply(0)).not.toHaveProperty('error')
+    this.isUp = true
+  }
+
+  ask(name: string, argument?: unknown): Promise<Reply> {
+    const id = ++this.#lastId
+    this.child.send({ id, name, argument }, () => undefined)
+    return this.#reply(id)
+  }
+
+  #reply(id: number): Promise<Reply> {
+    return new Promise<Reply>((resolve) => this.#waiting.set(id, resolve)).finally(() =>
+      this.#waiting.delete(id),
+    )
+  }
+}
+
+/** Callers that append to lists and read them, and the history of their transactions. */
+class Load {
+  readonly history: ListTransaction[] = []
+  /** The codes of the calls that have failed in a process that has lived on. */
+  readonly errors: string[] = []
+  readonly #random = new SeededRandom(SEED)
+  readonly #loops: Promise<void>[]
+  #calls = 0
+  #isStopped = false
+
+  constructor(writers: readonly Machine[]) {
+    this.#loops = writers.flatMap((it) => Array.from({ length: CALLERS }, () => this.#loop(it)))
+  }
+
+  async transact(machine: Machine, fault?: Fault): Promise<void> {
+    const random = this.#random
+    const number = ++this.#calls
+    const rollsBack = random.chance(0.15)
+    const planned = [0, 1, 2].map((i): ListStep => {
+      const key = Math.floor(number / CALLS_PER_LIST) + random.below(2)
+      const appends = !rollsBack && (i === 0 || random.chance(0.4))
+      return appends
+        ? { kind: 'append', key, value: 3 * number + i }
+        : { kind: 'read', key, values: [] }
+    })
+    const call = performance.now()
+    const { result, error } = await machine.ask('transact', { steps: planned, rollsBack, fault })
+    const isOpen = error?.code === 'KILLED' || error?.code === 'OUTCOME_UNKNOWN'
+    if (error && error.code !== 'KILLED') this.errors.push(`${error.code}: ${error.message}`)
+    this.history.push({
+      call,
+      return: isOpen ? Infinity : performance.now(),
+      steps: (result as ListStep[] | undefined) ?? planned.filter(({ kind }) => kind === 'append'),
+      outcome: isOpen ? 'open' : error ? 'aborted' : 'committed',
+    })
+  }
+
+  /** Resolves when some more transactions have been committed. */
+  async progress(): Promise<void> {
+    const committed = (): number => this.history.filter((it) => it.outcome === 'committed').length
+    await expect.poll(committed, POLL).toBeGreaterThan(committed() + 30)
+  }
+
+  /** Stops, and checks the history together with the final lists. */
+  async check(reader: Machine): Promise<void> {
+    this.#isStopped = true
+    await Promise.all(this.#loops)
+    const call = performance.now()
+    const items = (await reader.ask('items')).result as { list: number; value: number }[]
+    const lists = Array.from(
+      { length: Math.floor(this.#calls / CALLS_PER_LIST) + 2 },
+      (): number[] => [],
+    )
+    for (const { list, value } of items) lists[list]!.push(value)
+    const steps = lists.map((values, key): ListStep => ({ kind: 'read', key, values }))
+    const last: ListTransaction = { call, return: performance.now(), steps, outcome: 'committed' }
+    expect(checkListAppend([...this.history, last])).toEqual([])
+  }
+
+  async #loop(machine: Machine): Promise<void> {
+    while (!this.#isStopped) {
+      await expect.poll(() => machine.isUp, POLL).toBe(true)
+      for (let i = 0; i < CALLS_PER_LIST && machine.isUp; i++) await this.transact(machine)
+    }
+  }
+}
+
+async function startMachines(peers: string[], namespaces: string[][] = []): Promise<Machine[]> {
+  const [directory, secret] = [directoryOfTest(), generateSecret()]
+  const machines = peers.map((address, i) => {
+    const options = { dataDir: join(directory, String(i)), peers, secret, listen: [address] }
+    return new Machine(options, namespaces[i])
+  })
+  await Promise.all(machines.map((machine) => machine.start()))
+  return machines
+}
+
+async function leaderOf(machines: readonly Machine[]): Promise<Machine> {
+  let leader: Machine | undefined
+  const find = async (): Promise<Machine | undefined> => {
+    const answers = await Promise.all(machines.map((machine) => machine.ask('leads')))
+    return (leader = machines.find((_, i) => answers[i]!.result))
+  }
+  await expect.poll(find, POLL).toBeDefined()
+  return leader!
+}
+
+test.each([1, 3])(
+  `${KILLS} leaders are killed while %d of the processes write`,
+  LONG,
+  async (count) => {
+    const machines = await startMachines(await freeAddresses(3))
+    const load = new Load(machines.slice(0, count))
+    for (let kills = 0; kills < KILLS;) {
+      await load.progress()
+      const leader = await leaderOf(machines)
+      if (count === 1 && leader === machines[0]) {
+        await leader.ask('resign')
+        continue
+      }
+      leader.child.kill('SIGKILL')
+      await once(leader.child, 'close')
+      await load.progress()
+      await leader.start()
+      kills++
+    }
+    await load.check(machines[0]!)
+    const open = KILLS * CALLERS * Math.min(count, 2)
+    console.log(`${load.errors.length} of ${open} calls that were open at a kill have failed`)
+    const unexpected = load.errors.filter((it) => count === 1 || !it.startsWith('TRANSACTION_LOST'))
+    expect(unexpected).toEqual([])
+  },
+)
+
+/** Returns the command that enters a new network namespace, and the id of the process that keeps it. */
+async function createNamespace(): Promise<{ enter: string[]; pid: number }> {
+  const holder = spawn('unshare', ['--net', 'sh', '-c', 'echo; exec cat'])
+  onTestFinished(() => void holder.kill())
+  await once(holder.stdout, 'data')
+  return { enter: ['nsenter', `--net=/proc/${holder.pid}/ns/net`], pid: holder.pid! }
+}
+
+function ip([command, ...args]: readonly string[], ...lines: string[]): void {
+  execFileSync(command!, [...args, 'ip', '-batch', '-'], { input: lines.join('\n') })
+}
+
+test.runIf(CAN_UNSHARE)('a borrower is frozen, cut off or killed', LONG, async () => {
+  const hub = await createNamespace()
+  ip(hub.enter, 'link add hub up type bridge')
+  const hosts = ['10.9.0.1', '10.9.0.2', '10.9.0.3']
+  const namespaces: string[][] = []
+  for (const [i, host] of hosts.entries()) {
+    const { enter, pid } = await createNamespace()
+    ip(hub.enter, `link add v${i} up master hub type veth peer name eth0 netns ${pid}`)
+    ip(enter, `address add ${host}/24 dev eth0`, 'link set eth0 up', 'link set lo up')
+    namespaces.push(enter)
+  }
+  const machines = await startMachines(
+    hosts.map((host) => `${host}:4100`),
+    namespaces,
+  )
+  const load = new Load(machines)
+  for (const fault of ['freeze', 'cut off', 'kill'] as const)
+    for (const strikesLeader of [false, true, false, true]) {
+      await load.progress()
+      const leader = await leaderOf(machines)
+      const victim = strikesLeader ? leader : machines.find((it) => it !== leader)!
+      const striking = once(victim.child, 'striking')
+      const struck = load.transact(victim, fault)
+      await (fault === 'kill' ? struck : striking)
+      // The other processes have to get the writer back.
+      await load.progress()
+      await load.progress()
+      if (fault === 'kill') await victim.start()
+      else if (fault === 'cut off') ip(victim.enter, 'link set eth0 up')
+      else victim.child.kill('SIGCONT')
+      await struck
+    }
+  await load.check(machines[0]!)
+})

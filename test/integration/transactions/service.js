@@ -1,0 +1,51 @@
+// A service that runs the transactions of its parent. Its argument is the options of `open`, as JSON.
+
+import { execFileSync } from 'node:child_process'
+import { open } from 'quorumlite'
+
+process.once('disconnect', () => process.exit(1))
+const { db, client, cluster, node } = await open(JSON.parse(process.argv[2]))
+await db.execute(`create table if not exists item (
+  id integer primary key autoincrement, list integer, value integer);
+  create index if not exists item_of_list on item (list)`)
+
+const FAULTS = {
+  kill: () => process.kill(process.pid, 'SIGKILL'),
+  freeze: () => process.kill(process.pid, 'SIGSTOP'),
+  'cut off': () => execFileSync('ip', ['link', 'set', 'eth0', 'down']),
+}
+
+const commands = {
+  /** Returns the steps with what they have read. `fault` strikes after the first one. */
+  transact: ({ steps, rollsBack, fault }) =>
+    db.transaction(async (tx) => {
+      for (const step of steps) {
+        if (step.kind === 'append')
+          await tx.execute('insert into item (list, value) values (?, ?) returning id', [
+            step.key,
+            step.value,
+          ])
+        else {
+          const rows = await tx.query('select value from item where list = ? order by id', [
+            step.key,
+          ])
+          step.values = rows.map(({ value }) => value)
+        }
+        if (!fault || step !== steps[0]) continue
+        await new Promise((resolve) => process.send('striking', resolve))
+        FAULTS[fault]()
+      }
+      if (rollsBack) await tx.rollback()
+      return steps
+    }),
+  items: () => db.query('select list, value from item order by id').then((rows) => [...rows]),
+  leads: async () => (await client.waitForLeader()) === node.nodeId,
+  resign: () => cluster.transferLeadership().then(() => undefined),
+}
+process.on('message', ({ id, name, argument }) =>
+  commands[name](argument).then(
+    (result) => process.send({ id, result }),
+    ({ code, message }) => process.send({ id, error: { code, message } }),
+  ),
+)
+process.send({ id: 0 })
