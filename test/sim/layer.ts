@@ -9,7 +9,15 @@ export interface SeedResult {
 }
 
 export interface Layer {
-  readonly name: 'core' | 'leases' | 'full' | 'formation' | 'deployment' | 'recovery' | 'fleet'
+  readonly name:
+    | 'core'
+    | 'leases'
+    | 'full'
+    | 'transactions'
+    | 'formation'
+    | 'deployment'
+    | 'recovery'
+    | 'fleet'
   /** A batch of at least `seeds` seeds fails if one of these counters stays at zero. */
   readonly coverage: readonly { readonly seeds: number; readonly counters: readonly string[] }[]
   /** Minimum counts for every single seed. */

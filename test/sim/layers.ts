@@ -4,6 +4,7 @@ export const LAYER_NAMES = [
   'core',
   'leases',
   'full',
+  'transactions',
   'formation',
   'deployment',
   'recovery',
@@ -20,6 +21,8 @@ export async function loadLayer(name: LayerName): Promise<Layer> {
       return (await import('./leases/run.ts')).leaseLayer
     case 'full':
       return (await import('./full/layer.ts')).fullLayer
+    case 'transactions':
+      return (await import('./full/layer.ts')).transactionsLayer
     case 'formation':
       return (await import('./formation/layer.ts')).formationLayer
     case 'deployment':

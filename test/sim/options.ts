@@ -12,6 +12,7 @@ export const USAGE = `Runs whole clusters in virtual time, under faults drawn fr
                       leases: Raft with read leases and the reader of the calling thread, under fast faults and bad clocks;
                       full: whole nodes with SQLite, storage, server and driver;
                       formation: whole nodes that start in any order, move and lose their disks;
+                      transactions: the same for some seconds, with most transactions in the threads of services;
                       deployment: instances of a service that are replaced, scaled and restarted;
                       recovery: whole nodes, and an operator who recovers the wrong one, twice, or at the wrong time;
                       fleet: two or three clusters of whole nodes, between which databases move

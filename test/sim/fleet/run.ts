@@ -159,6 +159,7 @@ class FleetRun {
         const [first, ...others] = [...machines.values()].map(({ nodeIds }) => nodeIds)
         return first!.filter((id) => others.every((ids) => ids.includes(id)))
       },
+      serviceMs: Infinity,
       awakeNodes: () =>
         [...machines.values()].flatMap((each) =>
           each.present.flatMap((i) => (each.isAwake(i) ? [each.cluster.node(i)] : [])),

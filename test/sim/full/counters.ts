@@ -103,7 +103,20 @@ const CLIENT_COUNTERS: readonly string[] = [
   'vacuum',
 ]
 
+/** Transactions in the threads of services. */
+export const SERVICE_COUNTERS: readonly string[] = [
+  'killed in a transaction',
+  'loan',
+  'local list read',
+  'local list read in a session',
+  'local list read with a rollback',
+  'local list transaction',
+  'local transfer',
+  'local transfer with a read beside it',
+]
+
 const ALL_COUNTERS: readonly string[] = [
+  ...SERVICE_COUNTERS,
   ...CLIENT_COUNTERS,
   ...FAULT_COUNTERS,
   ...OBSERVER_COUNTERS,

@@ -1,7 +1,8 @@
 import type { Layer } from '../layer.ts'
 import { Trace } from '../trace.ts'
-import { FULL_COUNTERS, RARE_COUNTERS } from './counters.ts'
+import { FULL_COUNTERS, RARE_COUNTERS, SERVICE_COUNTERS } from './counters.ts'
 import { describe } from './cluster/machines.ts'
+import { drawPlan, drawTransactionsPlan } from './plan.ts'
 import { runFull } from './run.ts'
 
 export const fullLayer: Layer = {
@@ -12,15 +13,27 @@ export const fullLayer: Layer = {
   ],
   floors: { 'virtual second': 60, 'transaction committed': 200 },
   seedLimitMs: 120_000,
-  async run(seed, write) {
+  run: runWith(drawPlan),
+}
+
+export const transactionsLayer: Layer = {
+  name: 'transactions',
+  coverage: [{ seeds: 100, counters: SERVICE_COUNTERS }],
+  floors: { 'transaction committed': 30 },
+  seedLimitMs: 120_000,
+  run: runWith(drawTransactionsPlan),
+}
+
+function runWith(draw: typeof drawPlan): Layer['run'] {
+  return async (seed, write) => {
     const trace = new Trace(write)
     let failure: string | undefined
     let counts: Record<string, number> = {}
     try {
-      counts = (await runFull(seed, trace)).toRecord()
+      counts = (await runFull(seed, trace, draw)).toRecord()
     } catch (error) {
       failure = describe(error)
     }
     return { seed, failure, hash: trace.hash, counts }
-  },
+  }
 }

@@ -86,8 +86,8 @@ const WEIGHTS: Partial<Record<Fault, number>> = {
   'isolate leader': 2,
 }
 
-/** Every seed needs so many acknowledged writes, so that there is enough to check. */
-export const ACKNOWLEDGED_MIN = 200
+/** A seed of the full layer needs so many acknowledged writes, so that there is enough to check. */
+const ACKNOWLEDGED_MIN = 200
 
 /** Factor for the clients' think time. After enough writes, a seed spends its processor time on faults instead of more writes. */
 export function thinkTimeFactor(acknowledged: number): number {
@@ -98,7 +98,11 @@ export const COARSE_TIMING: RaftTiming = { ...DEFAULT_TIMING, heartbeatMs: 200 }
 
 export interface FullPlan {
   readonly nodes: number
+  /** For how long faults are injected. */
   readonly durationMs: number
+  /** The run goes on until it has reached both of these. */
+  readonly runMsMin: number
+  readonly acknowledgedMin: number
   /** Mean time between two faults. */
   readonly faultMs: number
   readonly faults: readonly Fault[]
@@ -113,6 +117,8 @@ export interface FullPlan {
   readonly concurrency: number
   /** Mean time between two operations. */
   readonly thinkMs: number
+  /** Mean time between two groups of transactions in a service. */
+  readonly serviceMs: number
   /** Mean time between two reads in the calling threads of all nodes. */
   readonly localReadMs: number
   readonly node: InlineNodeOptions
@@ -132,6 +138,8 @@ export function drawPlan(random: SeededRandom): FullPlan {
   return {
     nodes: random.pick([1, 3, 3, 3, 3, 5]),
     durationMs: 38_000,
+    runMsMin: 60_000,
+    acknowledgedMin: ACKNOWLEDGED_MIN,
     scenarios: [
       ...random.some(
         [
@@ -155,6 +163,7 @@ export function drawPlan(random: SeededRandom): FullPlan {
     clients: 3,
     concurrency: 8,
     thinkMs: random.pick([300, 600]),
+    serviceMs: 2_000,
     // With the longer time, leases end and begin again between the reads.
     localReadMs: random.pick([400, 4_000]),
     node: {
@@ -185,5 +194,43 @@ export function drawPlan(random: SeededRandom): FullPlan {
     },
     pipeline: random.chance(0.9),
     fanOut: random.pick(FAN_OUTS),
+  }
+}
+
+/** The faults that can end a loan of the writer, refuse its commits, or lose their answers. */
+const LOAN_FAULTS: readonly Fault[] = [
+  'crash',
+  'crash at event',
+  'crash at write',
+  'delay',
+  'disk low',
+  'frozen network',
+  'isolate machine',
+  'one way',
+  'pause',
+  'power loss',
+  'repeat requests',
+  'reset connections',
+  'split',
+  'suspend',
+  'transfer',
+]
+
+/** A short run with default limits, in which services make most of the transactions. */
+export function drawTransactionsPlan(random: SeededRandom): FullPlan {
+  const chosen = [...ALWAYS, ...random.some(LOAN_FAULTS, 0.5)]
+  return {
+    ...drawPlan(random),
+    nodes: 3,
+    durationMs: 4_000,
+    runMsMin: 0,
+    acknowledgedMin: 30,
+    scenarios: [],
+    faultMs: random.pick([200, 500]),
+    faults: chosen.flatMap((each) => Array.from({ length: WEIGHTS[each] ?? 1 }, () => each)),
+    clients: 1,
+    concurrency: 1,
+    serviceMs: random.pick([150, 400]),
+    node: { limits: { requestTimeoutMs: 2_000 }, timing: COARSE_TIMING },
   }
 }

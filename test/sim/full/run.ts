@@ -19,9 +19,10 @@ import { checkFrozenMachine } from './faults/frozen-machine.ts'
 import { MessageReplay } from './faults/message-replay.ts'
 import { slowCheckpoints } from './faults/slow-checkpoints.ts'
 import { checkStalledNode } from './faults/stalled-node.ts'
-import { ACKNOWLEDGED_MIN, drawPlan, type FullPlan } from './plan.ts'
+import type { FullPlan } from './plan.ts'
 import { EXPECTED_CODES } from './workload/expected-errors.ts'
 import { LEDGER, SCHEMA } from './workload/schema.ts'
+import { Services } from './workload/services.ts'
 import { Workload } from './workload/workload.ts'
 
 const ELECTION_TIMEOUT_MS = 1_000
@@ -34,13 +35,17 @@ const SCENARIO_MS = 12_000
 const AFTER_SCENARIO_MS = 1_200
 const BURSTS = 2
 const BURST_MS = 100
-const RUN_MS_MIN = 60_000
+const TRANSACTION_MS = 4
 /** Gives the replayed messages a separate random sequence. */
 const REPLAY_SEED_OFFSET = 0x5eed
 const COLLECTION_SEED_OFFSET = 0xb10c
 const DELAY_SEED_OFFSET = 0xde1a
 
-export async function runFull(seed: number, trace: Trace): Promise<Coverage> {
+export async function runFull(
+  seed: number,
+  trace: Trace,
+  drawPlan: (random: SeededRandom) => FullPlan,
+): Promise<Coverage> {
   const coverage = new Coverage()
   const random = new SeededRandom(seed)
   const plan = drawPlan(random)
@@ -114,6 +119,7 @@ class FullRun {
   readonly #observer: NodeObserver
   readonly #replay: MessageReplay
   readonly #machines: Machines
+  readonly #services: Services
   /** By applied index: the checksums of the first replica that reached it. */
   readonly #checksums = new Map<number, string>()
   /** Last known applied index of each machine. */
@@ -128,6 +134,7 @@ class FullRun {
     this.#observer = observer
     this.#replay = replay
     this.#machines = new Machines(cluster, random, trace, coverage)
+    this.#services = new Services(this.#machines, coverage)
   }
 
   async run(): Promise<void> {
@@ -160,9 +167,11 @@ class FullRun {
     await this.#injectFaults(injector, workload)
     await this.#recover(injector, workload)
     for (const name of this.#plan.scenarios) await this.#runScenario(name, injector, workload)
-    await this.#waitFor(() => this.#cluster.clock.nowMs() >= RUN_MS_MIN, 'end', RUN_MS_MIN)
+    const { runMsMin } = this.#plan
+    await this.#waitFor(() => this.#cluster.clock.nowMs() >= runMsMin, 'end', runMsMin)
     await this.#finish(operator, workload)
     for (const client of [...clients, operator]) await this.#cluster.run(client.close())
+    await this.#cluster.run(this.#services.close())
     await this.#cluster.close()
     this.#throwViolations()
   }
@@ -189,6 +198,7 @@ class FullRun {
           : cluster.running().map((i) => cluster.node(i).info.nodeId),
       awakeNodes: () =>
         cluster.running().flatMap((i) => (this.#machines.isAwake(i) ? [cluster.node(i)] : [])),
+      services: () => this.#services.awake(),
       isExpected: (code) => EXPECTED_CODES.has(code),
     })
   }
@@ -200,9 +210,12 @@ class FullRun {
     const lastMs = endMs + this.#plan.durationMs / 2
     const isOver = (): boolean =>
       clock.nowMs() >= lastMs ||
-      (clock.nowMs() >= endMs && workload.acknowledged >= ACKNOWLEDGED_MIN)
+      (clock.nowMs() >= endMs && workload.acknowledged >= this.#plan.acknowledgedMin)
     while (!isOver()) {
       await clock.advance(this.#random.next() * 2 * this.#plan.faultMs)
+      // The fault strikes while a service has the writer, or waits for its commits.
+      workload.runInService()
+      await clock.advance(this.#random.next() * TRANSACTION_MS)
       this.#throwViolations()
       await injector.inject(this.#random.pick(this.#plan.faults))
     }
@@ -258,7 +271,7 @@ class FullRun {
     const durationMs = cluster.clock.nowMs() - beganMs
     machines.log(`a write was acknowledged ${durationMs.toFixed(0)} ms after the faults`)
     await this.#waitFor(
-      () => workload.acknowledged >= ACKNOWLEDGED_MIN,
+      () => workload.acknowledged >= this.#plan.acknowledgedMin,
       'number of acknowledged writes',
       RECOVERY_MS,
     )

@@ -1,5 +1,5 @@
 /**
- * Planted bugs that take more than ten seeds of the full layer, a hundred of the lease layer, or four thousand of
+ * Planted bugs that take more than ten seeds of the full or the transactions layer, a hundred of the lease layer, or four thousand of
  * the core layer, to be found. `--sample` draws from the others, which are found within seconds.
  */
 export const RARE: ReadonlySet<string> = new Set([
@@ -21,4 +21,7 @@ export const RARE: ReadonlySet<string> = new Set([
   'a session read does not wait for its position',
   'ids of dropped databases are reused',
   'only one of several coalesced writes is recorded',
+  '3: a snapshot reads the changes of the open loan',
+  '6: the end of a transaction without writes is not verified',
+  '9: a transaction goes on although its results have changed',
 ])

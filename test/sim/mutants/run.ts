@@ -11,6 +11,7 @@ import { FORMATION_MUTANTS } from './formation.ts'
 import { FULL_MUTANTS } from './full.ts'
 import { CONCURRENT_TRANSACTION_MUTANTS } from './concurrent-transactions.ts'
 import { LEASE_MUTANTS } from './leases.ts'
+import { LOCAL_TRANSACTION_MUTANTS } from './local-transactions.ts'
 import { LONG_WRITE_MUTANTS } from './long-writes.ts'
 import type { Mutant } from './mutant.ts'
 import { PAGE_MEMORY_MUTANTS } from './page-memory.ts'
@@ -29,6 +30,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PAGE_TABLE_MUTANTS,
   ...LONG_WRITE_MUTANTS,
   ...CONCURRENT_TRANSACTION_MUTANTS,
+  ...LOCAL_TRANSACTION_MUTANTS,
   ...DRAFT_MUTANTS,
   ...PAGE_STREAM_MUTANTS,
   ...FORMATION_MUTANTS,

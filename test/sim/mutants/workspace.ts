@@ -41,6 +41,7 @@ const SEEDS_MAX = {
   leases: 20_000,
   full: 1_500,
   formation: 1_500,
+  transactions: 2_000,
   deployment: 1_500,
   recovery: 1_500,
   fleet: 1_500,

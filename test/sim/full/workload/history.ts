@@ -28,7 +28,7 @@ export interface Write {
   index?: number
   /** Its statements that change data, in order. */
   statements: Sql[]
-  /** It is a concurrent transaction that the cluster has ended: its reads count only if it is committed. */
+  /** It is a concurrent or pipelined transaction that the cluster has ended: its reads count only if it is committed. */
   mayHaveSpeculated?: boolean
   // At most one of these is set, for the checker of that kind of write.
   register?: { readonly key: number; readonly action: RegisterAction }

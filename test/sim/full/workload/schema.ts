@@ -21,7 +21,8 @@ export const SCHEMA: readonly string[] = [
   `create trigger taken before insert on claim when exists (select 1 from claim where slot = new.slot) begin
      select raise(abort, 'held by ' || (select number from claim where slot = new.slot) || '.');
    end`,
-  // Inserts into these report no generated id, so a concurrent transaction still yields after them.
+  // Inserts into these report no generated id, so a concurrent transaction still yields after them, and
+  // they have the same outcome when a transaction runs again.
   'create view new_entry as select number from journal',
   'create trigger add_entry instead of insert on new_entry begin insert into journal (number) values (new.number); end',
   'create view new_item as select list, value from item',

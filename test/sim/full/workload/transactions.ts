@@ -1,6 +1,8 @@
-// The interactive transactions of the workload, which hold the writer or are concurrent.
+// The interactive transactions of the workload, which hold the writer, are concurrent, or run in the
+// thread of a service.
 
 import type { Database, Row, Transaction, TransactionOptions } from '@quorumlite/client'
+import { parseSql, SqlSession } from '@quorumlite/client/internal'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import type { ListStep } from '../../../checkers/list-append.ts'
 import type { Coverage } from '../../coverage.ts'
@@ -11,6 +13,9 @@ import { ACCOUNTS, JOURNAL, KEYS } from './schema.ts'
 
 /** How many rows at the end of the journal `readTail` returns. */
 const TAIL_ROWS = 6
+/** No calling thread runs this query, so its transaction has to continue on a node. */
+const FOR_A_NODE = "select count(*) from pragma_table_info('item')"
+const LIST = 'select value from item where list = ? order by place'
 
 type Execute = (sql: string, params: SqlValue[]) => Promise<void>
 
@@ -19,12 +24,15 @@ export class Transactions {
   readonly #coverage: Coverage
   readonly #history: History
   readonly #pause: (durationMs: number) => Promise<void>
+  readonly #isInService: boolean
 
   constructor(
     { random, coverage }: { readonly random: SeededRandom; readonly coverage: Coverage },
     history: History,
     pause: (durationMs: number) => Promise<void>,
+    isInService = false,
   ) {
+    this.#isInService = isInService
     this.#random = random
     this.#coverage = coverage
     this.#history = history
@@ -34,7 +42,7 @@ export class Transactions {
   changeLists(database: Database, write: Write, concurrent: boolean): Promise<void> {
     const random = this.#random
     const kinds = Array.from({ length: 1 + random.below(3) }, () => random.chance(0.6))
-    const options = { concurrent, long: !concurrent && random.chance(0.5) }
+    const options = { concurrent, long: !concurrent && !this.#isInService && random.chance(0.5) }
     // A pause of 300 ms in each run would exceed the time that the checks allow for the workload.
     const pauseMs = concurrent ? 80 : 300
     return this.#run(database, write, options, async (tx, execute) => {
@@ -43,24 +51,33 @@ export class Transactions {
         const key = random.below(KEYS)
         if (isAppend) {
           const value = write.number * 10 + i
-          const table = concurrent && random.chance(0.8) ? 'new_item' : 'item'
+          const table = random.chance(concurrent ? 0.8 : 0.5) ? 'new_item' : 'item'
           await execute(`insert into ${table} (list, value) values (?, ?)`, [key, value])
           steps.push({ kind: 'append', key, value })
         } else steps.push({ kind: 'read', key, values: await readList(tx, key) })
         if (random.chance(concurrent ? 0.3 : 0.1)) await this.#pause(random.next() * pauseMs)
+        await this.#mayMove(tx)
       }
       if (random.chance(0.05)) throw new GaveUp()
     })
   }
 
-  transfer(database: Database, write: Write, concurrent: boolean): Promise<void> {
+  /** With `beside`, the balance is read outside of the transaction, which holds the writer by then. */
+  transfer(
+    database: Database,
+    write: Write,
+    concurrent: boolean,
+    beside?: Database,
+  ): Promise<void> {
     const random = this.#random
     const [from, to] = [random.below(ACCOUNTS), random.below(ACCOUNTS)]
     const amount = 1 + random.below(60)
     return this.#run(database, write, { concurrent }, async (tx, execute) => {
-      const [row] = await tx.query('select balance from account where id = ?', [from])
+      const sql = 'select balance from account where id = ?'
+      const [row] = await (beside ? beside.query(sql, [from]) : tx.query(sql, [from]))
       const balance = Number(row?.['balance'])
       if (balance < amount || from === to) return
+      if (beside && random.chance(0.2)) await this.#pause(random.next() * 300)
       // An update that depends on the read, and one that does not.
       await execute('update account set balance = ? where id = ?', [balance - amount, from])
       await execute('update account set balance = balance + ? where id = ?', [amount, to])
@@ -78,10 +95,11 @@ export class Transactions {
         async (tx) => {
           steps = []
           for (const key of keys) steps.push({ kind: 'read', key, values: await readList(tx, key) })
+          await this.#mayMove(tx)
           if (throws) throw new GaveUp()
           await tx.rollback()
         },
-        { concurrent: random.chance(0.7) },
+        { concurrent: !this.#isInService && random.chance(0.7) },
       )
     } catch (error) {
       if (!(error instanceof GaveUp)) throw error
@@ -89,7 +107,48 @@ export class Transactions {
     return steps
   }
 
-  /** What a concurrent transaction has read counts only if its function has decided its end. */
+  /** Reads two lists from one snapshot, which may have to move to a worker in between. */
+  readLists(database: Database): Promise<ListStep[]> {
+    return database.transaction(
+      (tx) =>
+        this.#readTwo(async (key) => {
+          await this.#mayMove(tx)
+          return readList(tx, key)
+        }),
+      { readOnly: true },
+    )
+  }
+
+  /** Reads two lists after a plain BEGIN, which takes the writer until the client knows its first query. */
+  async readListsInSession(database: Database): Promise<ListStep[]> {
+    const session = new SqlSession({ database: () => database })
+    const run = async (sql: string, params: SqlValue[] = []): Promise<readonly Row[]> =>
+      (await session.run({ parsed: parseSql(sql), params })).rows
+    try {
+      await run('begin')
+      const steps = await this.#readTwo(async (key) => toValues(await run(LIST, [key])))
+      await run('commit')
+      return steps
+    } finally {
+      session.close()
+    }
+  }
+
+  async #readTwo(read: (key: number) => Promise<number[]>): Promise<ListStep[]> {
+    const random = this.#random
+    const steps: ListStep[] = []
+    for (const key of [random.below(KEYS), random.below(KEYS)]) {
+      steps.push({ kind: 'read', key, values: await read(key) })
+      if (random.chance(0.2)) await this.#pause(random.next() * 300)
+    }
+    return steps
+  }
+
+  async #mayMove(tx: Transaction): Promise<void> {
+    if (this.#isInService && this.#random.chance(0.05)) await tx.query(FOR_A_NODE)
+  }
+
+  /** What a concurrent or pipelined transaction has read counts only if its function has decided its end. */
   async #run(
     database: Database,
     write: Write,
@@ -99,22 +158,29 @@ export class Transactions {
     const random = this.#random
     let tail: JournalPart | undefined
     let runs = 0
+    const pipelined = this.#isInService && random.chance(0.85)
+    const speculates = options.concurrent === true || pipelined
+    // This stays if the process ends meanwhile.
+    write.mayHaveSpeculated = speculates
     try {
-      await database.transaction(async (tx) => {
-        if (++runs > 1) this.#coverage.count('conflict')
-        const execute: Execute = async (sql, params) => {
-          write.statements.push({ sql, params })
-          await tx.execute(sql, params)
-        }
-        write.statements = []
-        tail = undefined
-        if (random.chance(0.3)) tail = await readTail((sql) => tx.query(sql))
-        const yields = options.concurrent && random.chance(0.8)
-        await execute(yields ? 'insert into new_entry values (?)' : JOURNAL, [write.number])
-        await work(tx, execute)
-      }, options)
+      await database.transaction(
+        async (tx) => {
+          if (++runs > 1) this.#coverage.count('conflict')
+          const execute: Execute = async (sql, params) => {
+            write.statements.push({ sql, params })
+            await tx.execute(sql, params)
+          }
+          write.statements = []
+          tail = undefined
+          if (random.chance(0.3)) tail = await readTail((sql) => tx.query(sql))
+          const hidesKey = random.chance(options.concurrent ? 0.8 : 0.5)
+          await execute(hidesKey ? 'insert into new_entry values (?)' : JOURNAL, [write.number])
+          await work(tx, execute)
+        },
+        { ...options, pipelined },
+      )
     } catch (error) {
-      write.mayHaveSpeculated = options.concurrent === true && !(error instanceof GaveUp)
+      write.mayHaveSpeculated = speculates && !(error instanceof GaveUp)
       if (write.mayHaveSpeculated) tail = undefined
       throw error
     } finally {
@@ -143,6 +209,9 @@ export async function readTail(
 }
 
 export async function readList(tx: Transaction, key: number): Promise<number[]> {
-  const rows = await tx.query('select value from item where list = ? order by place', [key])
+  return toValues(await tx.query(LIST, [key]))
+}
+
+function toValues(rows: readonly Row[]): number[] {
   return rows.map((row) => Number(row['value']))
 }

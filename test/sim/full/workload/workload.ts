@@ -25,6 +25,7 @@ import { readSlowly } from './long-read.ts'
 import { queryPossiblyStale } from './stale-query.ts'
 import { thinkTimeFactor } from '../plan.ts'
 import { JOURNAL, KEYS, LEDGER } from './schema.ts'
+import type { Service } from './services.ts'
 import { readList, readTail, Transactions } from './transactions.ts'
 
 interface Sender {
@@ -40,6 +41,8 @@ const SLOT_MS = 1_000
 const BURST_STEP_MS = 0.2
 /** The longest pause within a long read, and between two. */
 const LONG_READ_MS = 6_000
+/** A service begins up to so many transactions at once, which then share a loan of the writer. */
+const TOGETHER_MAX = 5
 
 export interface WorkloadOptions {
   readonly clients: readonly Client[]
@@ -59,8 +62,18 @@ export interface WorkloadOptions {
   readonly localReadMs: number
   /** The nodes whose process is not paused. */
   readonly awakeNodes: () => readonly InlineNode[]
+  /** Mean time between two groups of transactions in a service. */
+  readonly serviceMs: number
+  /** The applications of those nodes, if they have any. */
+  readonly services?: () => readonly Service[]
   /** Whether an operation may fail with this error code. Any other error is a violation. */
   readonly isExpected: (code: string, operation: string) => boolean
+}
+
+class ProcessEnded extends QuorumliteError {
+  constructor() {
+    super('CLOSED', 'the process has ended')
+  }
 }
 
 export class Workload {
@@ -82,6 +95,7 @@ export class Workload {
   start(): void {
     for (let i = 0; i < this.#options.concurrency; i++) this.#loops.push(this.#loop(i))
     this.#loops.push(this.#loopLongReads(), this.#loopLocalReads())
+    if (this.#options.services) this.#loops.push(this.#loopServices())
   }
 
   /** Sends `size` increments in quick succession. */
@@ -94,6 +108,7 @@ export class Workload {
       const sent = this.#pause(i * BURST_STEP_MS).then(() => this.#increment(sender))
       this.#loops.push(sent)
     }
+    this.runInService()
   }
 
   /** A stale read from this node, and transactions that the client may send to it as the presumed leader. */
@@ -156,6 +171,59 @@ export class Workload {
       await this.#pause(random.next() * 2 * localReadMs)
       this.#readLocally()
     }
+  }
+
+  async #loopServices(): Promise<void> {
+    const { random, serviceMs } = this.#options
+    while (!this.#stopping) {
+      await this.#pause(random.next() * 2 * serviceMs * thinkTimeFactor(this.acknowledged))
+      this.runInService()
+    }
+  }
+
+  /** Begins some transactions in the thread of one application. */
+  runInService(): void {
+    const { random, services } = this.#options
+    const awake = this.#stopping ? [] : (services?.() ?? [])
+    if (awake.length === 0) return
+    const service = random.pick(awake)
+    for (let i = random.below(TOGETHER_MAX); i >= 0; i--) this.#loops.push(this.#runLocal(service))
+  }
+
+  #runLocal(service: Service): Promise<void> {
+    const { clients, random, coverage } = this.#options
+    const database = service.client.database(LEDGER)
+    const sender = { client: clients.length + service.machine, database }
+    const pause = (ms: number): Promise<void> =>
+      new Promise((resolve) => void service.clock.setTimer(ms, resolve))
+    const transactions = new Transactions(this.#options, this.history, pause, true)
+    // What a process would have learned after its end does not count.
+    const whileAlive = async <T>(call: Promise<T>): Promise<T> => {
+      await Promise.race([call.catch(() => undefined), service.ended])
+      if (!service.hasEnded()) return call
+      coverage.count('killed in a transaction')
+      throw new ProcessEnded()
+    }
+    const write = (name: string, run: (write: Write) => Promise<void>): Promise<void> =>
+      this.#write(sender, `local ${name}`, (each) => whileAlive(run(each)))
+    const read = (name: string, run: () => Promise<ListStep[]>): Promise<void> =>
+      this.#read(`local ${name}`, async (times) => {
+        const steps = await whileAlive(run())
+        this.history.listReads.push({ ...times(), steps, outcome: 'committed' })
+      })
+    const choice = random.next()
+    if (choice < 0.35)
+      return write('list transaction', (each) => transactions.changeLists(database, each, false))
+    if (choice < 0.5)
+      return write('transfer', (each) => transactions.transfer(database, each, false))
+    if (choice < 0.65)
+      return write('transfer with a read beside it', (each) =>
+        transactions.transfer(database, each, false, database),
+      )
+    if (choice < 0.8)
+      return read('list read with a rollback', () => transactions.peekLists(database))
+    if (choice < 0.9) return read('list read', () => transactions.readLists(database))
+    return read('list read in a session', () => transactions.readListsInSession(database))
   }
 
   /** A linearizable read in the calling thread of each node. Nodes without a lease give no answer. */
@@ -468,7 +536,8 @@ export class Workload {
       this.acknowledged++
       coverage.count(name)
     } catch (error) {
-      if (error instanceof OutcomeUnknownError) coverage.count('outcome unknown')
+      if (error instanceof OutcomeUnknownError || error instanceof ProcessEnded)
+        coverage.count('outcome unknown')
       else {
         write.outcome = 'not executed'
         write.return = clock.nowMs()
@@ -476,7 +545,10 @@ export class Workload {
       await this.#onError(error, name)
     }
     this.#open.delete(title)
-    this.#report(checkWriteDuration(name, clock.nowMs() - write.call, timeoutsMs[client]!))
+    // A service has no time limit here, because its process can be paused.
+    this.#report(
+      checkWriteDuration(name, clock.nowMs() - write.call, timeoutsMs[client] ?? Infinity),
+    )
     trace.mixText(`${number} ${write.outcome}`)
     if (trace.isRead) trace.line(clock.nowMs(), `${title}: ${write.outcome}`)
   }
