@@ -11,6 +11,7 @@ test('by default, a suite has three repeats of ten seconds after a warm-up', () 
     seconds: 10,
     warmUpSeconds: 10,
     repeats: 3,
+    roundTripMs: 0,
     only: undefined,
     json: undefined,
     databaseMib: 1024,
