@@ -106,17 +106,21 @@ export const FLEET_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
+  ...mutantsOfTests('test/integration/fleet/fencing.test.ts', {
+    'does not serve a database that has just left it': {
+      'two clusters may serve one name': [
+        'fleet/src/controller/watch-histories.ts',
+        'if (!rival) continue',
+        'if (!rival || seen.size > 0) continue',
+      ],
+    },
+  }),
   ...mutantsOfTests('test/integration/fleet/mishaps.test.ts', {
     'in the first seeds': {
       'a cluster on older disks is not compared with its marks': [
         'fleet/src/controller/watch-histories.ts',
         'if (!isBehind(listing)) continue',
         'if (!isBehind(listing) || marks.length > 0) continue',
-      ],
-      'two clusters may serve one name': [
-        'fleet/src/controller/watch-histories.ts',
-        'if (!rival) continue',
-        'if (!rival || seen.size > 0) continue',
       ],
       'the absence of a database counts as its drop': [
         'fleet/src/changes/create-database.ts',
