@@ -8,7 +8,12 @@ import { globSync } from 'tinyglobby'
 import { PACKAGES, MODULES_CONDITION, writeBundle } from './write-bundle.mjs'
 
 /** Threads that run from `lib/`, beside the entry points of their package. */
-const THREADS = { quorumlite: { 'service-thread-entry': './dist/process/service-thread-entry.js' } }
+const THREADS = {
+  quorumlite: {
+    'service-thread-entry': './dist/process/service-thread-entry.js',
+    'node-thread-entry': './dist/register/node-thread-entry.js',
+  },
+}
 
 for (const manifest of globSync('{quorumlite,core/*}/package.json', {
   cwd: PACKAGES,

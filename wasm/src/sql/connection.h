@@ -63,6 +63,9 @@ int ql_conn_exec(ql_conn *conn, const char *sql);
 ** database. */
 int ql_conn_limit_temp(ql_conn *conn);
 
+/* quoted-strings.h */
+void ql_allow_quoted_strings(sqlite3 *db, int allow);
+
 /* settings.c */
 #define QL_SETTING_COUNT 5u
 typedef struct {

@@ -18,6 +18,16 @@ static uint32_t row_limit = ROW_LIMIT_DEFAULT;
 
 void ql_set_row_limit(uint32_t bytes) { row_limit = bytes; }
 
+/* Lets a statement use strings in double quotes (https://sqlite.org/quirks.html#dblquote) if a comment
+** after its first word says so: `allowingQuotedStrings` in @quorumlite/wire. The permission is a part
+** of the text, so that caches of statements and the logs of transactions keep it. */
+static void apply_quoting_rule(sqlite3 *db, const char *sql) {
+  static const char mark[] = " /*legacy quotes*/";
+  while (*sql && *sql <= ' ') sql++;
+  while (*sql >= 'A') sql++;
+  ql_allow_quoted_strings(db, sql[0] == mark[0] && sql[1] == mark[1] && strncmp(sql, mark, sizeof mark - 1) == 0);
+}
+
 static int compile(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags, sqlite3_stmt **stmt, uint32_t *tail_offset) {
   ql_conn *conn = ql_conn_of(db);
   const char *tail = sql;
@@ -30,6 +40,7 @@ static int compile(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags
     conn->statement_kind = QL_STATEMENT_ORDINARY;
   }
   flags &= ~QL_PREPARE_HOST_CONTROL;
+  apply_quoting_rule(db, sql);
   /* If the length includes the terminating 0, SQLite does not copy the text. */
   int code = length < 0x7fffffff ? sqlite3_prepare_v3(db, sql, (int)length + 1, flags, stmt, &tail) : SQLITE_TOOBIG;
   if (conn) {
@@ -67,6 +78,8 @@ static int end_after_failed_read(sqlite3 *db) {
 }
 
 static int step(sqlite3_stmt *stmt) {
+  /* The first step compiles the statement again if the schema has changed. */
+  if (!sqlite3_stmt_busy(stmt) && sqlite3_sql(stmt)) apply_quoting_rule(sqlite3_db_handle(stmt), sqlite3_sql(stmt));
   ql_current_run.may_stop_reads = 1;
   int code = sqlite3_step(stmt);
   ql_current_run.may_stop_reads = 0;

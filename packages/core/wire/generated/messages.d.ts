@@ -561,6 +561,8 @@ export interface ImportRequest {
   readonly database: string
   readonly upload: number
   readonly create: boolean
+  /** If set, the import fails if the database has tables or views when it would be replaced. */
+  readonly ifEmpty?: boolean | undefined
 }
 
 export declare const ImportRequest: MessageCodec<ImportRequest>

@@ -3820,7 +3820,7 @@ export const SetSizeLimitRequest = {
 }
 
 export const ImportRequest = {
-  create: () => ({ database: '', upload: 0, create: false }),
+  create: () => ({ database: '', upload: 0, create: false, ifEmpty: undefined }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
@@ -3832,6 +3832,7 @@ export const ImportRequest = {
     )
       w.uint32(16).uint64(m.upload)
     if (m.create != null && m.create !== false) w.uint32(24).bool(m.create)
+    if (m.ifEmpty != null) w.uint32(32).bool(m.ifEmpty)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -3873,6 +3874,12 @@ export const ImportRequest = {
           if (u !== 0) break
           if ((v = r.bool())) m.create = v
           else m.create = false
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          m.ifEmpty = r.bool()
+
           continue
         }
       }

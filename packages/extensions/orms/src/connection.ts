@@ -9,7 +9,8 @@ import {
   type SettingChange,
   SqlSession,
 } from '@quorumlite/client/internal'
-import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import { allowingQuotedStrings, QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import { SQLITE_READONLY } from './native-errors.ts'
 import { fromDriverRows } from './shared/adapter-values.ts'
 import { MigrationScope } from './shared/migration-scope.ts'
 import {
@@ -26,7 +27,21 @@ export interface Target extends AdapterSettings {
    * sends those of the whole process through one connection.
    */
   readonly allowsOverlap?: boolean
+  /**
+   * Set if a program takes the connections for those of this driver. They then have its defaults, and
+   * DROP TABLE acts on child rows as in SQLite.
+   */
+  readonly emulates?: 'sqlite3' | 'better-sqlite3'
+  readonly isReadOnly?: boolean
+  /** Returns options that replace some of `options` for now. */
+  readonly overrides?: () => AdapterOptions | undefined
+  /** Changes the text of each read, write and script. */
+  readonly rewrite?: (sql: string) => string
+  /** Is told of each statement. Without a connection, it is a step of a migration. */
+  readonly observe?: (outcome: Promise<unknown>, parsed?: ParsedSql, on?: Connection) => void
 }
+
+const FOREIGN_KEYS_OFF = [{ name: 'foreign_keys', on: false }]
 
 /**
  * `reportsRollbacks` says that the error of a ROLLBACK reaches the application. Otherwise it would not
@@ -60,7 +75,7 @@ export class Connection {
 
   constructor(target: Target, settings: readonly SettingChange[] = []) {
     this.#target = target
-    this.#session = this.#createSession(settings)
+    this.#session = this.#createSession(target.emulates === 'sqlite3' ? FOREIGN_KEYS_OFF : settings)
   }
 
   get settings(): readonly SettingChange[] {
@@ -72,16 +87,10 @@ export class Connection {
   }
 
   /** Runs a statement or a script after the earlier ones. */
-  async run(parsed: ParsedSql, params: SqlParameters = []): Promise<RunResult<object>> {
-    if (this.#isClosed) throw new QuorumliteError('CLOSED', 'the connection is closed')
-    const { database, roundsIntegers } = this.#target
-    if (parsed.kind === 'empty') return { ...NO_RESULT, rows: [] }
-    const scope = MigrationScope.current(database)
-    if (scope) return scope.execute(this, parsed.sql, params, roundsIntegers)
-    const result = await this.#enqueue(parsed, params)
-    // Callers may change the array, which the session shares among results without rows.
-    const rows = result.rows.length > 0 ? fromDriverRows([...result.rows], roundsIntegers) : []
-    return { ...result, rows }
+  run(parsed: ParsedSql, params: SqlParameters = []): Promise<RunResult<object>> {
+    const outcome = this.#run(this.#translate(parsed), params)
+    this.#target.observe?.(outcome, parsed, this)
+    return outcome
   }
 
   /** Compiles a statement after the earlier ones, and rejects with its error. Runs nothing. */
@@ -89,7 +98,8 @@ export class Connection {
     // The session does not see the tables that a migration has created so far.
     if (MigrationScope.current(this.#target.database)) return
     if (parsed.kind !== 'read' && parsed.kind !== 'write') return
-    const described = this.#turn.then(() => this.#session.describe(parsed))
+    const described = this.#turn.then(() => this.#session.describe(this.#translate(parsed)))
+    this.#target.observe?.(described)
     this.#turn = described.catch(() => undefined)
     await described
   }
@@ -99,6 +109,36 @@ export class Connection {
     this.#isClosed = true
     await this.#turn
     this.#session.close()
+  }
+
+  async #run(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
+    if (this.#isClosed) throw new QuorumliteError('CLOSED', 'the connection is closed')
+    const { database, isReadOnly, overrides } = this.#target
+    if (parsed.kind === 'empty') return { ...NO_RESULT, rows: [] }
+    if (isReadOnly && mayWrite(parsed)) {
+      const details = { sqliteCode: SQLITE_READONLY }
+      throw new QuorumliteError('SQL_ERROR', 'attempt to write a readonly database', { details })
+    }
+    const roundsIntegers = this.#target.roundsIntegers && !overrides?.()?.integers
+    const scope = MigrationScope.current(database)
+    if (scope) return scope.execute(this, parsed.sql, params, roundsIntegers)
+    const result = await this.#enqueue(parsed, params)
+    // Callers may change the array, which the session shares among results without rows.
+    const rows = result.rows.length > 0 ? fromDriverRows([...result.rows], roundsIntegers) : []
+    return { ...result, rows }
+  }
+
+  #translate(parsed: ParsedSql): ParsedSql {
+    const { emulates, rewrite } = this.#target
+    const { sql, kind, verb } = parsed
+    if (emulates === 'sqlite3' && kind === 'script') {
+      const texts = parseScript(sql).map((each) => this.#translate(each).sql)
+      return { kind, sql: texts.join('\n;') }
+    }
+    if (verb === 'pragma' || (kind !== 'read' && kind !== 'write' && kind !== 'script'))
+      return parsed
+    if (emulates === 'sqlite3') return { ...parsed, sql: allowingQuotedStrings(sql) }
+    return rewrite ? { ...parsed, sql: rewrite(sql) } : parsed
   }
 
   #enqueue(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
@@ -146,19 +186,37 @@ export class Connection {
   }
 
   #createSession(settings: readonly SettingChange[]): SqlSession<object> {
-    const { database, options } = this.#target
+    const { database, options, overrides, emulates } = this.#target
+    const current = (): AdapterOptions => {
+      const changed = overrides?.()
+      return changed ? { ...options, ...changed } : options
+    }
     return new SqlSession({
       database: () => database,
-      statementOptions: options,
-      beginOptions: options,
+      get statementOptions() {
+        return current()
+      },
+      get beginOptions() {
+        return current()
+      },
       settings,
       // Knex and Sequelize rebuild a table while foreign keys are on, which would empty its children.
-      keepsChildRows: true,
+      keepsChildRows: !emulates,
       // The caller's last write may have used another connection. With these unknown values,
       // last_insert_rowid() is refused instead of being 0.
-      memory: { counters: undefined, isAfterFailedCommit: false },
+      ...(emulates !== 'sqlite3' && {
+        memory: { counters: undefined, isAfterFailedCommit: false },
+      }),
     })
   }
+}
+
+/** Whether the text can change the database. */
+export function mayWrite({ sql, kind, verb }: ParsedSql): boolean {
+  if (kind === 'script') return parseScript(sql).some(mayWrite)
+  // Programs also send pragmas such as `busy_timeout` to a connection that only reads.
+  if (verb === 'pragma') return kind === 'write' && /user_version|application_id/i.test(sql)
+  return kind === 'write'
 }
 
 /** Whether the statements end each transaction that they begin, and no other. */

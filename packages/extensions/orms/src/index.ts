@@ -7,7 +7,7 @@
 export { inMigration } from './in-migration.ts'
 export { type KnexOptions, knexOptions } from './knex.ts'
 export { type SequelizeOptions, sequelizeOptions } from './sequelize.ts'
-export { createSqlite3 } from './sqlite3.ts'
+export { createSqlite3, type Sqlite3Options } from './sqlite3/module.ts'
 export type {
   Sqlite3Callback,
   Sqlite3Database,
@@ -15,5 +15,5 @@ export type {
   Sqlite3Module,
   Sqlite3RunResult,
   Sqlite3Statement,
-} from './sqlite3-types.ts'
+} from './sqlite3/types.ts'
 export { createDataSource } from './typeorm.ts'

@@ -1,8 +1,8 @@
 import type { Database } from '@quorumlite/client'
 import { toTarget } from './connection.ts'
 import type { AdapterOptions } from './shared/run-statement.ts'
-import type { Sqlite3Module } from './sqlite3-types.ts'
-import { createModule } from './sqlite3.ts'
+import type { Sqlite3Module } from './sqlite3/types.ts'
+import { createModule } from './sqlite3/module.ts'
 
 /** The options of Knex that choose its database. */
 export interface KnexOptions {
@@ -29,7 +29,8 @@ export function knexOptions(
   database: Database,
   options: AdapterOptions = {},
 ): KnexOptions {
-  const sqlite3 = createModule(toTarget(database, options, true))
+  const target = toTarget(database, options, true)
+  const sqlite3 = createModule(() => target)
   // Without a connection, Knex loads no driver and opens no pool.
   const { client } = createKnex({ client: 'sqlite3', useNullAsDefault: true }) as { client: object }
   class QuorumliteClient extends (client.constructor as new () => object) {

@@ -6,14 +6,18 @@
 import { QuorumliteError } from '@quorumlite/wire'
 
 const SQLITE_BUSY = 5
+export const SQLITE_READONLY = 8
 
 /** The names of https://sqlite.org/rescode.html for the errors that a statement itself can cause. */
 const RESULT_CODES: Readonly<Record<number, string>> = {
   1: 'SQLITE_ERROR',
   5: 'SQLITE_BUSY',
+  8: 'SQLITE_READONLY',
+  14: 'SQLITE_CANTOPEN',
   18: 'SQLITE_TOOBIG',
   19: 'SQLITE_CONSTRAINT',
   20: 'SQLITE_MISMATCH',
+  21: 'SQLITE_MISUSE',
   25: 'SQLITE_RANGE',
   275: 'SQLITE_CONSTRAINT_CHECK',
   787: 'SQLITE_CONSTRAINT_FOREIGNKEY',
@@ -28,9 +32,12 @@ const RESULT_CODES: Readonly<Record<number, string>> = {
 /** node-sqlite3 reports the primary result code, and puts it in front of the message. */
 export function toSqlite3Error(cause: Error): Error {
   const errno = sqliteCodeOf(cause) & 0xff
+  return RESULT_CODES[errno] ? sqlite3Error(errno, cause.message, { cause }) : toWritableCopy(cause)
+}
+
+export function sqlite3Error(errno: number, message: string, options?: ErrorOptions): Error {
   const code = RESULT_CODES[errno]
-  if (!code) return toWritableCopy(cause)
-  return Object.assign(new Error(`${code}: ${cause.message}`, { cause }), { errno, code })
+  return Object.assign(new Error(`${code}: ${message}`, options), { errno, code })
 }
 
 /** better-sqlite3 reports the extended result code. */

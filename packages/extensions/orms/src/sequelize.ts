@@ -2,8 +2,8 @@ import type { Database } from '@quorumlite/client'
 import { toTarget } from './connection.ts'
 import { inMigration } from './in-migration.ts'
 import type { AdapterOptions } from './shared/run-statement.ts'
-import type { Sqlite3Module } from './sqlite3-types.ts'
-import { createModule } from './sqlite3.ts'
+import type { Sqlite3Module } from './sqlite3/types.ts'
+import { createModule } from './sqlite3/module.ts'
 
 /** The options of `new Sequelize()` that choose its database. */
 export interface SequelizeOptions {
@@ -42,7 +42,8 @@ export function sequelizeOptions(
   database: Database,
   options: AdapterOptions = {},
 ): SequelizeOptions {
-  const dialectModule = createModule({ ...toTarget(database, options, false), allowsOverlap: true })
+  const target = { ...toTarget(database, options, false), allowsOverlap: true }
+  const dialectModule = createModule(() => target)
   // With the default storage, `:memory:`, all transactions would share one connection. With the
   // default mode, Sequelize would create the folder of the file, synchronously.
   const dialectOptions = { mode: dialectModule.OPEN_READWRITE }

@@ -5,10 +5,9 @@
 import type { Database } from '@quorumlite/client'
 import { parseSql, type SettingChange } from '@quorumlite/client/internal'
 import { QuorumliteError, quoteName } from '@quorumlite/wire'
+import { type FinishedStatement, finishStatement } from './better-sqlite3-handle.ts'
 import { Connection, type Target, toTarget } from './connection.ts'
 import { inMigration } from './in-migration.ts'
-import { toBetterSqlite3Error } from './native-errors.ts'
-import { toDriverParameters } from './shared/adapter-values.ts'
 import { MigrationScope } from './shared/migration-scope.ts'
 import type { AdapterOptions } from './shared/run-statement.ts'
 
@@ -35,13 +34,22 @@ export function createDataSource<Source extends object, Options>(
   // Any `driver` keeps TypeORM from loading better-sqlite3.
   const fixed = { type: 'better-sqlite3', database: 'quorumlite', driver: {} }
   const dataSource = new DataSource({ ...dataSourceOptions, ...fixed } as Options)
-  const internals = dataSource as unknown as DataSourceInternals
+  adaptDataSource(dataSource, target)
+  return dataSource
+}
+
+/** Makes a data source for better-sqlite3 use `target`, before it is initialized. */
+export function adaptDataSource(dataSource: object, target: Target): void {
+  const internals = dataSource as DataSourceInternals
   replaceConnections(internals.driver, target)
   for (const name of ['runMigrations', 'undoLastMigration', 'synchronize'] as const) {
     const method = internals[name].bind(internals)
-    internals[name] = (argument) => inMigration(database, () => method(argument))
+    internals[name] = (argument) => {
+      const outcome = inMigration(target.database, () => method(argument))
+      target.observe?.(outcome)
+      return outcome
+    }
   }
-  return dataSource
 }
 
 type DataSourceInternals = { readonly driver: Driver } & Record<
@@ -56,13 +64,6 @@ interface Driver {
 interface QueryRunner {
   query(sql: string, parameters?: unknown[], isStructured?: boolean): Promise<unknown>
   release(): Promise<void>
-}
-
-/** A prepared statement of better-sqlite3, as far as TypeORM uses it. */
-interface FinishedStatement {
-  readonly reader: boolean
-  all(): object[]
-  run(): { changes: number; lastInsertRowid: number | bigint }
 }
 
 /** TypeORM has one query runner for a whole file. Here each has a connection, as with PostgreSQL. */
@@ -119,32 +120,16 @@ function replaceConnections(driver: Driver, target: Target): void {
 
     async runStatement(sql: string, parameters: readonly unknown[]): Promise<FinishedStatement> {
       const parsed = parseSql(sql)
-      const values = parameters.map((value) => (typeof value === 'boolean' ? Number(value) : value))
       const connection = this.quorumliteConnection
-      const {
-        rows,
-        columns,
-        changes,
-        lastInsertRowid = 0,
-      } = await connection
-        .run(parsed, toDriverParameters(values))
-        .catch((cause: Error) => {
-          const error = toBetterSqlite3Error(cause)
-          const isLost = cause instanceof QuorumliteError && cause.code === 'TRANSACTION_LOST'
-          if (isLost && parsed.kind === 'rollback') this.quorumliteLosses.push(error)
-          throw error
-        })
-        .finally(() => {
-          if (connection.isInTransaction) inTransaction.add(connection)
-          else inTransaction.delete(connection)
-        })
+      const statement = await finishStatement(connection, parsed, parameters, (cause, error) => {
+        const isLost = cause instanceof QuorumliteError && cause.code === 'TRANSACTION_LOST'
+        if (isLost && parsed.kind === 'rollback') this.quorumliteLosses.push(error)
+      })
+      if (connection.isInTransaction) inTransaction.add(connection)
+      else inTransaction.delete(connection)
       if (parsed.kind === 'setting' && !MigrationScope.current(target.database))
         settings = connection.settings.filter(({ name }) => name !== 'defer_foreign_keys')
-      return {
-        reader: columns.length > 0,
-        all: () => rows,
-        run: () => ({ changes, lastInsertRowid }),
-      }
+      return statement
     }
   }
 

@@ -5,7 +5,7 @@ import { toJson } from './output.ts'
 /** The log of a command that keeps running, on standard error. */
 export function createLogger(
   { logLevel, json }: { logLevel: LogLevel; json?: true },
-  io: CommandIo,
+  io: Pick<CommandIo, 'err'>,
 ): Logger {
   const lowest = LOG_LEVELS.indexOf(logLevel)
   const at =

@@ -172,6 +172,7 @@ async function keepRenewing(
   }
 }
 
-function isTransient(error: unknown): boolean {
+/** Whether the same call may succeed later, for a caller whose writes can be repeated safely. */
+export function isTransient(error: unknown): boolean {
   return error instanceof QuorumliteError && (error.retryable || error.code === 'OUTCOME_UNKNOWN')
 }

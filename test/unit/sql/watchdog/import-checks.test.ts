@@ -17,8 +17,8 @@ async function refusalOf(
 }
 
 test.each([
-  ['CREATE VIEW old AS SELECT "text" FROM t', /view "old" .*"text"/],
-  ['CREATE TRIGGER old AFTER UPDATE OF v ON t BEGIN SELECT "text"; END', /trigger "old".*"text"/],
+  ['CREATE VIEW old AS SELECT "text", mine() FROM t', /view "old" .*mine/],
+  ['CREATE TRIGGER old AFTER UPDATE OF v ON t BEGIN SELECT mine(); END', /trigger "old".*mine/],
   ['CREATE TRIGGER old AFTER DELETE ON t BEGIN SELECT mine(); END', /trigger "old".*mine/],
   [
     "INSERT INTO sqlite_schema VALUES ('table', 'x', 'x', 0, 'CREATE VIRTUAL TABLE x USING vec0(v)')",
@@ -30,6 +30,7 @@ test.each([
 
 test.each([
   "CREATE VIRTUAL TABLE f USING fts4(v); INSERT INTO f VALUES ('word')",
+  'CREATE VIEW old AS SELECT "text" FROM t',
   'CREATE VIEW dangling AS SELECT * FROM dropped',
 ])('accepts: %s', async (script) => {
   expect(await refusalOf(script)).toBeUndefined()

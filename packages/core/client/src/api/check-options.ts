@@ -80,6 +80,7 @@ const CALL_RULES: Readonly<Record<string, OptionRule>> = {
   ifNotExists: rule.boolean,
   ifExists: rule.boolean,
   create: rule.boolean,
+  ifEmpty: rule.boolean,
   force: rule.boolean,
 }
 

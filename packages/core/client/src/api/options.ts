@@ -330,6 +330,12 @@ export interface ImportOptions extends OperationOptions {
    */
   readonly create?: boolean
   /**
+   * If true, the import fails with DATABASE_EXISTS if the database has a table or view. The commit
+   * of the import checks that, so it never replaces a concurrent write. A leader of 0.4.0 ignores the
+   * option. Default: false.
+   */
+  readonly ifEmpty?: boolean
+  /**
    * The import fails if it makes no progress for this many milliseconds. Default: ten minutes. Use
    * `signal` to limit its total duration.
    */

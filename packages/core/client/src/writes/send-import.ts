@@ -13,7 +13,7 @@ import { toRereadable, withUpload } from './chunked-upload.ts'
 export function toSendImport(
   database: string,
   content: ImportSource,
-  { create = true, onProgress }: ImportOptions,
+  { create = true, ifEmpty, onProgress }: ImportOptions,
 ): SendWrite {
   const source = toRereadable(content)
   let uploads = 0
@@ -42,7 +42,7 @@ export function toSendImport(
       advance({ phase: 'uploading', bytes, bytesTotal: source.size })
     const file = { database, onStored }
     return withUpload({ connection, purpose: 'writes', source, deadline, file }, (upload) => {
-      const operation = { kind: 'import' as const, value: { database, upload, create } }
+      const operation = { kind: 'import' as const, value: { database, upload, create, ifEmpty } }
       const body = { kind: 'write' as const, value: { request, operation } }
       return connection.requestStream(body, deadline, read, { onSent })
     })

@@ -3,6 +3,7 @@ import type { Connection } from '@quorumlite/sqlite'
 import type { BudgetedRows, ConnectionOwner } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import type { LocalTransactions, Member, NodeMetrics, Statement, Role } from '@quorumlite/wire'
+import type { LocalAccessKey } from '../host/local-access.ts'
 import type { NodeEvent } from './events.ts'
 import type { StopOptions } from './stop-options.ts'
 
@@ -36,6 +37,11 @@ export interface Node extends AsyncDisposable {
    * @throws QuorumliteError UNAVAILABLE if the system provides no shared memory
    */
   openLocalDatabases(options?: LocalDatabasesOptions): Promise<LocalAccess>
+  /**
+   * In place of `openLocalDatabases`, lets another thread read: it passes the result to
+   * `openLocalAccess`. Absent if the node has no worker threads.
+   */
+  shareLocalAccess?(): LocalAccessKey
   /**
    * Collects the current metrics of the node. The promise may never settle if the node has failed
    * or stopped.

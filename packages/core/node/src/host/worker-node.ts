@@ -1,7 +1,7 @@
 import { MessageChannel, type Worker, type MessagePort } from 'node:worker_threads'
 import { type OpenBlocks, openBlocks } from '@quorumlite/pages'
 import { createThreadPort, onAbort, startWorker, systemClock } from '@quorumlite/runtime'
-import { type FunctionModule, importFunctions, Publications, startSqlWorker } from '@quorumlite/sql'
+import { Publications, startSqlWorker } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import { errorToFailure, QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
 import type { LocalAccess, LocalDatabasesOptions, Node, NodeInfo } from '../api/node.ts'
@@ -14,12 +14,11 @@ import {
 import type { NodeServerEvents } from '../lifecycle/node-server.ts'
 import type { CallingThreadQueries } from '../monitoring/request-metrics.ts'
 import { SharedLease } from '../replica/leases/shared-lease.ts'
-import { CallingThreadReader } from './calling-thread-reader.ts'
 import { QueryTally } from './query-tally.ts'
 import { SharedTimeline } from './shared-timeline.ts'
 import { installationFault } from './installed-files.ts'
 import { restrictionFault } from './process-restrictions.ts'
-import { openSharedMemoryDatabases } from './local-databases.ts'
+import { type LocalAccessKey, openLocalAccess } from './local-access.ts'
 import type { HostCommand, HostReport, ReplicaWorkerData } from './replica-worker.ts'
 import { openPortChannel } from './thread-channel.ts'
 import { ThreadHeartbeat } from './thread-heartbeat.ts'
@@ -49,20 +48,14 @@ class WorkerNode implements Node {
   readonly ready: Promise<void>
   readonly failed: Promise<Error>
   readonly #listeners: Listeners
-  readonly #functions: FunctionModule | undefined
   #info: NodeInfo | undefined
   readonly #hostPort: MessagePort
-  /** The port to the SQL worker, which reads in this thread use. */
-  readonly #localPort: MessagePort
-  readonly #timeline = new SharedTimeline()
-  readonly #publications = new Publications()
-  readonly #lease = new SharedLease()
+  readonly #accessKey: LocalAccessKey
   readonly #heartbeat = new ThreadHeartbeat(systemClock)
   /** Undefined if the node has no metrics. */
   readonly #tally: QueryTally | undefined
   readonly #sqlWorker: Worker
   readonly #replicaWorker: Worker
-  readonly #connectionMemoryBytes: number
   readonly #metricsWaiters: ((metrics: NodeMetrics) => void)[] = []
   #blocks: Promise<OpenBlocks | undefined> | undefined
   /** Resolves when both workers have ended. */
@@ -76,32 +69,35 @@ class WorkerNode implements Node {
 
   constructor(options: ResolvedNodeOptions, listeners: Listeners) {
     this.#listeners = listeners
-    this.#functions = options.functions
-    this.#connectionMemoryBytes = options.limits.connectionMemoryBytes
     const sql = new MessageChannel()
     const host = new MessageChannel()
     const local = new MessageChannel()
     this.#hostPort = host.port1
-    this.#localPort = local.port2
-    const report = (queries: CallingThreadQueries): void =>
-      this.#hostPort.postMessage([{ kind: 'countQueries', queries } satisfies HostCommand])
-    this.#tally = options.metrics ? new QueryTally(systemClock, report) : undefined
+    this.#accessKey = {
+      port: local.port2,
+      timelineMemory: new SharedTimeline().memory,
+      publicationsMemory: new Publications().memory,
+      leaseMemory: new SharedLease().memory,
+      connectionMemoryBytes: options.limits.connectionMemoryBytes,
+      functions: options.functions,
+    }
+    const { timelineMemory, publicationsMemory, leaseMemory } = this.#accessKey
+    this.#tally = options.metrics ? new QueryTally(systemClock, this.#countQueries) : undefined
     this.#sqlWorker = startSqlWorker(
       {
         options,
         port: sql.port1,
         localPort: local.port1,
-        publicationsMemory: this.#publications.memory,
+        publicationsMemory,
       },
       RESOURCE_LIMITS,
     )
-    const { memory: timelineMemory } = this.#timeline
     const data = {
       options,
       sqlPort: sql.port2,
       hostPort: host.port2,
       timelineMemory,
-      leaseMemory: this.#lease.memory,
+      leaseMemory,
       heartbeatMemory: this.#heartbeat.memory,
     }
     this.#replicaWorker = startReplicaWorker(data)
@@ -139,23 +135,15 @@ class WorkerNode implements Node {
   }
 
   async openLocalDatabases(options: LocalDatabasesOptions = {}): Promise<LocalAccess> {
-    const functions = await importFunctions(this.#functions)
     const pages = (await this.#blocks)?.pages
-    const databases = await openSharedMemoryDatabases(
-      this.#localPort,
-      { ...options, connectionMemoryBytes: this.#connectionMemoryBytes },
-      this.#publications,
-      functions,
-      pages,
-    )
-    const reader = new CallingThreadReader(
-      databases,
-      this.#timeline,
-      this.#lease,
-      systemClock,
-      this.#tally,
-    )
-    return { databases, reader }
+    return openLocalAccess(this.#accessKey, systemClock, { ...options, pages, tally: this.#tally })
+  }
+
+  shareLocalAccess(): LocalAccessKey {
+    if (!this.#tally) return this.#accessKey
+    const { port1, port2: tallyPort } = new MessageChannel()
+    port1.on('message', this.#countQueries).unref()
+    return { ...this.#accessKey, tallyPort }
   }
 
   collectMetrics(): Promise<NodeMetrics> {
@@ -219,8 +207,11 @@ class WorkerNode implements Node {
     if (isClosed) await released
     else for (const worker of [this.#sqlWorker, this.#replicaWorker]) worker.unref()
     this.#hostPort.close()
-    this.#localPort.close()
+    this.#accessKey.port.close()
   }
+
+  readonly #countQueries = (queries: CallingThreadQueries): void =>
+    this.#hostPort.postMessage([{ kind: 'countQueries', queries } satisfies HostCommand])
 
   #onReport(report: HostReport, onReady: () => void): void {
     switch (report.kind) {

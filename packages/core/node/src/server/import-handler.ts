@@ -52,7 +52,7 @@ export class ImportHandler {
    */
   async run(
     request: RequestKey,
-    { database, upload, create }: ImportRequest,
+    { database, upload, create, ifEmpty }: ImportRequest,
     idleMs: number,
     responder: Responder,
     respond: Respond,
@@ -63,7 +63,7 @@ export class ImportHandler {
     origin.attribute(responder, database, 'writes', uploaded.bytes)
     checkRequestKey(request)
     if (create) checkDatabaseName(database)
-    const file = await uploaded.finish()
+    const file = { ...(await uploaded.finish()), ifEmpty }
     writes.provisional.hold(database)
     try {
       // Creating the database first is idempotent, so it needs no sequence number.

@@ -1,6 +1,6 @@
 import { SqliteError, type Connection, type EngineBase } from '@quorumlite/sqlite'
 import type { Clock } from '@quorumlite/runtime'
-import { QuorumliteError, limitExceeded, quoteName } from '@quorumlite/wire'
+import { allowingQuotedStrings, QuorumliteError, limitExceeded, quoteName } from '@quorumlite/wire'
 import { UNSAFE_FUNCTION } from '../execution/errors.ts'
 import type { TimeLimit } from '../execution/request-timer.ts'
 import { findLibsqlIndexes } from './libsql-vector-indexes.ts'
@@ -16,7 +16,7 @@ const SIMPLIFY =
  * dropped, are the same everywhere, and must not prevent the restore of a backup.
  */
 const NOT_AVAILABLE =
-  /string literal in single-quotes|no such (module|tokenizer|function|collation)|unknown (function|tokenizer)|unsafe use of \S+\(\)/
+  /no such (module|tokenizer|function|collation)|unknown (function|tokenizer)|unsafe use of \S+\(\)/
 
 export interface ContentRules {
   /** The time for the whole check. */
@@ -67,6 +67,14 @@ export function checkContent(
   if (damage !== undefined) throw unsupported(`it is damaged (${damage})`)
 }
 
+/** @throws QuorumliteError DATABASE_EXISTS if the database that an import would replace has content */
+export function requireEmpty(replaced: Connection): void {
+  if (!replaced.cached("SELECT 1 FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*'").get()) return
+  throw new QuorumliteError('DATABASE_EXISTS', 'the database has tables', {
+    hint: 'Load into another database, or allow the load to replace its content.',
+  })
+}
+
 /**
  * Returns the first finding of https://sqlite.org/pragma.html#pragma_quick_check. The vector indexes
  * of libSQL are expected to lack their entries, and the load creates them again.
@@ -89,13 +97,12 @@ function compile(connection: Connection, name: string, what: string): void {
   const table = quoteName(String(name))
   const compiles = (sql: string, describe: () => string): boolean => {
     try {
-      connection.prepare(sql).statement?.[Symbol.dispose]()
+      connection.prepare(allowingQuotedStrings(sql)).statement?.[Symbol.dispose]()
       return true
     } catch (error) {
       if (!(error instanceof SqliteError) || error.interruptedBy) throw error
       if (!NOT_AVAILABLE.test(error.message)) return false
-      const hint =
-        'Change or drop it with the sqlite3 shell, and import the file again. Strings need single quotes.'
+      const hint = 'Change or drop it with the sqlite3 shell, and import the file again.'
       const { code, message } = unsupported(
         `${describe()} does not compile here (${error.message})`,
       )

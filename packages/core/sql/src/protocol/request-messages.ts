@@ -162,6 +162,8 @@ export interface UploadedFile {
    * progress.
    */
   readonly pagesRead: Int32Array
+  /** Set if the file may only replace a database without tables and views. */
+  readonly ifEmpty?: boolean | undefined
 }
 /** A database, given by its id, that a read attaches under an alias. */
 export interface AttachedDatabase {

@@ -84,5 +84,14 @@ export function firstWord(sql: string): string {
   return token?.kind === 'word' ? token.text.toLowerCase() : ''
 }
 
+/**
+ * Marks a statement, which must not begin with a comment, so that a name in double quotes is a string
+ * if no column has it. That also applies to its views and triggers. wasm/src/sql/statement.c reads
+ * the mark. See https://sqlite.org/quirks.html#dblquote
+ */
+export function allowingQuotedStrings(sql: string): string {
+  return sql.replace(/^\s*[a-z]+\b/i, '$& /*legacy quotes*/')
+}
+
 /** A statement that begins with one of these keywords never changes the database. */
 export const READING_VERBS: ReadonlySet<string> = new Set(['select', 'values', 'explain'])

@@ -25,7 +25,7 @@ import { encodeDone, ResultBudget, transferable } from '../../execution/result-e
 import { RunningRequest } from '../../execution/running-request.ts'
 import { reportSlowStatements } from '../../execution/detect-slow-statements.ts'
 import { threadOfReader, ThreadSignals } from '../../execution/thread-signals.ts'
-import { checkContent } from '../../import/content-check.ts'
+import { checkContent, requireEmpty } from '../../import/content-check.ts'
 import { adoptLeases, readLeases } from '../carried-leases.ts'
 import { convertLibsqlIndexes } from '../../import/libsql-vector-indexes.ts'
 import { checkSize, countPages } from '../../import/sqlite-file.ts'
@@ -220,6 +220,7 @@ export class WriteThreadService implements CapacityErrors {
     engine.setTimeLimit(setup.timeLimit.ms, setup.timeLimit.name)
     this.#store = engine.open(setup.store)
     using replaced = this.#store.connect({ profile: 'reader' })
+    if (file.ifEmpty) requireEmpty(replaced)
     const state = readCaptureState(replaced)
     const leases = readLeases(replaced)
     const { connection } = this.#openFile(setup, file, 'encode')

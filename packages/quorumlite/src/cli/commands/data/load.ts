@@ -60,7 +60,7 @@ export async function loadImage(
       hint: 'Load into another database, or use --replace to delete its content.',
     })
   }
-  await client.importDatabase(database, image, options)
+  await client.importDatabase(database, image, { ...options, ifEmpty: !replace })
 }
 
 /** Reads a database file, or runs an SQL script and returns the database that it creates. */

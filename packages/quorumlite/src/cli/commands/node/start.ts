@@ -1,15 +1,16 @@
-import { type Command, Option } from '@commander-js/extra-typings'
+import { Command } from '@commander-js/extra-typings'
 import {
   LOG_LEVELS,
   resolveStopOptions,
   type LimitOptions,
-  type NodeOptions,
+  type Logger,
   parseLimit,
 } from '@quorumlite/node'
 import { whenAborted } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ArchiveOptions } from '../../../archive/archive-options.ts'
 import type { FleetOptions } from '../../../fleet/fleet-layout.ts'
+import type { OpenOptions } from '../../../open-types.ts'
 import { withAbsolutePaths } from '../../../process/absolute-paths.ts'
 import { startNodeProcess } from '../../../process/node-process.ts'
 import {
@@ -22,6 +23,7 @@ import {
   VERIFY_EVERY_HELP,
 } from '../../archive-flags.ts'
 import { createLogger } from '../../create-logger.ts'
+import { applyEnvironment } from '../../environment.ts'
 import { toHttpOptions, withHttpFlags } from '../../http-flags.ts'
 import { usage, type DefineCommand } from '../../command-types.ts'
 import {
@@ -39,45 +41,13 @@ type StartFlags = ReturnType<ReturnType<typeof declareOptions>['opts']>
 const MIB = 1024 * 1024
 
 export const define: DefineCommand = (command, io) => {
-  declareOptions(command).action(async (options) => {
-    const { data: dataDir, peers, advertise = [], listen, size, health, secret, name } = options
-    if (dataDir === undefined) throw usage('--data DIR is missing')
-    const { joinToken: file, drainMs, fixedRole, functions } = options
-    const joinToken = file === undefined ? process.env['QUORUMLITE_JOIN_TOKEN'] : { file }
-    const logger = createLogger(options, io)
-    const nodeOptions: NodeOptions = {
-      dataDir,
-      ...(peers && { peers }),
-      advertise,
-      joinOnly: options.joinOnly === true,
-      bootstrap: options.bootstrap === true,
-      ...(size !== undefined && { size }),
-      ...(health !== undefined && { health }),
-      ...(fixedRole && { fixedRole }),
-      ...(functions !== undefined && { functions }),
-      ...(listen && { listen }),
-      ...(secret !== undefined && { secret: { file: secret } }),
-      ...(name !== undefined && { name }),
-      ...(joinToken && { joinToken }),
-      failureDomain: options.failureDomain ?? '',
-      keyGeneration: options.keyGeneration,
-      limits: toLimits(options),
-      logger,
-      readLeases: options.readLeases,
-      metrics: options.metrics,
-      exposeUsage: options.exposeUsage ?? false,
-      signal: io.signal,
-    }
-    const all = withAbsolutePaths({
-      ...nodeOptions,
-      archive: toArchiveOptions(options),
-      http: toHttpOptions(options.http, options),
-      fleet: toFleetOptions(options),
-    })
+  declareOptions(command).action(async () => {
+    const { open, stop } = readOptions(command, io.err)
+    const all = { ...open, signal: io.signal }
     const run = async (): Promise<void> => {
       const started = await startNodeProcess(all)
       if (!started)
-        throw new QuorumliteError('STORAGE_LOCKED', `the data directory ${dataDir} is in use`)
+        throw new QuorumliteError('STORAGE_LOCKED', `the data directory ${all.dataDir} is in use`)
       const { node, httpUrl: http } = started
       const { nodeId, peerId, addresses, clusterId } = node.info
       io.out(
@@ -88,13 +58,65 @@ export const define: DefineCommand = (command, io) => {
         (cause: Error) => cause,
       )
       const failure = await Promise.race([failed, whenAborted(io.signal)])
-      await started.stop({ drainMs, leave: !failure && options.leaveOnStop === true })
+      await started.stop({ ...stop, leave: !failure && stop.leave })
       // A node that was removed while it was away joins again at its next start.
       if ((failure as QuorumliteError | undefined)?.details?.mayRejoin) return run()
       if (failure) throw failure
     }
     await run().catch(unlessAborted)
   })
+}
+
+/** The options of a node, as this command reads them. */
+export interface StartOptions {
+  readonly open: OpenOptions & { readonly logger: Logger }
+  readonly stop: { readonly drainMs: number; readonly leave: boolean }
+}
+
+/**
+ * Returns the options that the environment alone gives. `print` gets the lines of the log.
+ *
+ * @throws a usage error
+ */
+export function optionsOfEnvironment(print: (line: string) => void): StartOptions {
+  const command = new Command()
+  declareOptions(command)
+  return readOptions(command, print)
+}
+
+function readOptions(command: Command, print: (line: string) => void): StartOptions {
+  applyEnvironment(command, process.env)
+  const options = command.opts() as StartFlags
+  const { data: dataDir, peers, advertise = [], listen, size, health, secret, name } = options
+  if (dataDir === undefined) throw usage('--data DIR is missing')
+  const { joinToken: file, drainMs, fixedRole, functions } = options
+  const joinToken = file === undefined ? process.env['QUORUMLITE_JOIN_TOKEN'] : { file }
+  const logger = createLogger(options, { err: print })
+  const open = withAbsolutePaths({
+    dataDir,
+    ...(peers && { peers }),
+    advertise,
+    joinOnly: options.joinOnly === true,
+    bootstrap: options.bootstrap === true,
+    ...(size !== undefined && { size }),
+    ...(health !== undefined && { health }),
+    ...(fixedRole && { fixedRole }),
+    ...(functions !== undefined && { functions }),
+    ...(listen && { listen }),
+    ...(secret !== undefined && { secret: { file: secret } }),
+    ...(name !== undefined && { name }),
+    ...(joinToken && { joinToken }),
+    failureDomain: options.failureDomain ?? '',
+    keyGeneration: options.keyGeneration,
+    limits: toLimits(options),
+    readLeases: options.readLeases,
+    metrics: options.metrics,
+    exposeUsage: options.exposeUsage ?? false,
+    archive: toArchiveOptions(options),
+    http: toHttpOptions(options.http, options),
+    fleet: toFleetOptions(options),
+  })
+  return { open: { ...open, logger }, stop: { drainMs, leave: options.leaveOnStop === true } }
 }
 
 function declareOptions(command: Command) {
@@ -107,7 +129,11 @@ member, with or without a leader, it prints one line of JSON:
 {"started":true,"nodeId":..,"addresses":[..],..}. Its log goes to standard error: what it waits
 for, leaders, members, snapshots, slow statements, corruption. SIGINT and SIGTERM stop the node,
 after it has handed over vote and leadership, and finished open calls. The same signal again ends it at
-once. The exit code is 1 if the node has failed.`)
+once. The exit code is 1 if the node has failed.
+
+Each option can also be a variable: --memory-mib is QUORUMLITE_MEMORY_MIB, and --no-metrics is
+QUORUMLITE_NO_METRICS=1. Lists have commas. --secret is QUORUMLITE_SECRET_FILE, and --join-token is
+QUORUMLITE_JOIN_TOKEN_FILE. The command line has priority.`)
     .option('-d, --data <DIR>', "the node's directory; created if it does not exist")
     .option('-p, --peers <LIST>', 'all nodes, including this one; repeatable', commaSeparated)
     .option('--size <N>', 'the number of nodes, if a name in --peers has several', integer(1))
@@ -223,25 +249,18 @@ once. The exit code is 1 if the node has failed.`)
     .option('--archive-keys <FILE>', KEYS_HELP, keyFile)
     .option('--single-archiver', SINGLE_ARCHIVER_HELP)
     .optionsGroup('Fleet (docs/guides/fleet.md):')
-    .addOption(
-      new Option(
-        '--fleet-peers <LIST>',
-        'replaces --peers: all nodes of the fleet, in the same order everywhere. Each three form a cluster; only ever append',
-      )
-        .argParser<string[]>(commaSeparated)
-        .env('QUORUMLITE_FLEET_PEERS'),
+    .option(
+      '--fleet-peers <LIST>',
+      'replaces --peers: all nodes of the fleet, in the same order everywhere. Each three form a cluster; only ever append',
+      commaSeparated,
     )
     .option('--fleet', 'for other layouts, beside --peers: this cluster is the home of a fleet')
-    .addOption(
-      new Option('--fleet-home <LIST>', 'this cluster joins the fleet whose home has these nodes')
-        .argParser<string[]>(commaSeparated)
-        .env('QUORUMLITE_FLEET_HOME'),
+    .option(
+      '--fleet-home <LIST>',
+      'this cluster joins the fleet whose home has these nodes',
+      commaSeparated,
     )
-    .addOption(
-      new Option('--fleet-cluster <NAME>', 'with --fleet-home: the name of this cluster').env(
-        'QUORUMLITE_FLEET_CLUSTER',
-      ),
-    )
+    .option('--fleet-cluster <NAME>', 'with --fleet-home: the name of this cluster')
     .optionsGroup('HTTP gateway (docs/guides/http.md):')
     .option(
       '--http <ADDRESS>',

@@ -46,6 +46,8 @@ export interface Sqlite3Database extends EventEmitter {
   readonly all: Sqlite3Method<Record<string, unknown>[]>
   /** Reads all rows, and calls back for each. A second callback then gets their number. */
   readonly each: Sqlite3Method<Record<string, unknown>>
+  /** Returns an object with the rows by their first column. Of two columns, the second is the value. */
+  readonly map: Sqlite3Method<Record<string, unknown>>
   /** Compiles a statement. If that fails, the callback gets the error. */
   readonly prepare: Sqlite3Method<void, Sqlite3Statement>
   /** Runs a script. */
@@ -56,12 +58,15 @@ export interface Sqlite3Database extends EventEmitter {
   configure(option: string, ...values: unknown[]): Sqlite3Database
   /** Calls back when no statement is left, including those that callbacks have started. */
   wait(callback: (error: null) => void): Sqlite3Database
-  /** Waits as `wait` does, and rolls an open transaction back. The database of quorumlite stays open. */
-  close(callback?: (error: Error | null) => void): void
+  /**
+   * Waits as `wait` does, and rolls an open transaction back. It fails with SQLITE_BUSY while a prepared
+   * statement is not finalized. The database of quorumlite stays open.
+   */
+  close(callback?: (error: Error | null) => void): Sqlite3Database
 }
 
 /** A prepared statement. It holds no resources. A call without parameters uses the last ones. */
-export interface Sqlite3Statement extends Sqlite3RunResult {
+export interface Sqlite3Statement extends Sqlite3RunResult, EventEmitter {
   readonly sql: string
   readonly bind: Sqlite3Method<void, Sqlite3Statement, []>
   readonly run: Sqlite3Method<void, Sqlite3Statement, []>
@@ -69,19 +74,22 @@ export interface Sqlite3Statement extends Sqlite3RunResult {
   readonly get: Sqlite3Method<Record<string, unknown> | undefined, Sqlite3Statement, []>
   readonly all: Sqlite3Method<Record<string, unknown>[], Sqlite3Statement, []>
   readonly each: Sqlite3Method<Record<string, unknown>, Sqlite3Statement, []>
+  readonly map: Sqlite3Method<Record<string, unknown>, Sqlite3Statement, []>
   reset(callback?: Sqlite3Callback): Sqlite3Statement
   /** Calls back after the earlier calls of this statement. */
   finalize(callback?: Sqlite3Callback): Sqlite3Database
 }
 
-/** What `require('sqlite3')` returns. */
+/** What `require('sqlite3')` returns. It also has SQLite's result codes, such as `BUSY`. */
 export interface Sqlite3Module {
-  /** The file name is ignored. Of the mode, only `OPEN_READONLY` has an effect. */
+  /** Of the mode, only `OPEN_READONLY` has an effect. */
   readonly Database: new (
     filename: string,
     mode?: number | ((error: Error | null) => void),
     callback?: (error: Error | null) => void,
   ) => Sqlite3Database
+  /** Returns the same connection for each call with one name. */
+  readonly cached: { readonly Database: Sqlite3Module['Database'] }
   readonly OPEN_READONLY: number
   readonly OPEN_READWRITE: number
   readonly OPEN_CREATE: number

@@ -1,0 +1,143 @@
+/**
+ * Changes node-sqlite3, Knex and TypeORM after they were loaded, so that they use a cluster for one
+ * file. It serves `quorumlite/register`, and is not a public interface.
+ *
+ * @module
+ */
+
+import type { Database } from '@quorumlite/client'
+import { parseSql } from '@quorumlite/client/internal'
+import { BetterSqlite3Handle, finishStatement } from './better-sqlite3-handle.ts'
+import { Connection, type Target, toTarget } from './connection.ts'
+import type { AdapterOptions } from './shared/run-statement.ts'
+import { type Binding, createBinding } from './sqlite3/binding.ts'
+import { adaptDataSource } from './typeorm.ts'
+
+export { synchronousUse } from './better-sqlite3-handle.ts'
+export { type Connection, mayWrite } from './connection.ts'
+
+/** The file that a cluster stands in for. */
+export interface ReplicatedFile {
+  /** Whether a name means this file. Call it only for a file that is about to be opened. */
+  matches(filename: unknown): boolean
+  /** Resolves when the application may use the database, which can take minutes. */
+  open(): Promise<OpenFile>
+}
+
+export interface OpenFile extends Required<Pick<Target, 'overrides' | 'observe'>> {
+  readonly database: Database
+  /** The names of the SQL functions in JavaScript that the nodes have, in lower case. */
+  readonly functions: ReadonlySet<string>
+}
+
+/** As on a file, a transaction may stay open for as long as the node allows. */
+const OPTIONS = { durationMs: Infinity } as AdapterOptions
+
+/** Replaces the classes in the exports of node-sqlite3's addon, before the library has seen them. */
+export function redirectSqlite3(addon: Binding, file: ReplicatedFile): void {
+  const findTarget = (filename: string): Promise<Target> | undefined =>
+    file.matches(filename) ? file.open().then((it) => targetOf(it, 'sqlite3')) : undefined
+  Object.assign(addon, createBinding(findTarget, { ...addon }))
+}
+
+interface KnexClient {
+  readonly driverName: string
+  readonly connectionSettings?: {
+    readonly filename?: unknown
+    readonly options?: { readonly readonly?: boolean; readonly safeIntegers?: boolean }
+  }
+  acquireConnection: (this: KnexClient) => Promise<unknown>
+  acquireRawConnection: (this: KnexClient) => Promise<object>
+  _formatBindings: (bindings: unknown) => unknown[]
+  _query: (this: KnexClient, connection: object, query: KnexQuery) => Promise<unknown>
+}
+
+interface KnexQuery {
+  readonly sql: string
+  readonly bindings: unknown
+  readonly options?: { readonly safeIntegers?: boolean }
+}
+
+/** Changes the prototype of Knex's client for sqlite3, or of that for better-sqlite3. */
+export function redirectKnex(client: KnexClient, file: ReplicatedFile): void {
+  const { acquireConnection, acquireRawConnection, _query } = client
+  // The wait for the cluster comes before the pool, whose time limits would end the application.
+  client.acquireConnection = async function () {
+    if (file.matches(this.connectionSettings?.filename)) await file.open()
+    return acquireConnection.call(this)
+  }
+  if (client.driverName !== 'better-sqlite3') return
+  const connections = new WeakMap<object, Connection>()
+  client.acquireRawConnection = async function () {
+    const { filename, options = {} } = this.connectionSettings ?? {}
+    if (!file.matches(filename)) return acquireRawConnection.call(this)
+    const open = await file.open()
+    const target = { ...targetOf(open, 'better-sqlite3'), isReadOnly: options.readonly === true }
+    const execute = (sql: string): Promise<unknown> => connection.run(parseSql(sql))
+    const handle = new BetterSqlite3Handle(String(filename), target, open.functions, execute)
+    const connection = new Connection(handle.target)
+    connections.set(handle, connection)
+    handle.defaultSafeIntegers(options.safeIntegers === true)
+    return Object.assign(handle, { close: () => connection.close() })
+  }
+  client._query = async function (handle, query) {
+    const connection = connections.get(handle)
+    if (!connection || !(handle instanceof BetterSqlite3Handle) || !query.sql)
+      return _query.call(this, handle, query)
+    const { hasSafeIntegers } = handle
+    handle.hasSafeIntegers = query.options?.safeIntegers ?? hasSafeIntegers
+    const bindings = this._formatBindings(query.bindings)
+    const statement = await finishStatement(connection, parseSql(query.sql), bindings)
+    handle.hasSafeIntegers = hasSafeIntegers
+    return _query.call(this, { prepare: () => statement }, query)
+  }
+}
+
+interface DataSource {
+  readonly options: {
+    readonly type: string
+    readonly database?: unknown
+    readonly readonly?: boolean
+    readonly prepareDatabase?: (connection: object) => unknown
+  }
+  readonly driver: {
+    databaseConnection?: object
+    connect(): Promise<void>
+    createQueryRunner(): { query(sql: string): Promise<unknown> }
+  }
+  initialize: (this: DataSource) => Promise<unknown>
+}
+
+/** Changes the prototype of TypeORM's `DataSource`. Its drivers for sqlite3 need only the wait. */
+export function redirectTypeorm(dataSource: DataSource, file: ReplicatedFile): void {
+  const { initialize } = dataSource
+  dataSource.initialize = async function () {
+    const { options, driver } = this
+    if (!options.type.includes('sqlite') || !file.matches(options.database))
+      return initialize.call(this)
+    const open = await file.open()
+    if (options.type !== 'better-sqlite3' || driver.databaseConnection) return initialize.call(this)
+    const target = { ...targetOf(open, options.type), isReadOnly: options.readonly === true }
+    const execute = (sql: string): Promise<unknown> => runner.query(sql)
+    const handle = new BetterSqlite3Handle(
+      String(options.database),
+      target,
+      open.functions,
+      execute,
+    )
+    adaptDataSource(this, handle.target)
+    const runner = driver.createQueryRunner()
+    driver.databaseConnection = handle
+    driver.connect = async () => {
+      await options.prepareDatabase?.(handle)
+      await handle.settled
+    }
+    return initialize.call(this)
+  }
+}
+
+function targetOf(file: OpenFile, emulates: NonNullable<Target['emulates']>): Target {
+  const { database, overrides, observe } = file
+  // A program on node-sqlite3 may discard the error of a ROLLBACK. Knex and TypeORM report it.
+  return { ...toTarget(database, OPTIONS, emulates !== 'sqlite3'), emulates, overrides, observe }
+}

@@ -1,0 +1,104 @@
+// What `require('sqlite3')` returns, without that package. Knex and Sequelize run on it too.
+// https://github.com/TryGhost/node-sqlite3/wiki/API
+
+import { resolve } from 'node:path'
+import type { Database } from '@quorumlite/client'
+import { type Target, toTarget } from '../connection.ts'
+import { sqlite3Error } from '../native-errors.ts'
+import type { AdapterOptions } from '../shared/run-statement.ts'
+import { createBinding } from './binding.ts'
+import { type Callback, takeCallback } from './emulated-database.ts'
+import type { Sqlite3Database, Sqlite3Module, Sqlite3Statement } from './types.ts'
+
+export interface Sqlite3Options extends AdapterOptions {
+  /** The file name that stands for the database. Default: the first one that is opened. */
+  readonly file?: string
+}
+
+/** https://sqlite.org/c3ref/c_open_autoproxy.html */
+const MODES = {
+  OPEN_READONLY: 0x1,
+  OPEN_READWRITE: 0x2,
+  OPEN_CREATE: 0x4,
+  OPEN_URI: 0x40,
+  OPEN_FULLMUTEX: 0x1_0000,
+  OPEN_SHAREDCACHE: 0x2_0000,
+  OPEN_PRIVATECACHE: 0x4_0000,
+}
+/** The names of https://sqlite.org/rescode.html, in the order of their numbers. */
+const RESULT_CODES =
+  'OK ERROR INTERNAL PERM ABORT BUSY LOCKED NOMEM READONLY INTERRUPT IOERR CORRUPT NOTFOUND FULL CANTOPEN PROTOCOL EMPTY SCHEMA TOOBIG CONSTRAINT MISMATCH MISUSE NOLFS AUTH FORMAT RANGE NOTADB'
+const SQLITE_CANTOPEN = 14
+const IN_MEMORY = /^(file:)?(:memory:|$)|^file:.*[?&]mode=memory/
+
+/**
+ * Returns a module that behaves as node-sqlite3 does, and whose connections use `database`. As there,
+ * foreign keys are off at first, and a name in double quotes is a string if no column has it.
+ *
+ * Only one file name stands for the database. Opening another one, or `:memory:`, fails with
+ * SQLITE_CANTOPEN. There are no backups and no extensions.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database
+ * @example
+ * const connection = new (createSqlite3(node.db).Database)('main')
+ * connection.all('select * from port where id > ?', [7], (error, rows) => console.log(error, rows))
+ */
+export function createSqlite3(database: Database, given: Sqlite3Options = {}): Sqlite3Module {
+  const { file, ...options } = given
+  const target: Target = { ...toTarget(database, options, false), emulates: 'sqlite3' }
+  let path = file && resolve(file)
+  return createModule((filename) => {
+    if (!IN_MEMORY.test(filename) && resolve(filename) === (path ??= resolve(filename)))
+      return target
+    const message = `unable to open '${filename}': this module opens only the replicated database${path ? `, as ${path}` : ', under the name of a file'}. Use the package sqlite3 for other databases`
+    return Promise.reject(sqlite3Error(SQLITE_CANTOPEN, message))
+  })
+}
+
+/** Adds to the classes of the addon what lib/sqlite3.js of node-sqlite3 does. */
+export function createModule(
+  findTarget: (filename: string) => Target | Promise<Target>,
+): Sqlite3Module {
+  const { Database, Statement } = createBinding(findTarget)
+  const methods = Database.prototype as Record<string, unknown>
+  function prepare(this: object, sql: string, args: unknown[]): Sqlite3Statement {
+    return new Statement(this, sql, takeCallback([...args])) as unknown as Sqlite3Statement
+  }
+  methods['prepare'] = function (this: object, sql: string, ...args: unknown[]) {
+    return prepare.call(this, sql, args).bind(...args)
+  }
+  for (const name of ['run', 'get', 'all', 'each', 'map'] as const) {
+    methods[name] = function (this: object, sql: string, ...args: unknown[]) {
+      const statement = prepare.call(this, sql, args)
+      return statement[name](...args).finalize()
+    }
+  }
+  Object.assign(Statement.prototype as object, { map })
+  const cache = new Map<string, Sqlite3Database>()
+  function cached(filename: string, ...rest: unknown[]): Sqlite3Database {
+    const known = cache.get(filename)
+    known?.wait((error) => takeCallback(rest)?.call(known, error))
+    if (!known) cache.set(filename, new Database(filename, ...rest) as Sqlite3Database)
+    return cache.get(filename)!
+  }
+  const codes = RESULT_CODES.split(' ').map((name, code) => [name, code] as const)
+  const module = {
+    ...MODES,
+    ...Object.fromEntries(codes),
+    Database,
+    Statement,
+    cached: { Database: cached },
+    verbose: () => module,
+  } as unknown as Sqlite3Module
+  return module
+}
+
+/** Returns the rows by their first column. If they have only two, the second is the value. */
+function map(this: Sqlite3Statement, ...args: unknown[]): Sqlite3Statement {
+  const callback = args.pop() as Callback
+  return this.all(...args, (error: Error | null, rows: object[] = []) => {
+    const toEntry = (row: object, [key, value, ...more] = Object.values(row) as unknown[]) =>
+      [String(key), more.length > 0 ? row : value] as const
+    callback(error, error ? undefined : Object.fromEntries(rows.map((row) => toEntry(row))))
+  })
+}

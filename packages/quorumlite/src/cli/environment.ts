@@ -1,0 +1,41 @@
+import type { Command, Option } from '@commander-js/extra-typings'
+import { usage } from './command-types.ts'
+
+/** These flags take the path of a file. A variable with the shorter name would hold its content. */
+const OF_FILES: ReadonlySet<string> = new Set(['secret', 'join-token'])
+
+/** `--memory-mib` becomes QUORUMLITE_MEMORY_MIB. */
+function variableOf(option: Option): string {
+  const name = option.name()
+  return `QUORUMLITE_${name}${OF_FILES.has(name) ? '_FILE' : ''}`.toUpperCase().replaceAll('-', '_')
+}
+
+/**
+ * Gives each flag that was not on the command line the value of its variable, unless that is empty.
+ * Commander's own support would take `QUORUMLITE_BOOTSTRAP=0` for a yes.
+ *
+ * @throws a usage error that names the variable
+ */
+export function applyEnvironment(command: Command, environment: NodeJS.ProcessEnv): void {
+  for (const option of command.options) {
+    const [variable, key] = [variableOf(option), option.attributeName()]
+    const text = environment[variable]
+    if (!text || command.getOptionValueSource(key) === 'cli') continue
+    try {
+      const value = parse(option, text)
+      if (value !== undefined) command.setOptionValueWithSource(key, value, 'env')
+    } catch (error) {
+      throw usage(`${variable} is invalid. ${(error as Error).message}`)
+    }
+  }
+}
+
+function parse(option: Option, text: string): unknown {
+  if (!option.required) {
+    if (!/^(1|true|0|false)$/.test(text)) throw usage('It must be 1 or 0.')
+    return /^(1|true)$/.test(text) ? !option.negate : undefined
+  }
+  const value: unknown = option.parseArg?.(text, undefined) ?? text
+  // A flag that can be repeated takes a list with commas.
+  return Array.isArray(value) ? text.split(',').map((item) => item.trim()) : value
+}
