@@ -15,6 +15,12 @@ const THREADS = {
   },
 }
 
+/**
+ * `quorumlite/register` gets a copy of this module. As a dependency, its package would bring version
+ * ranges for Kysely and Drizzle into every project.
+ */
+const INLINED = '@quorumlite/orms/internal'
+
 for (const manifest of globSync('{quorumlite,core/*}/package.json', {
   cwd: PACKAGES,
   absolute: true,
@@ -29,7 +35,8 @@ for (const manifest of globSync('{quorumlite,core/*}/package.json', {
   await writeBundle(join(folder, 'lib'), {
     input: Object.fromEntries(all.map(([entry, file]) => [entry, resolve(folder, file)])),
     // The second pattern is the import by which installed-files.ts stops the bundlers of users.
-    external: (id) => !/^\.|^\/|^[a-z]:\\/i.test(id) || id.includes('cannot be bundled'),
+    external: (id) =>
+      (!/^\.|^\/|^[a-z]:\\/i.test(id) && id !== INLINED) || id.includes('cannot be bundled'),
     makeAbsoluteExternalsRelative: false,
     // The function with that import is never called, and has to stay.
     treeshake: false,

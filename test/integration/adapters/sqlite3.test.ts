@@ -1,6 +1,7 @@
 // Knex, Sequelize, TypeORM and MikroORM themselves are tested by `node test/adapters/run.mjs --orms`.
 
 import { setImmediate } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import { QuorumliteDialect } from '@quorumlite/orms/kysely'
 import { createSqlite3, inMigration, type Sqlite3Module, sequelizeOptions } from '@quorumlite/orms'
 import { systemClock } from '@quorumlite/runtime'
@@ -37,7 +38,10 @@ function connect(module: Sqlite3Module = createSqlite3(cluster.db)) {
   const each = async (...statements: string[]) => {
     for (const sql of statements) await all(sql)
   }
-  return { connection, all, each }
+  const exec = async (...scripts: string[]) => {
+    for (const sql of scripts) await promisify(connection.exec.bind(connection))(sql)
+  }
+  return { connection, all, each, exec }
 }
 
 const count = async (table: string) => (await cluster.db.query(`select * from ${table}`)).length
@@ -88,7 +92,7 @@ test('runs statements in order, and rolls back when it is closed', async () => {
   connection.exec('begin').run('delete from book')
   expect(await all('select * from book')).toEqual([])
   await new Promise((resolve) => connection.close(resolve))
-  await expect(all('select 1')).rejects.toMatchObject({ code: 'CLOSED' })
+  await expect(all('select 1')).rejects.toMatchObject({ code: 'SQLITE_MISUSE' })
   expect((await cluster.db.execute('delete from book')).changes).toBe(2)
 })
 
@@ -121,7 +125,7 @@ test('runs what a callback starts after `close` was called', async () => {
 })
 
 test('runs a script that begins or ends a transaction of the connection', async () => {
-  const { each } = connect()
+  const { exec: each } = connect()
   await each('begin; delete from book', 'delete from author; rollback')
   expect([await count('author'), await count('book')]).toEqual([1, 2])
   await each('begin; delete from book', 'delete from author; commit')
@@ -133,12 +137,88 @@ test.each([
   ['by a script without', [REBUILD.join(';')]],
   ['within', ['begin', ...REBUILD, 'commit']],
 ])('keeps the children of a table that is rebuilt %s a transaction', async (_, statements) => {
-  const { each } = connect()
+  const { each } = connect(sequelizeOptions(cluster.db).dialectModule)
   await each(...statements)
   expect(await count('book')).toBe(2)
   await each('delete from author')
   expect(await count('book')).toBe(0)
 })
+
+test('has foreign keys off at first, so that replacing a parent keeps its children', async () => {
+  const { each } = connect()
+  await each("insert or replace into author values (1, 'Bo')")
+  expect(await count('book')).toBe(2)
+  await each('pragma foreign_keys = on', 'drop table author')
+  expect(await count('book')).toBe(0)
+})
+
+test('takes a name in double quotes for a string, also in triggers and after a change of the schema', async () => {
+  const { all, each, exec } = connect()
+  await exec(`create trigger named after insert on author begin insert into book values ("new"); end;
+    /* a comment */ insert into author (name) values ("Bo")`)
+  const query = 'select "name", "born" from author where name like "%o"'
+  for (let i = 0; i < 3; i++) expect(await all(query)).toEqual([{ name: 'Bo', '"born"': 'born' }])
+  await each(
+    'begin',
+    'create index by_name on author (name)',
+    'update author set name = "Cy" where id = 1',
+    'commit',
+  )
+  expect(await all(query)).toEqual([{ name: 'Bo', '"born"': 'born' }])
+  expect(await all('select * from book where author_id = "new"')).toHaveLength(1)
+  await expect(cluster.db.query(query)).rejects.toThrow('no such column')
+})
+
+test('binds NULL for missing parameters, refuses extra ones, and runs only the first statement', async () => {
+  const { all } = connect()
+  expect(await all("select ? a, '?' b, ? c", [1])).toEqual([{ a: 1, b: '?', c: null }])
+  expect(await all('select :a a, ?3 b, :a c, $d d', { ':a': 1, 3: 2 })).toEqual([
+    { a: 1, b: 2, c: 1, d: null },
+  ])
+  await expect(all('select ?', [1, 2])).rejects.toMatchObject({ code: 'SQLITE_RANGE' })
+  expect(await all('select 1 one; delete from book')).toEqual([{ one: 1 }])
+  expect(await count('book')).toBe(2)
+})
+
+test.each([':memory:', '', 'file:x?mode=memory', 'cache.db'])(
+  'does not open %j beside its file',
+  async (name) => {
+    const { Database } = createSqlite3(cluster.db, { file: 'app.db' })
+    const error = await new Promise((resolve) => new Database(name, resolve))
+    expect(error).toMatchObject({ code: 'SQLITE_CANTOPEN' })
+  },
+)
+
+test.each(['select 1', 'begin'])(
+  'changes a constraint by an UPDATE of sqlite_master after %s',
+  async (first) => {
+    const { all, each, exec } = connect()
+    await exec(`drop table if exists shelf; drop table if exists label; drop view if exists shelves;
+    create table shelf (id integer primary key autoincrement, size check (size < 10), twice as (size * 2));
+    create table label (shelf references shelf on delete cascade); create view shelves as select * from shelf;
+    create index by_size on shelf (size); create trigger labelled after insert on shelf begin insert into label values (new.id); end;
+    insert into shelf (size) values (1), (2), (3); pragma foreign_keys = on`)
+    await each('delete from shelf where id = 3')
+    const schema = () =>
+      all("select name, replace(sql, '< 99', '< 10') from sqlite_master order by 1")
+    const before = await schema()
+    const edit = "update sqlite_master set sql = replace(sql, '< 10', ?) where name = 'shelf'"
+    await each(first, 'pragma writable_schema = 1')
+    await expect(all(edit, ['< 2'])).rejects.toMatchObject({ code: 'SQLITE_CONSTRAINT' })
+    await all(edit, ['< 99'])
+    await each(
+      'insert into shelf (size) values (50)',
+      'delete from shelf where id = 1',
+      first === 'begin' ? 'commit' : first,
+    )
+    expect(await schema()).toEqual(before)
+    expect(await all('select * from shelves')).toEqual([
+      { id: 2, size: 2, twice: 4 },
+      { id: 4, size: 50, twice: 100 },
+    ])
+    expect(await all('select shelf from label')).toEqual([{ shelf: 2 }, { shelf: 4 }])
+  },
+)
 
 test("answers a follower's query within one turn of the event loop", async () => {
   const { all } = connect(createSqlite3(cluster.node(((await cluster.leader()) + 1) % 3).db))

@@ -18,6 +18,7 @@ import {
   type AdapterSettings,
   toAdapterSettings,
 } from './shared/run-statement.ts'
+import { editSchema, editsSchema } from './sqlite3/schema-edit.ts'
 
 /** What all connections of one tool have in common. */
 export interface Target extends AdapterSettings {
@@ -133,7 +134,7 @@ export class Connection {
     const { sql, kind, verb } = parsed
     if (emulates === 'sqlite3' && kind === 'script') {
       const texts = parseScript(sql).map((each) => this.#translate(each).sql)
-      return { kind, sql: texts.join('\n;') }
+      return { kind, sql: texts.join(sql.includes('--') ? '\n;' : ';') }
     }
     if (verb === 'pragma' || (kind !== 'read' && kind !== 'write' && kind !== 'script'))
       return parsed
@@ -165,7 +166,8 @@ export class Connection {
   async #runSteps(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
     const isScript = parsed.kind === 'script' && Object.keys(params).length === 0
     const steps = isScript ? parseScript(parsed.sql) : []
-    if (endsOwnTransactions(steps)) return this.#runInSession(parsed, params)
+    if (endsOwnTransactions(steps) && !steps.some(this.#editsSchema))
+      return this.#runInSession(parsed, params)
     let result: RunResult<object> = NO_RESULT
     for (const step of steps) result = await this.#runInSession(step, [])
     return result
@@ -173,6 +175,7 @@ export class Connection {
 
   async #runInSession(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
     const session = this.#session
+    if (this.#editsSchema(parsed)) return editSchema(session, parsed.sql, params)
     const wasAutocommit = session.isAutocommit
     try {
       return await session.run({ parsed, params })
@@ -184,6 +187,9 @@ export class Connection {
       throw error
     }
   }
+
+  readonly #editsSchema = ({ kind, sql }: ParsedSql): boolean =>
+    kind === 'write' && this.#target.emulates === 'sqlite3' && editsSchema(sql)
 
   #createSession(settings: readonly SettingChange[]): SqlSession<object> {
     const { database, options, overrides, emulates } = this.#target

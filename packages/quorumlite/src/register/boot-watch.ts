@@ -3,7 +3,8 @@
 
 import { performance } from 'node:perf_hooks'
 import type { ParsedSql } from '@quorumlite/client/internal'
-import { type Connection, mayWrite } from '@quorumlite/orms/internal'
+import type { Connection } from '@quorumlite/orms/internal'
+import { mayWrite } from '../vendor/orms.ts'
 
 const TICK_MS = 250
 /**

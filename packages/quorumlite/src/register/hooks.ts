@@ -3,12 +3,7 @@
 
 import Module, { syncBuiltinESMExports } from 'node:module'
 import { Server } from 'node:net'
-import {
-  redirectKnex,
-  redirectSqlite3,
-  redirectTypeorm,
-  synchronousUse,
-} from '@quorumlite/orms/internal'
+import { redirectKnex, redirectSqlite3, redirectTypeorm, synchronousUse } from '../vendor/orms.ts'
 import type { Application } from './application.ts'
 
 type Exports = Record<string, { prototype: never }>

@@ -535,7 +535,7 @@ export class SqlSession<T = Row> {
       return { kind: 'open', controller, deferred }
     } catch (error) {
       controller.abort(error)
-      if (mode === 'deferred' && isDenied(error)) return this.#openTransaction('readOnly', call)
+      if (given === 'deferred' && isDenied(error)) return this.#openTransaction('readOnly', call)
       throw error
     }
   }

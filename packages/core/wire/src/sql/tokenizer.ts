@@ -85,12 +85,14 @@ export function firstWord(sql: string): string {
 }
 
 /**
- * Marks a statement, which must not begin with a comment, so that a name in double quotes is a string
+ * Marks a statement, without the comments before it, so that a name in double quotes is a string
  * if no column has it. That also applies to its views and triggers. wasm/src/sql/statement.c reads
  * the mark. See https://sqlite.org/quirks.html#dblquote
  */
 export function allowingQuotedStrings(sql: string): string {
-  return sql.replace(/^\s*[a-z]+\b/i, '$& /*legacy quotes*/')
+  const [first] = firstTokens(sql, 1)
+  if (first?.kind !== 'word') return sql
+  return `${first.text} /*legacy quotes*/${sql.slice(first.start + first.text.length)}`
 }
 
 /** A statement that begins with one of these keywords never changes the database. */
