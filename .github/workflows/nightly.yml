@@ -13,13 +13,14 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, inputs, faults, kills, programs, protocols, clusters]
+        part: [tests, inputs, faults, kills, programs, applications, protocols, clusters]
     runs-on: ubuntu-latest
     # Debian 12, whose compiler reproduces the WebAssembly files. The script installs it as root.
     container:
       image: node:20-bookworm
       # Tests kill processes, whose children have to be reaped.
-      options: --init
+      # The applications run in network namespaces.
+      options: --init --security-opt seccomp=unconfined
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5

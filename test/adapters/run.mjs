@@ -5,7 +5,7 @@
 //
 // Usage: node test/adapters/run.mjs [FILE...], with files of project/. Default: all tests.
 //        node test/adapters/run.mjs --orms [TOOL...], for the project orms/: knex, sequelize,
-//        typeorm, mikro-orm, usage, docs. Default: all of them.
+//        typeorm, mikro-orm, usage, register, docs. Default: all of them.
 
 import { execFileSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
@@ -75,12 +75,12 @@ function testAdapters() {
 function testOrms() {
   installAddon('sqlite3', 'node_sqlite3.node')
   cpSync(join(import.meta.dirname, 'project/differential/values.js'), join(project, 'values.js'))
-  const all = ['knex', 'sequelize', 'typeorm', 'mikro-orm', 'usage', 'docs']
+  const all = ['knex', 'sequelize', 'typeorm', 'mikro-orm', 'usage', 'register', 'docs']
   for (const tool of given.length > 0 ? given : all) {
     // MikroORM needs Node 22. Its reference is node:sqlite, so it loads neither of the two addons.
     const needsNode22 = tool === 'mikro-orm' || tool === 'docs'
     const node = needsNode22 ? ['npx', '-y', '-p', 'node@22', 'node'] : [process.execPath]
-    const hasOwnFile = tool === 'usage' || tool === 'docs'
+    const hasOwnFile = ['usage', 'register', 'docs'].includes(tool)
     const args = hasOwnFile ? [`${tool}.test.js`, root] : ['tool.test.js', tool]
     run(...node, '--test-reporter=spec', ...args)
   }

@@ -6,7 +6,7 @@ import { mkdirSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { dirname, join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { setTimeout as pause } from 'node:timers/promises'
-import { CACHE, ROOT } from './install.mjs'
+import { CACHE, ROOT } from '../../scripts/install-application.mjs'
 
 const CLI = join(ROOT, 'packages/quorumlite/bin/quorumlite.js')
 const PEERS = [0, 1, 2].map((i) => `127.0.0.1:${4100 + i}`)

@@ -5,6 +5,8 @@ const headers = { authorization: 'Bearer the-token-of-the-test' }
 export default {
   name: 'directus-12.4.0',
   packages: ['directus@12.4.0'],
+  // Its version of isolated-vm does not compile for Node 24.
+  node: 22,
   earlier: {
     name: 'directus-12.3.1',
     packages: ['directus@12.3.1'],

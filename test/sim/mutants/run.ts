@@ -19,6 +19,7 @@ import { PAGE_TABLE_MUTANTS } from './page-table.ts'
 import { RARE } from './rare.ts'
 import { RECOVERY_MUTANTS } from './recovery.ts'
 import { SYNC_MUTANTS } from './sync.ts'
+import { TAKEOVER_MUTANTS } from './takeover.ts'
 import { MutantWorkspace, type Verdict } from './workspace.ts'
 
 export const MUTANTS: readonly Mutant[] = [
@@ -38,6 +39,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RECOVERY_MUTANTS,
   ...FLEET_MUTANTS,
   ...SYNC_MUTANTS,
+  ...TAKEOVER_MUTANTS,
 ]
 
 export interface MutantOptions {

@@ -208,7 +208,7 @@ export class EmulatedStatement {
     this.#database = database
     this.#parsed = parseSql(sql)
     this.#onCompileError = onError
-    database.statementCount++
+    if (this.#parsed.kind !== 'empty') database.statementCount++
   }
 
   bind(...args: unknown[]): object {
@@ -267,7 +267,7 @@ export class EmulatedStatement {
   }
 
   finalize(callback?: Callback): object {
-    if (!this.#isFinalized) this.#database.statementCount--
+    if (!this.#isFinalized && this.#parsed.kind !== 'empty') this.#database.statementCount--
     this.#isFinalized = true
     this.reset(callback)
     return this.#database.owner
