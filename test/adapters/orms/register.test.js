@@ -35,7 +35,7 @@ for (const [file, load] of [
   ['app.cjs', "const sqlite3 = require('sqlite3')"],
   ['app.mjs', "import sqlite3 from 'sqlite3'"],
 ]) {
-  test(`sqlite3 in ${file} keeps its other databases local`, () => {
+  await test(`sqlite3 in ${file} keeps its other databases local`, () => {
     const result = run(
       file,
       `${load}
@@ -62,29 +62,47 @@ const FUNCTIONS = { QUORUMLITE_FUNCTIONS: './functions.mjs' }
 const SET_UP = `connection.pragma('journal_mode = WAL'); connection.function('twice', (n) => 2 * n)
   connection.function('regexp', (pattern, text) => Number(new RegExp(pattern, 'i').test(text)))`
 
-test('Knex on better-sqlite3 has its pragmas, its regexp and the functions of the module', () => {
+await test('Knex on better-sqlite3 has its pragmas, its regexp and the functions of the module', () => {
   assertReplicated(run('app.mjs', withKnex('better-sqlite3', SET_UP), FUNCTIONS), '[ 4, 4 ]')
 })
 
-test('a function that the nodes lack is refused with the way out', () => {
+await test('a function that the nodes lack is refused with the way out', () => {
   const { status, stderr } = run('app.mjs', withKnex('better-sqlite3', SET_UP))
   assert.equal(status, 1)
   assert.match(stderr, /twice\(\) cannot be defined.*QUORUMLITE_FUNCTIONS/)
 })
 
-test('TypeORM on better-sqlite3 synchronizes its schema, and wraps errors', () => {
+await test('TypeORM on better-sqlite3 synchronizes its schema, joins transactions, and wraps errors', () => {
   const source = `import { DataSource, EntitySchema } from 'typeorm'
     const entities = [new EntitySchema({ name: 'ship', columns: { id: { type: Number, primary: true, generated: true } } })]
     const prepareDatabase = (connection) => connection.pragma('recursive_triggers = on')
     const source = new DataSource({ type: 'better-sqlite3', database: 'app.db', entities, synchronize: true, prepareDatabase })
     await source.initialize()
     const { id } = await source.getRepository('ship').save({})
+    const failing = source.transaction(() => source.getRepository('ship').save({}).then(() => Promise.reject()))
+    await failing.catch(() => undefined)
+    await source.query('begin').then(() => console.log('not refused'), () => undefined)
     const error = await source.query('insert into ship values (1)').catch((it) => it)
     console.log(id, error.name, (await source.query('pragma recursive_triggers'))[0].recursive_triggers)`
   assertReplicated(run('app.mjs', source), '2 QueryFailedError 1')
 })
 
-test('better-sqlite3 itself opens only other files', () => {
+await test('a transaction of Sequelize reads beside a write that waits for it', () => {
+  const source = `import { Sequelize } from 'sequelize'
+    const sequelize = new Sequelize({ dialect: 'sqlite', storage: 'app.db', logging: false })
+    const Ship = await sequelize.define('ship', {}).sync()
+    let waiting
+    await sequelize.transaction(async (transaction) => {
+      await Ship.create({}, { transaction })
+      waiting = Ship.create({})
+      await new Promise((resolve) => setTimeout(resolve, 50))
+      console.log(await Ship.count())
+    })
+    await waiting`
+  assertReplicated(run('app.mjs', source), '2')
+})
+
+await test('better-sqlite3 itself opens only other files', () => {
   const { status, stdout, stderr, has } = run(
     'app.cjs',
     `const Database = require('better-sqlite3')
@@ -95,7 +113,7 @@ test('better-sqlite3 itself opens only other files', () => {
   assert.match(stderr, /opening app\.db with better-sqlite3 is synchronous/)
 })
 
-test('an application that uses another file than the replicated one is ended', () => {
+await test('an application that uses another file than the replicated one is ended', () => {
   const source = `new (require('sqlite3').Database)('data.db'); setTimeout(() => {}, 60_000)`
   const { status, stderr } = run('app.cjs', source)
   assert.equal(status, 1)

@@ -196,7 +196,7 @@ test.each(['select 1', 'begin'])(
     await exec(`drop table if exists shelf; drop table if exists label; drop view if exists shelves;
     create table shelf (id integer primary key autoincrement, size check (size < 10), twice as (size * 2));
     create table label (shelf references shelf on delete cascade); create view shelves as select * from shelf;
-    create index by_size on shelf (size); create trigger labelled after insert on shelf begin insert into label values (new.id); end;
+    create index by_size on shelf (size); create trigger labelled after insert on SHELF begin insert into label values (new.id); end;
     insert into shelf (size) values (1), (2), (3); pragma foreign_keys = on`)
     await each('delete from shelf where id = 3')
     const schema = () =>
@@ -219,6 +219,24 @@ test.each(['select 1', 'begin'])(
     expect(await all('select shelf from label')).toEqual([{ shelf: 2 }, { shelf: 4 }])
   },
 )
+
+test('calls back in order, keeps bound values, and leaves the transaction of a failed script open', async () => {
+  const { connection, exec } = connect()
+  const seen: unknown[] = []
+  connection.run('delete from book', () => seen.push('deleted'))
+  connection.prepare('select 1').finalize(() => seen.push('finalized'))
+  connection.prepare('select ? as v', 5).all([], (_, rows) => seen.push(rows))
+  await expect(
+    exec('begin; delete from author; insert into absent values (1); commit'),
+  ).rejects.toThrow('absent')
+  await exec(
+    'rollback',
+    'savepoint a; delete from author',
+    'rollback',
+    'pragma journal_mode = wal; vacuum',
+  )
+  expect([...seen, await count('author')]).toEqual(['deleted', 'finalized', [{ v: 5 }], 1])
+})
 
 test("answers a follower's query within one turn of the event loop", async () => {
   const { all } = connect(createSqlite3(cluster.node(((await cluster.leader()) + 1) % 3).db))

@@ -17,6 +17,7 @@ export type {
   BeforeFounding,
   FoundingContext,
   LocalAccess,
+  LocalAccessKey,
   LocalDatabases,
   LocalDatabasesOptions,
   MonitoredNode,
@@ -70,4 +71,4 @@ export type { TokenUseFile } from './server/access/token-uses.ts'
 export type { Seed } from './recovery/seed-directory.ts'
 export { loadRecoverySteps, recover, seedDirectory, setDataAside } from './stopped-node.ts'
 export { resolveStopOptions, type StopOptions } from './api/stop-options.ts'
-export { type LocalAccessKey, openLocalAccess } from './host/local-access.ts'
+export { openLocalAccess } from './host/local-access.ts'

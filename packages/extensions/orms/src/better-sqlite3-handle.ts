@@ -89,13 +89,17 @@ export class BetterSqlite3Handle {
     return []
   }
 
-  /** Takes only pragmas that set a value. If one fails later, that is an unhandled rejection. */
+  /** Takes only pragmas that set a value. If one fails later, so does `settled`. */
   exec(sql: string): this {
     const statements = parseScript(sql)
     const sets = ({ kind, verb }: ParsedSql): boolean =>
       kind === 'setting' || (kind === 'write' && verb === 'pragma')
     if (!statements.every(sets)) this.#refuse(`'${sql.slice(0, 60)}'`)
-    for (const statement of statements) this.settled = this.#execute(statement.sql)
+    const outcomes = statements.map((statement) => this.#execute(statement.sql))
+    this.settled = Promise.all([this.settled, ...outcomes])
+    this.settled.catch((error: Error) =>
+      process.emitWarning(`quorumlite: ${sql}: ${error.message}`),
+    )
     return this
   }
 

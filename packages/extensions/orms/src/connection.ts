@@ -166,8 +166,13 @@ export class Connection {
   async #runSteps(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
     const isScript = parsed.kind === 'script' && Object.keys(params).length === 0
     const steps = isScript ? parseScript(parsed.sql) : []
-    if (endsOwnTransactions(steps) && !steps.some(this.#editsSchema))
-      return this.#runInSession(parsed, params)
+    // After an error in a script, a program on node-sqlite3 expects its transaction to be still open.
+    const needsSteps = (step: ParsedSql): boolean =>
+      /^(begin|savepoint|release|rollbackTo)$/.test(step.kind) ||
+      step.verb === 'vacuum' ||
+      this.#editsSchema(step)
+    const isStepped = this.#target.emulates === 'sqlite3' && steps.some(needsSteps)
+    if (endsOwnTransactions(steps) && !isStepped) return this.#runInSession(parsed, params)
     let result: RunResult<object> = NO_RESULT
     for (const step of steps) result = await this.#runInSession(step, [])
     return result

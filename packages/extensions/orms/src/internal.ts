@@ -1,16 +1,19 @@
 /**
- * Changes node-sqlite3, Knex and TypeORM after they were loaded, so that they use a cluster for one
+ * Changes node-sqlite3, Knex, Sequelize and TypeORM after they were loaded, so that they use a cluster for one
  * file. It serves `quorumlite/register`, and is not a public interface.
  *
  * @module
  */
 
+import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Database } from '@quorumlite/client'
 import { parseSql } from '@quorumlite/client/internal'
 import { BetterSqlite3Handle, finishStatement } from './better-sqlite3-handle.ts'
 import { Connection, type Target, toTarget } from './connection.ts'
 import type { AdapterOptions } from './shared/run-statement.ts'
 import { type Binding, createBinding } from './sqlite3/binding.ts'
+import { ALLOW_OVERLAP } from './sqlite3/emulated-database.ts'
+import type { Sqlite3Database } from './sqlite3/types.ts'
 import { adaptDataSource } from './typeorm.ts'
 
 export { synchronousUse } from './better-sqlite3-handle.ts'
@@ -40,12 +43,27 @@ export function redirectSqlite3(addon: Binding, file: ReplicatedFile): void {
   Object.assign(addon, createBinding(findTarget, { ...addon }))
 }
 
+interface SequelizeConnections {
+  getConnection: (this: unknown, options: unknown) => Promise<Sqlite3Database>
+}
+
+/** Sequelize sends all statements outside of transactions through one connection, in no order. */
+export function redirectSequelize(manager: SequelizeConnections, file: ReplicatedFile): void {
+  const { getConnection } = manager
+  manager.getConnection = async function (options) {
+    const connection = await getConnection.call(this, options)
+    if (connection.open && file.matches(connection.filename)) connection.configure(ALLOW_OVERLAP)
+    return connection
+  }
+}
+
 interface KnexClient {
   readonly driverName: string
   readonly connectionSettings?: {
     readonly filename?: unknown
     readonly options?: { readonly readonly?: boolean; readonly safeIntegers?: boolean }
   }
+  connectionConfigProvider?(): Promise<{ readonly filename?: unknown }>
   acquireConnection: (this: KnexClient) => Promise<unknown>
   acquireRawConnection: (this: KnexClient) => Promise<object>
   _formatBindings: (bindings: unknown) => unknown[]
@@ -63,7 +81,8 @@ export function redirectKnex(client: KnexClient, file: ReplicatedFile): void {
   const { acquireConnection, acquireRawConnection, _query } = client
   // The wait for the cluster comes before the pool, whose time limits would end the application.
   client.acquireConnection = async function () {
-    if (file.matches(this.connectionSettings?.filename)) await file.open()
+    const settings = this.connectionSettings ?? (await this.connectionConfigProvider?.())
+    if (file.matches(settings?.filename)) await file.open()
     return acquireConnection.call(this)
   }
   if (client.driverName !== 'better-sqlite3') return
@@ -84,13 +103,24 @@ export function redirectKnex(client: KnexClient, file: ReplicatedFile): void {
     const connection = connections.get(handle)
     if (!connection || !(handle instanceof BetterSqlite3Handle) || !query.sql)
       return _query.call(this, handle, query)
-    const { hasSafeIntegers } = handle
-    handle.hasSafeIntegers = query.options?.safeIntegers ?? hasSafeIntegers
-    const bindings = this._formatBindings(query.bindings)
-    const statement = await finishStatement(connection, parseSql(query.sql), bindings)
-    handle.hasSafeIntegers = hasSafeIntegers
+    // The queries of a transaction may overlap, and each needs its own `hasSafeIntegers`.
+    const finishing = handle.settled.then(async () => {
+      const { hasSafeIntegers } = handle
+      handle.hasSafeIntegers = query.options?.safeIntegers ?? hasSafeIntegers
+      const bindings = this._formatBindings(query.bindings)
+      const statement = await finishStatement(connection, parseSql(query.sql), bindings)
+      handle.hasSafeIntegers = hasSafeIntegers
+      return statement
+    })
+    handle.settled = finishing.catch(() => undefined)
+    const statement = await finishing
     return _query.call(this, { prepare: () => statement }, query)
   }
+}
+
+interface QueryRunner {
+  readonly isTransactionActive: boolean
+  query(sql: string): Promise<unknown>
 }
 
 interface DataSource {
@@ -100,10 +130,11 @@ interface DataSource {
     readonly readonly?: boolean
     readonly prepareDatabase?: (connection: object) => unknown
   }
+  readonly manager: { transaction: (...args: unknown[]) => Promise<unknown> }
   readonly driver: {
     databaseConnection?: object
     connect(): Promise<void>
-    createQueryRunner(): { query(sql: string): Promise<unknown> }
+    createQueryRunner: () => QueryRunner
   }
   initialize: (this: DataSource) => Promise<unknown>
 }
@@ -127,12 +158,34 @@ export function redirectTypeorm(dataSource: DataSource, file: ReplicatedFile): v
     )
     adaptDataSource(this, handle.target)
     const runner = driver.createQueryRunner()
+    joinTransactions(this)
     driver.databaseConnection = handle
     driver.connect = async () => {
       await options.prepareDatabase?.(handle)
       await handle.settled
     }
     return initialize.call(this)
+  }
+}
+
+/**
+ * On a file, TypeORM has one connection, so all that the function of a transaction does is part of it,
+ * also through the repositories of the data source. Here such calls find it by their async context.
+ */
+function joinTransactions({ manager, driver }: DataSource): void {
+  const storage = new AsyncLocalStorage<QueryRunner>()
+  const { transaction } = manager
+  const { createQueryRunner } = driver
+  manager.transaction = (...args) => {
+    const work = args.pop() as (manager: object) => unknown
+    const inContext = (own: { queryRunner: QueryRunner }): unknown =>
+      storage.run(own.queryRunner, work, own)
+    return transaction.call(manager, ...args, inContext)
+  }
+  driver.createQueryRunner = () => {
+    const runner = storage.getStore()
+    if (!runner?.isTransactionActive) return createQueryRunner.call(driver)
+    return Object.create(runner, { release: { value: () => Promise.resolve() } }) as QueryRunner
   }
 }
 

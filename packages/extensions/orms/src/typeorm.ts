@@ -62,6 +62,7 @@ interface Driver {
 }
 
 interface QueryRunner {
+  readonly isTransactionActive: boolean
   query(sql: string, parameters?: unknown[], isStructured?: boolean): Promise<unknown>
   release(): Promise<void>
 }
@@ -77,7 +78,7 @@ function replaceConnections(driver: Driver, target: Target): void {
   class QuorumliteQueryRunner extends Base {
     /** This is no private field, because objects that `query` derives from a runner need it too. */
     quorumliteConnection = new Connection(target, settings)
-    /** The errors of ROLLBACK that `release` has yet to throw. */
+    /** The errors, mostly of ROLLBACK, that `release` has yet to throw. */
     readonly quorumliteLosses: Error[] = []
 
     /**
@@ -100,6 +101,11 @@ function replaceConnections(driver: Driver, target: Target): void {
       const released = this.quorumliteConnection
       this.quorumliteConnection = new Connection(target, settings)
       inTransaction.delete(released)
+      if (released.isInTransaction && !this.isTransactionActive && target.emulates) {
+        const message =
+          'BEGIN has no effect on later queries of the data source. Use transaction(), or one query runner'
+        this.quorumliteLosses.push(new QuorumliteError('STATEMENT_REFUSED', message))
+      }
       await released.close()
       await super.release()
       const [loss] = this.quorumliteLosses.splice(0)

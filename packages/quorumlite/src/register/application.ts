@@ -5,7 +5,7 @@ import { resolve } from 'node:path'
 import type { OpenFile, ReplicatedFile } from '@quorumlite/orms/internal'
 import { BootWatch } from './boot-watch.ts'
 import { GUIDE, pathOf, printLine, stampOf, writersOf } from './local-file.ts'
-import { NodeThread } from './node-thread.ts'
+import { endProcess, NodeThread } from './node-thread.ts'
 
 /** Set for the children of a process that has had its turn to boot. They need no turn of their own. */
 const PARENT_VARIABLE = 'QUORUMLITE_PARENT_FILE'
@@ -21,6 +21,8 @@ export class Application implements ReplicatedFile {
   #opening: Promise<OpenFile> | undefined
   #boot: BootWatch | undefined
   #hasListened = false
+  /** The last name under which the application has opened the replicated file. */
+  #knownName: unknown
   readonly #otherFiles = new Set<string>()
 
   constructor() {
@@ -38,7 +40,6 @@ export class Application implements ReplicatedFile {
     else if (!this.#otherFiles.has(path)) this.#noteOtherFile(path)
     return path === this.#replicatedPath
   }
-  #knownName: unknown
 
   open(): Promise<OpenFile> {
     return (this.#opening ??= this.#open())
@@ -76,7 +77,7 @@ export class Application implements ReplicatedFile {
     const needsTurn = !this.#hasParent
     const { database, functions } = await node.holdWhile(node.open(needsTurn))
     process.env[PARENT_VARIABLE] = this.#replicatedPath
-    if (needsTurn) this.#boot = new BootWatch(this.#hasListened, () => node.endTurn())
+    if (needsTurn) this.#boot = new BootWatch(database, this.#hasListened, () => node.endTurn())
     return {
       database,
       functions,
@@ -134,11 +135,16 @@ function readSettings(): string {
       'QUORUMLITE_PEERS is missing. List all instances in it, or set QUORUMLITE_BOOTSTRAP=1 for a single one',
     )
   // The application may change its directory, or start children in another one.
-  for (const name of ['QUORUMLITE_FILE', 'QUORUMLITE_DATA']) env[name] = resolve(env[name]!)
+  env['QUORUMLITE_FILE'] = path
+  for (const name of ['DATA', 'SECRET_FILE', 'FUNCTIONS', 'LOCAL_FILES'].map(
+    (it) => `QUORUMLITE_${it}`,
+  ))
+    if (env[name])
+      env[name] = env[name].replaceAll(/[^,]+/g, (it) => (/^file:/.test(it) ? it : resolve(it)))
   return path
 }
 
 function fail(message: string): never {
   printLine(`${message}. See ${GUIDE}`)
-  process.exit(1)
+  return endProcess()
 }

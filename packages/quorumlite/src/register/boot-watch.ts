@@ -2,6 +2,7 @@
 // Applications do not say so: some listen before they migrate, and a queue worker never listens.
 
 import { performance } from 'node:perf_hooks'
+import type { Database } from '@quorumlite/client'
 import type { ParsedSql } from '@quorumlite/client/internal'
 import type { Connection } from '@quorumlite/orms/internal'
 import { mayWrite } from '../vendor/orms.ts'
@@ -17,20 +18,24 @@ const NOT_LISTENING = { quietMs: 10_000, steadyMs: 60_000 }
 const BUSY_RATIO = 0.5
 /** A transaction or statement is long from this many ticks on. */
 const LONG_TICKS = 4
-const CHANGES_SCHEMA = /(^|;)\s*(create|alter|drop)\s/i
+/** After five minutes, a series of long transactions is taken for the application's usual work. */
+const PATIENT_TICKS = 1_200
 
 export class BootWatch {
+  readonly #database: Database
   readonly #onEnd: () => void
+  #schemaVersion: unknown
   #timer: NodeJS.Timeout | undefined = setInterval(() => this.#tick(), TICK_MS).unref()
   #limits: typeof LISTENING
   #ticks = 0
   #quietMs = 0
   #steadyMs = 0
   #utilization = performance.eventLoopUtilization()
-  /** The tick at which each pending statement or open transaction has begun. */
+  /** The tick at which each pending write or open transaction has begun. */
   readonly #running = new Map<Connection | Promise<unknown>, number>()
 
-  constructor(hasListened: boolean, onEnd: () => void) {
+  constructor(database: Database, hasListened: boolean, onEnd: () => void) {
+    this.#database = database
     this.#limits = hasListened ? LISTENING : NOT_LISTENING
     this.#onEnd = onEnd
   }
@@ -49,11 +54,10 @@ export class BootWatch {
     const onSettled = (): void => {
       this.#running.delete(outcome)
       if (parsed && mayWrite(parsed)) this.#quietMs = 0
-      if (parsed && CHANGES_SCHEMA.test(parsed.sql)) this.#steadyMs = 0
       if (!connection?.isInTransaction) this.#running.delete(connection!)
       else if (!this.#running.has(connection)) this.#running.set(connection, this.#ticks)
     }
-    this.#running.set(outcome, this.#ticks)
+    if (parsed?.kind !== 'read') this.#running.set(outcome, this.#ticks)
     outcome.then(onSettled, onSettled)
   }
 
@@ -72,11 +76,21 @@ export class BootWatch {
     this.#utilization = performance.eventLoopUtilization()
     this.#quietMs = utilization > BUSY_RATIO ? 0 : this.#quietMs + TICK_MS
     this.#steadyMs += TICK_MS
-    for (const [work, since] of this.#running) {
-      const hasEnded = !(work instanceof Promise) && !work.isInTransaction
-      if (!hasEnded && this.#ticks - since >= LONG_TICKS) this.#quietMs = this.#steadyMs = 0
-    }
+    void this.#readSchemaVersion().catch(() => undefined)
+    const hasLongWork = [...this.#running].some(
+      ([work, since]) =>
+        this.#ticks - since >= LONG_TICKS && (work instanceof Promise || work.isInTransaction),
+    )
+    if (hasLongWork && this.#ticks < PATIENT_TICKS) this.#quietMs = this.#steadyMs = 0
     const { quietMs, steadyMs } = this.#limits
-    if (this.#quietMs >= quietMs || this.#steadyMs >= steadyMs) this.end()
+    if (!hasLongWork && (this.#quietMs >= quietMs || this.#steadyMs >= steadyMs)) this.end()
+  }
+
+  /** This also notices the migrations of a child process. */
+  async #readSchemaVersion(): Promise<void> {
+    const [row] = await this.#database.query('pragma schema_version')
+    if (row!['schema_version'] !== (this.#schemaVersion ?? row!['schema_version']))
+      this.#quietMs = this.#steadyMs = 0
+    this.#schemaVersion = row!['schema_version']
   }
 }

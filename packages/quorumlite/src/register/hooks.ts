@@ -3,12 +3,20 @@
 
 import Module, { syncBuiltinESMExports } from 'node:module'
 import { Server } from 'node:net'
-import { redirectKnex, redirectSqlite3, redirectTypeorm, synchronousUse } from '../vendor/orms.ts'
+import {
+  redirectKnex,
+  redirectSequelize,
+  redirectSqlite3,
+  redirectTypeorm,
+  synchronousUse,
+} from '../vendor/orms.ts'
 import type { Application } from './application.ts'
 
 type Exports = Record<string, { prototype: never }>
 
 const KNEX_CLIENT = /knex[\\/]lib[\\/]dialects[\\/](better-)?sqlite3[\\/]index\.js$/
+const SEQUELIZE_CONNECTIONS =
+  /sequelize[\\/]lib[\\/]dialects[\\/]sqlite[\\/]connection-manager\.js$/
 const TYPEORM_DATA_SOURCE = /typeorm[\\/](dist[\\/])?data-source[\\/]DataSource\.js$/
 
 export function installHooks(application: Application): void {
@@ -19,10 +27,12 @@ export function installHooks(application: Application): void {
     if ('OPEN_READONLY' in exports) redirectSqlite3(exports as never, application)
     else refuseSynchronous(exports, 'Database', 'better-sqlite3', application)
   })
-  // Both tools are CommonJS, also when an ES module imports them.
+  // These tools are CommonJS, also when an ES module imports them.
   after(Module.prototype, 'load', (module) => {
     const { filename, exports } = module as { filename: string; exports: Exports }
     if (KNEX_CLIENT.test(filename)) redirectKnex(exports['prototype'] as never, application)
+    if (SEQUELIZE_CONNECTIONS.test(filename))
+      redirectSequelize(exports['prototype'] as never, application)
     if (TYPEORM_DATA_SOURCE.test(filename))
       redirectTypeorm(exports['DataSource']!.prototype, application)
   })

@@ -54,7 +54,7 @@ export class NodeThread {
     this.#worker.on('error', (error: Error) => printLine(error.stack ?? error.message))
     this.#worker.on('exit', () => {
       Atomics.store(this.#hasEnded, 0, 1)
-      process.exit(1)
+      endProcess()
     })
     this.#worker.unref()
     process.on('exit', () => this.#stop())
@@ -111,7 +111,7 @@ export class NodeThread {
     if (message.kind === 'opened') this.#opened.resolve(message)
     else if (message.kind === 'health') this.#health = message.health
     else if (message.kind === 'access') this.#attaching = this.#attach(message.key)
-    else process.exit(1)
+    else endProcess()
   }
 
   async #attach(key: LocalAccessKey): Promise<void> {
@@ -149,6 +149,12 @@ export class NodeThread {
     Atomics.wait(this.#hasEnded, 0, 0, STOP_MS)
     if (Atomics.load(this.#hasEnded, 0) > 1) process.exitCode ||= 1
   }
+}
+
+/** In a worker thread of the application, `process.exit` would end only that thread. */
+export function endProcess(): never {
+  if (!isMainThread) process.kill(process.pid, 'SIGTERM')
+  process.exit(1)
 }
 
 /**

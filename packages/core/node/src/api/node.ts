@@ -1,9 +1,8 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { Connection } from '@quorumlite/sqlite'
-import type { BudgetedRows, ConnectionOwner } from '@quorumlite/sql'
+import type { BudgetedRows, ConnectionOwner, FunctionModule } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import type { LocalTransactions, Member, NodeMetrics, Statement, Role } from '@quorumlite/wire'
-import type { LocalAccessKey } from '../host/local-access.ts'
 import type { NodeEvent } from './events.ts'
 import type { StopOptions } from './stop-options.ts'
 
@@ -179,6 +178,19 @@ export interface LocalAccess {
   readonly databases: LocalDatabases
   /** For the queries of the driver. */
   readonly reader: LocalReader
+}
+
+/** What a thread needs to read the memory of a node. It can be posted, with its ports transferred. */
+export interface LocalAccessKey {
+  /** Leads to the SQL worker. */
+  readonly port: MessagePort
+  /** Takes the counts of queries. Undefined if the node has no metrics. */
+  readonly tallyPort?: MessagePort | undefined
+  readonly timelineMemory: SharedArrayBuffer
+  readonly publicationsMemory: SharedArrayBuffer
+  readonly leaseMemory: SharedArrayBuffer
+  readonly connectionMemoryBytes: number
+  readonly functions: FunctionModule | undefined
 }
 
 /** Answers short queries, and runs short transactions, in the calling thread. */

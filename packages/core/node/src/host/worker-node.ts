@@ -4,7 +4,13 @@ import { createThreadPort, onAbort, startWorker, systemClock } from '@quorumlite
 import { Publications, startSqlWorker } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import { errorToFailure, QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
-import type { LocalAccess, LocalDatabasesOptions, Node, NodeInfo } from '../api/node.ts'
+import type {
+  LocalAccess,
+  LocalAccessKey,
+  LocalDatabasesOptions,
+  Node,
+  NodeInfo,
+} from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import {
   resolveStopOptions,
@@ -18,7 +24,7 @@ import { QueryTally } from './query-tally.ts'
 import { SharedTimeline } from './shared-timeline.ts'
 import { installationFault } from './installed-files.ts'
 import { restrictionFault } from './process-restrictions.ts'
-import { type LocalAccessKey, openLocalAccess } from './local-access.ts'
+import { openLocalAccess } from './local-access.ts'
 import type { HostCommand, HostReport, ReplicaWorkerData } from './replica-worker.ts'
 import { openPortChannel } from './thread-channel.ts'
 import { ThreadHeartbeat } from './thread-heartbeat.ts'

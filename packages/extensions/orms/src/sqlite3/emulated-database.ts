@@ -12,6 +12,9 @@ import { type Bound, toBound, toPositional } from './parameters.ts'
 
 export type Callback = (this: unknown, error: Error | null, result?: unknown) => void
 
+/** An option of `configure` for an open connection: see `Target.allowsOverlap`. */
+export const ALLOW_OVERLAP = 'quorumlite:overlap'
+
 const SQLITE_ERROR = 1
 const SQLITE_BUSY = 5
 const SQLITE_MISUSE = 21
@@ -22,7 +25,10 @@ export class EmulatedDatabase {
   statementCount = 0
   #state: 'opening' | 'open' | 'closing' | 'closed' = 'opening'
   readonly #connection: Promise<Connection>
-  #runsFirstOnly = false
+  /** Settles when the last callback is scheduled. Callbacks run in the order of their calls. */
+  #delivered: Promise<unknown>
+  /** A copy for this connection. Undefined until it is open. */
+  #target: Target | undefined
   #lastID: number | bigint = 0
   #pendingCount = 0
   readonly #idleCallbacks: (() => void)[] = []
@@ -32,8 +38,8 @@ export class EmulatedDatabase {
   constructor(owner: EventEmitter, target: Promise<Target>, onOpen: Callback | undefined) {
     this.owner = owner
     this.#connection = target.then((it) => {
-      this.#runsFirstOnly = it.emulates !== undefined
-      return new Connection(it)
+      this.#target = { ...it }
+      return new Connection(this.#target)
     })
     Object.defineProperty(owner, 'open', { get: () => this.#state === 'open' })
     owner.on('newListener', (event) => {
@@ -47,7 +53,7 @@ export class EmulatedDatabase {
       onOpen?.call(owner, null)
       owner.emit('open')
     }
-    this.#connection.then(
+    this.#delivered = this.#connection.then(
       () => process.nextTick(opened),
       (cause: Error) => process.nextTick(() => this.#fail(toSqlite3Error(cause), onOpen)),
     )
@@ -74,7 +80,8 @@ export class EmulatedDatabase {
 
   /** node-sqlite3 calls this when the listeners of `trace` and `profile` change. */
   configure(option: string, value: unknown): object {
-    if (value === false) this.#mutedEvents.add(option)
+    if (option === ALLOW_OVERLAP) Object.assign(this.#target!, { allowsOverlap: true })
+    else if (value === false) this.#mutedEvents.add(option)
     else this.#mutedEvents.delete(option)
     return this.owner
   }
@@ -122,7 +129,7 @@ export class EmulatedDatabase {
   /** The result has the rowid of the connection's last insert, also if this statement made none. */
   run(parsed: ParsedSql, bound: Bound, isPrepared = false): Promise<RunResult<object>> {
     return this.#use(async (connection) => {
-      const isCut = isPrepared && this.#runsFirstOnly && parsed.kind === 'script'
+      const isCut = isPrepared && this.#target!.emulates && parsed.kind === 'script'
       const statement = isCut ? parseScript(parsed.sql)[0]! : parsed
       const { sql, kind } = statement
       const params: SqlParameters = kind === 'script' && !isPrepared ? [] : toPositional(sql, bound)
@@ -156,9 +163,13 @@ export class EmulatedDatabase {
             this.#idleCallbacks.shift()!()
         }
       })
-    outcome.then(
-      (result) => deliver(() => onResult(result)),
-      (cause: Error) => deliver(() => onError(toSqlite3Error(cause))),
+    const earlier = this.#target?.allowsOverlap ? undefined : this.#delivered
+    this.#delivered = Promise.allSettled([outcome, earlier]).then(([settled]) =>
+      deliver(() =>
+        settled.status === 'fulfilled'
+          ? onResult(settled.value)
+          : onError(toSqlite3Error(settled.reason as Error)),
+      ),
     )
   }
 
@@ -197,8 +208,6 @@ export class EmulatedStatement {
   #bound: Bound = []
   /** The rows that `get` has not returned yet. */
   #cursor: Promise<Iterator<object>> | undefined
-  /** Settles when the last call has its outcome. */
-  #last: Promise<unknown> = Promise.resolve()
   #isFinalized = false
   /** After an error of compilation, the other calls get no callback. */
   #isDropped = false
@@ -228,7 +237,7 @@ export class EmulatedStatement {
 
   get(...args: unknown[]): object {
     const callback = takeCallback(args)
-    if (args.length > 0 || !this.#cursor)
+    if (!this.#cursor || !isEmpty(toBound(args)))
       this.#cursor = this.#execute(args).then(({ rows }) => rows.values())
     const cursor = this.#cursor
     // After an error, the next call runs the statement again.
@@ -262,7 +271,8 @@ export class EmulatedStatement {
 
   reset(callback?: Callback): object {
     this.#cursor = undefined
-    if (callback) this.#callBack(this.#last, undefined, () => callback.call(this.#owner, null))
+    if (callback)
+      this.#callBack(Promise.resolve(), undefined, () => callback.call(this.#owner, null))
     return this.#owner
   }
 
@@ -274,7 +284,8 @@ export class EmulatedStatement {
   }
 
   #bind(args: readonly unknown[]): void {
-    if (args.length > 0) this.#bound = toBound(args)
+    const bound = toBound(args)
+    if (!isEmpty(bound)) this.#bound = bound
     this.#cursor = undefined
   }
 
@@ -294,15 +305,12 @@ export class EmulatedStatement {
     return this.#database.run(this.#parsed, this.#bound, true)
   }
 
-  /** Calls back after the earlier calls of this statement. */
   #callBack<T>(outcome: Promise<T>, onError: Callback | undefined, onResult: (result: T) => void) {
-    const inOrder = Promise.allSettled([this.#last, outcome]).then(() => outcome)
     this.#database.callBack(
-      inOrder,
+      outcome,
       (result) => this.#isDropped || onResult(result),
       (error) => this.#isDropped || this.#fail(error, onError),
     )
-    this.#last = inOrder.catch(() => undefined)
     return this.#owner
   }
 
@@ -311,6 +319,10 @@ export class EmulatedStatement {
     else if (this.#owner.listenerCount('error') > 0) this.#owner.emit('error', error)
     else this.#database.owner.emit('error', error)
   }
+}
+
+function isEmpty(bound: Bound): boolean {
+  return bound.keys().next().done === true
 }
 
 /** Removes the last argument if it is a function, and returns it. */

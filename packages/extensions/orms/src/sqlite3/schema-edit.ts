@@ -53,7 +53,7 @@ export async function editSchema(
 async function replaceTable(query: Query, name: string, definition: string): Promise<void> {
   const table = quoteName(name)
   const dependents = await query<{ sql: string }>(
-    "SELECT sql FROM main.sqlite_schema WHERE tbl_name = ? AND type != 'table' AND sql NOT NULL",
+    "SELECT sql FROM main.sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND type != 'table' AND sql NOT NULL",
     [name],
   )
   // With these settings, other tables, views and triggers keep referring to the name.
