@@ -75,7 +75,7 @@ async function call(i, method, path, body) {
   const response = await fetch(`http://${sites[i]}${path}`, {
     method,
     headers,
-    body: JSON.stringify(body),
+    ...(body && { body: JSON.stringify(body) }),
   })
   const { data, errors } = await response.json()
   assert(response.ok, errors?.[0].message)

@@ -33,8 +33,9 @@ function start(cwd: string, variables: Record<string, string>, ...args: string[]
     Promise.race([once(child, 'message').then(([it]) => it as unknown), ended])
   const ready = receive()
   const run = (sql: string): Promise<unknown> => (child.send(sql), receive())
-  const printed = (text: string) =>
-    expect.poll(() => output, { timeout: 60_000, interval: 1 }).toContain(text)
+  const printed = async (text: string) => {
+    await expect.poll(() => output, { timeout: 60_000, interval: 1 }).toContain(text)
+  }
   return { child, ready, run, ended, printed }
 }
 

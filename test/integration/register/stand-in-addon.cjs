@@ -3,7 +3,7 @@
 
 const { EventEmitter } = require('node:events')
 
-const { dlopen } = process
+const dlopen = process.dlopen.bind(process)
 process.dlopen = (module, file, ...rest) => {
   if (file !== 'stand-in.node') return dlopen(module, file, ...rest)
   module.exports = {

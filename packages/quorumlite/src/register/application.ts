@@ -140,7 +140,7 @@ function readSettings(): string {
     (it) => `QUORUMLITE_${it}`,
   ))
     if (env[name])
-      env[name] = env[name].replaceAll(/[^,]+/g, (it) => (/^file:/.test(it) ? it : resolve(it)))
+      env[name] = env[name].replaceAll(/[^,]+/g, (it) => (it.startsWith('file:') ? it : resolve(it)))
   return path
 }
 
