@@ -176,12 +176,11 @@ function joinTransactions({ manager, driver }: DataSource): void {
   const storage = new AsyncLocalStorage<QueryRunner>()
   const { transaction } = manager
   const { createQueryRunner } = driver
-  manager.transaction = (...args) => {
-    const work = args.pop() as (manager: object) => unknown
-    const inContext = (own: { queryRunner: QueryRunner }): unknown =>
-      storage.run(own.queryRunner, work, own)
-    return transaction.call(manager, ...args, inContext)
-  }
+  const inContext = (work: unknown): unknown =>
+    typeof work === 'function'
+      ? (own: { queryRunner: QueryRunner }): unknown => storage.run(own.queryRunner, () => work(own))
+      : work
+  manager.transaction = (...args) => transaction.apply(manager, args.map(inContext))
   driver.createQueryRunner = () => {
     const runner = storage.getStore()
     if (!runner?.isTransactionActive) return createQueryRunner.call(driver)
