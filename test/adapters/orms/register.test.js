@@ -66,6 +66,20 @@ await test('Knex on better-sqlite3 has its pragmas, its regexp and the functions
   assertReplicated(run('app.mjs', withKnex('better-sqlite3', SET_UP), FUNCTIONS), '[ 4, 4 ]')
 })
 
+for (const client of ['sqlite3', 'better-sqlite3']) {
+  await test(`commit() of Knex on ${client} throws if the transaction was not committed`, () => {
+    const source = `import createKnex from 'knex'
+      const knex = createKnex({ client: '${client}', connection: { filename: 'app.db' }, useNullAsDefault: true })
+      await knex.raw('pragma foreign_keys = on')
+      await knex.raw('create table if not exists t (id primary key, parent references t deferrable initially deferred)')
+      const tx = await knex.transaction()
+      await tx('t').insert({ id: 1, parent: 2 })
+      console.log(await tx.commit().then(() => 'committed', () => 'failed'))
+      await knex.destroy()`
+    assertReplicated(run('app.mjs', source), 'failed')
+  })
+}
+
 await test('a function that the nodes lack is refused with the way out', () => {
   const { status, stderr } = run('app.mjs', withKnex('better-sqlite3', SET_UP))
   assert.equal(status, 1)
@@ -117,5 +131,15 @@ await test('an application that uses another file than the replicated one is end
   const source = `new (require('sqlite3').Database)('data.db'); setTimeout(() => {}, 60_000)`
   const { status, stderr } = run('app.cjs', source)
   assert.equal(status, 1)
+  assert.match(stderr, /uses .*data\.db, and has not opened .*app\.db/)
+})
+
+await test('a server is ended before it can write to another file than the replicated one', () => {
+  const source = `require('node:http').createServer().listen(0, '127.0.0.1', () => {
+    new (require('better-sqlite3'))('data.db').exec('create table t (v)')
+    console.log('written')
+  })`
+  const { status, stdout, stderr, has } = run('app.cjs', source)
+  assert.deepEqual([status, stdout, has('data.db')], [1, '', false])
   assert.match(stderr, /uses .*data\.db, and has not opened .*app\.db/)
 })

@@ -66,6 +66,22 @@ for (const [tool, transaction] of Object.entries(TRANSACTIONS)) {
   })
 }
 
+await test('commit() of Knex throws if the transaction was not committed', async () => {
+  const [db] = await createDatabase('failed-commit')
+  await db.execute(
+    'create table parent (id primary key); create table child (parent references parent deferrable initially deferred)',
+  )
+  const knex = createKnex(knexOptions(createKnex, db))
+  const tx = await knex.transaction()
+  await tx('child').insert({ parent: 1 })
+  await assert.rejects(tx.commit(), /FOREIGN KEY/)
+  await assert.rejects(
+    knex.transaction((it) => it('child').insert({ parent: 1 })),
+    /FOREIGN KEY/,
+  )
+  await knex.destroy()
+})
+
 await test('sequelize: rebuilds without inMigration lose no row, also in two processes at once', async () => {
   const databases = await createDatabase('altered')
   const [writer, ...others] = databases.map(openSequelize)

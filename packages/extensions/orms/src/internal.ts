@@ -10,6 +10,7 @@ import type { Database } from '@quorumlite/client'
 import { parseSql } from '@quorumlite/client/internal'
 import { BetterSqlite3Handle, finishStatement } from './better-sqlite3-handle.ts'
 import { Connection, type Target, toTarget } from './connection.ts'
+import { type KnexTransactions, reportFailedCommits } from './knex.ts'
 import type { AdapterOptions } from './shared/run-statement.ts'
 import { type Binding, createBinding } from './sqlite3/binding.ts'
 import { ALLOW_OVERLAP } from './sqlite3/emulated-database.ts'
@@ -57,7 +58,7 @@ export function redirectSequelize(manager: SequelizeConnections, file: Replicate
   }
 }
 
-interface KnexClient {
+interface KnexClient extends KnexTransactions<KnexClient> {
   readonly driverName: string
   readonly connectionSettings?: {
     readonly filename?: unknown
@@ -85,7 +86,9 @@ export function redirectKnex(client: KnexClient, file: ReplicatedFile): void {
     if (file.matches(settings?.filename)) await file.open()
     return acquireConnection.call(this)
   }
-  if (client.driverName !== 'better-sqlite3') return
+  if (client.driverName !== 'better-sqlite3')
+    return reportFailedCommits(client, (it) => file.matches(it.connectionSettings?.filename))
+  // This client inherits its transactions from that for sqlite3.
   const connections = new WeakMap<object, Connection>()
   client.acquireRawConnection = async function () {
     const { filename, options = {} } = this.connectionSettings ?? {}
@@ -178,7 +181,8 @@ function joinTransactions({ manager, driver }: DataSource): void {
   const { createQueryRunner } = driver
   const inContext = (work: unknown): unknown =>
     typeof work === 'function'
-      ? (own: { queryRunner: QueryRunner }): unknown => storage.run(own.queryRunner, () => work(own))
+      ? (own: { queryRunner: QueryRunner }): unknown =>
+          storage.run(own.queryRunner, () => work(own))
       : work
   manager.transaction = (...args) => transaction.apply(manager, args.map(inContext))
   driver.createQueryRunner = () => {

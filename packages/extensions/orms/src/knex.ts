@@ -38,10 +38,50 @@ export function knexOptions(
       return sqlite3
     }
   }
+  reportFailedCommits(QuorumliteClient.prototype as never, () => true)
   return {
     client: QuorumliteClient as never,
     connection: { filename: 'quorumlite' },
     pool: { min: 0, max: CONNECTIONS_MAX },
     useNullAsDefault: true,
+  }
+}
+
+export interface KnexTransactions<Client> {
+  transaction: (this: Client, ...args: unknown[]) => KnexTransaction
+}
+
+interface KnexTransaction {
+  commit: (this: KnexTransaction, ...args: unknown[]) => Promise<unknown>
+  _rejecter: (error: unknown) => void
+}
+
+/**
+ * Makes `await trx.commit()` throw if the COMMIT has failed. Knex reports that only through
+ * `trx.executionPromise`, which few programs read, so they would acknowledge a write that is lost.
+ */
+export function reportFailedCommits<Client>(
+  prototype: KnexTransactions<Client>,
+  applies: (client: Client) => boolean,
+): void {
+  const { transaction } = prototype
+  prototype.transaction = function (...args) {
+    const tx = transaction.apply(this, args)
+    const { commit } = tx
+    tx.commit = (...commitArgs) => {
+      if (!applies(this)) return commit.apply(tx, commitArgs)
+      const outcome = new Promise((resolve, reject) => {
+        const { _rejecter } = tx
+        tx._rejecter = (error) => {
+          reject(error)
+          _rejecter(error)
+        }
+        commit.apply(tx, commitArgs).then(resolve, reject)
+      })
+      // A program that does not await its commit must not end with an unhandled rejection.
+      outcome.catch(() => undefined)
+      return outcome
+    }
+    return tx
   }
 }

@@ -24,6 +24,8 @@ export class Application implements ReplicatedFile {
   /** The last name under which the application has opened the replicated file. */
   #knownName: unknown
   readonly #otherFiles = new Set<string>()
+  /** The first other file that the application has opened, and that its operator has not named. */
+  #unexpectedFile: string | undefined
 
   constructor() {
     // Without the variable, the settings are read when they are needed, because many applications
@@ -49,6 +51,7 @@ export class Application implements ReplicatedFile {
   onListening(address: AddressInfo | string | null): void {
     this.#hasListened = true
     this.#boot?.onListening()
+    this.#requireReplicatedFile()
     if (typeof address === 'string' || this.#node) return
     this.#start()
     this.#unlessOpenedSoon((path) =>
@@ -96,10 +99,16 @@ export class Application implements ReplicatedFile {
     printLine(
       `${other} is a local file, and is NOT replicated. QUORUMLITE_FILE is ${this.#replicatedPath}`,
     )
-    this.#unlessOpenedSoon((path) =>
-      fail(
-        `the application uses ${other}, and has not opened ${path}. Correct QUORUMLITE_FILE. If both are right, name the local file in QUORUMLITE_LOCAL_FILES`,
-      ),
+    this.#unexpectedFile ??= other
+    // A server would acknowledge writes to that file, so it gets no time to open the replicated one.
+    if (this.#hasListened) this.#requireReplicatedFile()
+    else this.#unlessOpenedSoon(() => this.#requireReplicatedFile())
+  }
+
+  #requireReplicatedFile(): void {
+    if (this.#unexpectedFile === undefined || this.#opening || this.#hasParent) return
+    fail(
+      `the application uses ${this.#unexpectedFile}, and has not opened ${this.#replicatedPath}. Correct QUORUMLITE_FILE. If both are right, name the local file in QUORUMLITE_LOCAL_FILES`,
     )
   }
 
@@ -140,7 +149,9 @@ function readSettings(): string {
     (it) => `QUORUMLITE_${it}`,
   ))
     if (env[name])
-      env[name] = env[name].replaceAll(/[^,]+/g, (it) => (it.startsWith('file:') ? it : resolve(it)))
+      env[name] = env[name].replaceAll(/[^,]+/g, (it) =>
+        it.startsWith('file:') ? it : resolve(it),
+      )
   return path
 }
 

@@ -9,7 +9,7 @@ import {
   resolveStopOptions,
 } from '@quorumlite/node'
 import { openPortChannel } from '@quorumlite/node/thread-channel'
-import { sleep, systemClock, whenAborted, withResolvers } from '@quorumlite/runtime'
+import { settlesWithin, sleep, systemClock, whenAborted, withResolvers } from '@quorumlite/runtime'
 import { type Channel, CLIENT_PROTOCOL, createIdentity } from '@quorumlite/transport'
 import { errorToFailure, type LogPosition, QuorumliteError } from '@quorumlite/wire'
 import { optionsOfEnvironment } from '../cli/commands/node/start.ts'
@@ -29,6 +29,8 @@ import type {
 
 /** The application has one database, so a long statement in a transaction delays no other. */
 const STATEMENT_TIME_LIMIT_MS = 30_000
+/** A server that opens its file only for a request says after this time that it has none. */
+const OPENING_MS = 15_000
 const HEALTH_POLL_MS = 100
 /** After a takeover has failed, the node stays for this long, so that the others can read the reason too. */
 const LINGER_MS = 2_000
@@ -80,6 +82,8 @@ async function run(): Promise<void> {
   const serve = async (): Promise<void> => {
     void reportHealth(node)
     const coordination = new Coordination(ql, report, signal)
+    // QUORUMLITE_FILE may be misspelled. The others must not begin without the data of this instance.
+    if (!local.hash) await settlesWithin(systemClock, OPENING_MS, requested.promise, signal)
     await takeOver(local, coordination).catch(async (cause: unknown) => {
       await sleep(systemClock, LINGER_MS, signal)
       throw cause
