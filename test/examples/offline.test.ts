@@ -1,12 +1,13 @@
-// The story of examples/offline in Chromium. With QUORUMLITE_PICTURES=docs, it takes docs/offline.png anew.
+// The story of examples/offline in Chromium, and behind nginx in Firefox too. With QUORUMLITE_PICTURES=docs, it takes docs/offline.png anew.
 
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import type { Browser } from 'playwright-core'
+import { type Browser, firefox } from 'playwright-core'
+import { freeAddresses } from 'quorumlite'
 import { afterAll, expect, test } from 'vitest'
 import { ROOT } from '../architecture/sources.ts'
 import { CHROMIUM, ConsoleTab, launchChromium } from '../browser/console-tab.ts'
@@ -65,6 +66,66 @@ test.runIf(CHROMIUM)('two windows book one seat offline, and one is told why not
   expect(await bob.page.getByRole('alert').count()).toBe(0)
 })
 
+const FIREFOX = spawnSync('sh', ['-c', 'command -v firefox-esr'], {
+  encoding: 'utf8',
+}).stdout.trim()
+const NGINX_CONFIG = '/etc/nginx/nginx.conf'
+
+test.runIf(CHROMIUM && FIREFOX && existsSync(NGINX_CONFIG)).for([
+  ['its default settings', ''],
+  ['buffering that the handler cannot turn off', 'proxy_ignore_headers X-Accel-Buffering;'],
+])('Chromium and Firefox sync behind nginx with %s', async ([, setting]) => {
+  await using service = await startService()
+  await using proxy = await startNginx(service.url, setting!)
+  await using first = await launchChromium()
+  await using second = await firefox.launch({ channel: 'moz-firefox', executablePath: FIREFOX })
+  const [ann, bob] = [await first.newPage(), await second.newPage()]
+  await ann.goto(`${proxy.url}/?user=Ann`)
+  await bob.goto(`${proxy.url}/?user=Bob`)
+  const seat = (page: typeof ann, name: string) => page.getByRole('button', { name })
+  await bob.getByText('100 credits').waitFor()
+  await bob.getByRole('switch').check()
+  await seat(bob, 'B4, free').click()
+  await seat(bob, 'B5, free').click()
+  await bob.getByText('Offline, 2 changes waiting').waitFor()
+  await bob.reload()
+  await seat(ann, 'B4, free').click()
+  await seat(ann, 'B4, yours').waitFor()
+  await bob.getByRole('switch').uncheck()
+  await bob.getByText('Ann booked it first.').waitFor()
+  await seat(ann, 'B5, taken by Bob').waitFor()
+  await seat(ann, 'B4, yours').click()
+  await seat(bob, 'B4, free').waitFor()
+  for (const page of [ann, bob]) await page.getByText('Online, all saved').waitFor()
+})
+
+/** Runs nginx with the configuration of Debian, except for its paths and its sites. */
+async function startNginx(
+  upstream: string,
+  setting: string,
+): Promise<{ url: string } & AsyncDisposable> {
+  const [address] = await freeAddresses(1)
+  const prefix = mkdtempSync(join(directory, 'nginx-'))
+  for (const it of [directory, prefix]) chmodSync(it, 0o755)
+  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+    (it) => `${it}_temp_path ${prefix}/${it};`,
+  )
+  const site = `server { listen ${address}; location / { proxy_pass ${upstream}; ${setting} } }`
+  const config = readFileSync(NGINX_CONFIG, 'utf8')
+    .replaceAll(/\/run|\/var\/log\/nginx/g, prefix)
+    .replace(/include \S+modules-enabled.*/, '')
+    .replace(/include \S+sites-enabled.*/, paths.join('') + site)
+  writeFileSync(join(prefix, 'nginx.conf'), config)
+  const args = ['-e', 'stderr', '-c', join(prefix, 'nginx.conf'), '-g', 'daemon off;']
+  const child = spawn('/usr/sbin/nginx', args, { stdio: 'inherit' })
+  const url = `http://${address}`
+  await expect.poll(() => fetch(url).then(({ status }) => status)).toBe(200)
+  return {
+    url,
+    [Symbol.asyncDispose]: async () => void (child.kill() && (await once(child, 'exit'))),
+  }
+}
+
 function seeSeat(tab: ConsoleTab, name: string): Promise<void> {
   return tab.page.getByRole('button', { name }).waitFor()
 }
@@ -92,7 +153,12 @@ interface Service extends AsyncDisposable {
 async function startService(): Promise<Service> {
   const child = spawn('npm', ['start', '--silent'], {
     cwd: join(ROOT, 'examples/offline'),
-    env: { ...process.env, NODE_ENV: 'production', DATA_DIR: directory, PORT: '0' },
+    env: {
+      ...process.env,
+      NODE_ENV: 'production',
+      DATA_DIR: mkdtempSync(join(directory, 'data-')),
+      PORT: '0',
+    },
     stdio: ['ignore', 'pipe', 'inherit'],
     detached: true,
   })

@@ -3,6 +3,7 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { clusterOf } from '@quorumlite/cluster'
+import { memory, openSynced } from '@quorumlite/sync/node'
 import { MIB } from '../cluster/large-database.ts'
 import { peakResidentBytes, resetPeakResidentBytes } from '../cluster/process-usage.ts'
 import { runForked } from '../load/load.ts'
@@ -10,6 +11,8 @@ import type { Result, SuiteOptions } from '../suite.ts'
 import { runBystander, runCalls } from './bystander.ts'
 import { Service } from './service.ts'
 import type { ServiceAttackSettings } from './service-attack-process.ts'
+import { SYNC_ATTACKS, type SyncAttack } from './sync-attacks.ts'
+import { mutations } from './sync-mutations.ts'
 
 const ATTACK_PROCESS = fileURLToPath(new URL('service-attack-process.js', import.meta.url))
 const BARS = {
@@ -21,11 +24,13 @@ const BARS = {
   grownMiB: 300,
   ended: 0,
 }
+/** The handler shares the service's thread, and a first sync may have to wait for its turn. */
+const SYNC_BARS = { ...BARS, httpGapMs: Infinity, pauseMs: 200 }
 const WARM_UP_MS = 1000
 /** The honest clients continue for this time after an attack, whose connections all close at once. */
 const AFTERMATH_MS = 1000
 
-/** Runs an attack on a new service, beside an honest client on the driver and one over HTTP. */
+/** Runs an attack on a new service, beside an honest client on the driver and one over HTTP or a device. */
 export async function measureService(
   name: string,
   attack: ServiceAttackSettings['attack'],
@@ -37,10 +42,15 @@ export async function measureService(
   const { cluster, client, ready, pid } = service
   const { honest, ...tokens } = await service.createTokens()
   const agent = new Agent({ keepAlive: true })
+  const syncAttack = SYNC_ATTACKS.find((it) => it.name === attack)
+  const cursor = syncAttack && (await prepareSync(service, syncAttack))
   const runHonest = (signal: AbortSignal) =>
     Promise.all([
       runBystander(client, signal),
-      runCalls(() => writeAndRead(ready.url, honest, agent), signal),
+      runCalls(
+        () => (syncAttack ? useNewDevice(ready.syncUrl) : writeAndRead(ready.url, honest, agent)),
+        signal,
+      ),
     ])
   await runHonest(AbortSignal.timeout(WARM_UP_MS))
   const { term } = await clusterOf(client).status()
@@ -52,8 +62,9 @@ export async function measureService(
     addresses,
     secretFile: cluster.secretFile,
     seconds,
-    url: ready.url,
+    url: syncAttack ? ready.syncUrl : ready.url,
     tokens,
+    cursor,
     attack,
   }
   const stop = new AbortController()
@@ -78,12 +89,42 @@ export async function measureService(
     grownMiB: (peakResidentBytes(pid) - bytesBefore) / MIB,
     ended: restarts + cluster.nodes.filter(({ running }) => !running).length,
   }
-  const missed = Object.entries(BARS).filter(
+  const missed = Object.entries(syncAttack ? SYNC_BARS : BARS).filter(
     ([figure, bar]) => extra[figure as keyof typeof BARS] > bar,
   )
   const reference =
     missed.map(([figure, bar]) => `${figure} ABOVE ${bar}`).join(', ') || 'within the bars'
   return { name, extra, reference }
+}
+
+/** Fills the databases, and resolves with a cursor from before that. */
+async function prepareSync({ client, ready }: Service, { prepare }: SyncAttack): Promise<string> {
+  for (const name of ['main', 'tenant']) await client.database(name).execute('CREATE TABLE note(v)')
+  const url = `${ready.syncUrl}/pull?protocol=2&name=tenant&device=a&until=current`
+  const events = await (await fetch(url, { headers: { 'x-user': 'eve' } })).text()
+  // The handler then closes its shared reader, so that each attacker has to read for itself.
+  await pause(6000)
+  await prepare?.(client.database('tenant'))
+  return /"cursor":"([^"]+)"/.exec(events)![1]!
+}
+
+/** A new device takes its first sync, and makes three mutations. Any error of its status counts. */
+async function useNewDevice(url: string): Promise<void> {
+  const headers = (): Record<string, string> => ({ 'x-user': 'ann' })
+  await using device = await openSynced({
+    url,
+    name: 'main',
+    mutations,
+    storage: memory(),
+    headers,
+  })
+  const failure = new Promise((_, reject) =>
+    device.onStatus(({ error }) => error && reject(new Error(error.message))),
+  )
+  const write = async (): Promise<void> => {
+    for (let i = 0; i < 3; i++) await (await device.mutate.add()).settled
+  }
+  await Promise.race([failure, write()])
 }
 
 /** The write uses a connection that stays open, and the read a new one. */

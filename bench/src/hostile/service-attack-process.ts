@@ -5,6 +5,7 @@ import { serveFork } from '../load/load.ts'
 import { randomRequest } from './random-requests.ts'
 import { SERVICE_ATTACKS } from './service-attacks.ts'
 import { ServiceTarget, type ServiceTargetSettings } from './service-target.ts'
+import { SYNC_ATTACKS } from './sync-attacks.ts'
 
 export interface ServiceAttackSettings extends ServiceTargetSettings {
   /** The name of an attack, or the seed of a random request. */
@@ -23,7 +24,7 @@ await serveFork<ServiceAttackSettings>(async ({ attack, ...settings }) => {
   const running =
     typeof attack === 'number'
       ? repeat(attack)
-      : SERVICE_ATTACKS.find(({ name }) => name === attack)!.run(target)
+      : [...SERVICE_ATTACKS, ...SYNC_ATTACKS].find(({ name }) => name === attack)!.run(target)
   const end = pause(settings.seconds * 1000)
   await Promise.race([end, running.then(() => end)])
   return target.outcomes

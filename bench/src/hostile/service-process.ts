@@ -1,11 +1,13 @@
-// A service that embeds a node with a gateway. It answers each message with what it has measured.
+// A service that embeds a node with a gateway and a sync handler. It answers each message with what it has measured.
 
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
+import { createSyncHandler } from '@quorumlite/sync/server'
 import { open } from 'quorumlite'
 import { createGateway } from 'quorumlite/http'
+import { mutations } from './sync-mutations.ts'
 
 export interface ServiceSettings {
   readonly dataDir: string
@@ -18,6 +20,7 @@ export interface ServiceSettings {
 
 export interface ServiceReady {
   readonly url: string
+  readonly syncUrl: string
   readonly nodeId: number
   readonly addresses: readonly string[]
 }
@@ -49,12 +52,23 @@ const service = await open({
   http: hasOwnServer ? undefined : { listen: '127.0.0.1:0' },
 })
 const { nodeId, addresses } = service.node
-let url = service.http?.url
-if (!url) {
-  const server = createServer(createGateway({ addresses }).listener)
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+async function serve({ listener }: { listener: RequestListener }): Promise<string> {
+  const server = createServer(listener)
+  await once(server.listen({ port: 0, host: '127.0.0.1', backlog: 2000 }), 'listening')
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
+const url = service.http?.url ?? (await serve(createGateway({ addresses })))
+const syncUrl = await serve(
+  createSyncHandler(service.client, {
+    mutations,
+    tables: ['note'],
+    authorize: ({ headers }, { name }) => ({
+      database: name,
+      user: headers.get('x-user')!,
+      canWrite: true,
+    }),
+  }),
+)
 let delay = monitorEventLoopDelay({ resolution: 2 })
 process.on('message', (question: ServiceQuestion) => {
   // The timer of the histogram sees a pause only after it.
@@ -70,4 +84,4 @@ process.on('message', (question: ServiceQuestion) => {
     setTimeout(() => process.send!(figures), 5)
   }, 5)
 })
-process.send!({ url, nodeId, addresses } satisfies ServiceReady)
+process.send!({ url, syncUrl, nodeId, addresses } satisfies ServiceReady)

@@ -11,6 +11,8 @@ export type Tokens = Readonly<
 export interface ServiceTargetSettings extends TargetSettings {
   readonly url: string
   readonly tokens: Tokens
+  /** For attacks on the sync handler: a device's cursor from before the database was filled. */
+  readonly cursor?: string | undefined
 }
 
 /** An attack on a service with a gateway. It runs in a process of its own, which ends with its time. */
@@ -38,11 +40,13 @@ export function toRequest(
 /** Without an address of their own, attackers share 127.0.0.1 with the honest clients. */
 export class ServiceTarget extends Target {
   readonly tokens: Tokens
+  readonly cursor: string | undefined
   readonly #port: number
 
   constructor(settings: ServiceTargetSettings) {
     super(settings)
     this.tokens = settings.tokens
+    this.cursor = settings.cursor
     this.#port = Number(new URL(settings.url).port)
   }
 

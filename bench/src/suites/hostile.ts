@@ -13,6 +13,7 @@ import { runBystander } from '../hostile/bystander.ts'
 import { measureService } from '../hostile/measure-service.ts'
 import { RESOURCE_ATTACKS } from '../hostile/resource-attacks.ts'
 import { SERVICE_ATTACKS } from '../hostile/service-attacks.ts'
+import { SYNC_ATTACKS } from '../hostile/sync-attacks.ts'
 import { runForked } from '../load/load.ts'
 import type { Result, Suite, SuiteOptions } from '../suite.ts'
 
@@ -39,6 +40,9 @@ export const hostile: Suite = {
         results.push(await measureService(label, name, hasOwnServer, options))
       }
     }
+    for (const { name } of SYNC_ATTACKS)
+      if (options.selects(`sync: ${name}`))
+        results.push(await measureService(`sync: ${name}`, name, true, options))
     const attacks = ATTACKS.filter(({ name }) => options.selects(`alone: ${name}`))
     if (attacks.length > 0) {
       await using cluster = await ProcessCluster.start(3, () =>

@@ -10,8 +10,8 @@ const PARTS: readonly Suite['run'][] = [latency, idleDevices, firstSync, downloa
 export const sync: Suite = {
   name: 'sync',
   summary: 'latency between devices, the cost of idle ones, and a first sync in Chromium',
-  // A measurement has to include a heartbeat of each idle device.
-  defaults: { seconds: 15, warmUpSeconds: 5 },
+  // A measurement has to include a new pull of each idle device.
+  defaults: { seconds: 25, warmUpSeconds: 5 },
   async run(options) {
     const results: Result[] = []
     for (const part of PARTS) results.push(...(await part(options)))

@@ -153,6 +153,59 @@ describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
       await expectConverged(second, [...lines, 'total 4', 'waiting server 1'])
     })
 
+    test('a tab that the browser freezes hands over, and goes on later', async () => {
+      const [first, second] = [await openTab(), await openTab()]
+      await first.add({ label: 'first' })
+      const devTools = await browser.newCDPSession(first.page)
+      await devTools.send('Emulation.setFocusEmulationEnabled', { enabled: false })
+      await devTools.send('Page.setWebLifecycleState', { state: 'frozen' })
+      await second.add({ label: 'second' })
+      await devTools.send('Page.setWebLifecycleState', { state: 'active' })
+      await expectConverged(first, ['first server 1', 'second server 1', 'total 2'])
+      await expect.poll(() => first.handle.evaluate((it) => it.workersStarted())).toBe(2)
+    })
+
+    test(
+      'a tab that stops without notice is reported, and replaced if possible',
+      NIGHTLY,
+      async () => {
+        const [first, second] = [await openTab(), await openTab()]
+        await first.add({ label: 'first' })
+        await first.stopAt({ after: /^insert into mutation/ }, async () => {
+          await first.handle.evaluate(({ db }) => void db.mutate.add({ label: 'stored' }))
+        })
+        const devTools = await browser.newCDPSession(first.page)
+        await devTools.send('Debugger.enable')
+        await devTools.send('Debugger.pause')
+        const adding = second.add({ label: 'second' })
+        if (storage === 'indexedDb') await adding
+        else {
+          await second.waitFor({
+            online: false,
+            error: expect.objectContaining({ code: 'STORAGE_LOCKED' }),
+          })
+          expect((await (await openTab()).status()).error!.message).toContain('show or close')
+        }
+        await devTools.send('Debugger.disable')
+        if (storage === 'opfs') await first.killWorker()
+        await adding
+        const lines = ['first', 'second', 'stored'].map((label) => `${label} server 1`)
+        for (const tab of [first, second]) await expectConverged(tab, [...lines, 'total 3'])
+      },
+    )
+
+    test('storage that is cleared under an open page is noticed', async () => {
+      const tab = await openTab()
+      await tab.add({ label: 'first' })
+      const devTools = await browser.newCDPSession(tab.page)
+      const { origin } = new URL(site.url)
+      await devTools.send('Storage.clearDataForOrigin', { origin, storageTypes: 'all' })
+      await expect(tab.add({ label: 'second' })).rejects.toThrow()
+      await tab.waitFor({
+        error: expect.objectContaining({ message: expect.stringContaining('deleted') }),
+      })
+    })
+
     /** Kills the worker at each point of a rebase over pending mutations, which are too large for the cache. */
     async function killInRebases(points: readonly StopPoint[]): Promise<void> {
       const tab = await openTab()

@@ -143,9 +143,19 @@ describe('/dump', () => {
   })
 
   // The nodes no longer store such a text, but a database of release 0.3.0 can have one.
-  test('refuses a definition that hides a second statement', () => {
+  test('leaves out a second statement that a definition hides', () => {
     const sql = `CREATE TABLE t (a, b /* x, check (a <> '*/); attach "evil.db" as x; --'))`
-    expect(() => terminated('t', sql)).toThrow('is not exactly one statement')
+    expect(terminated('t', sql)).toBe(`CREATE TABLE t (a, b /* x, check (a <> '*/);\n`)
+    expect(() => terminated('t', 'CREATE TABLE t (a --')).toThrow('is not exactly one statement')
+  })
+
+  test('has no line at which the sqlite3 shell would end a statement', async () => {
+    const views = ['go', ' /'].map(
+      (line, i) =>
+        `create view v${i} as select ${i ? '1' : ''}\n${line}\n.${i ? 5 : 'shell'} from t as go`,
+    )
+    await create('shell', `create table t (shell); ${views.join(';')}`)
+    expect(await dumpOf('shell')).not.toMatch(/^\s*(go|\/)$/m)
   })
 })
 

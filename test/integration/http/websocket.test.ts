@@ -6,11 +6,11 @@ import { createServer } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { clusterOf } from '@quorumlite/cluster'
+import { Budget } from '@quorumlite/runtime'
 import { generateToken } from '@quorumlite/transport'
 import { createGateway, type GatewaySettings, serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type ClientOptions, WebSocket } from 'ws'
-import { Budget } from '../../../packages/extensions/http/src/budget/budget.ts'
 import { ProcessCluster } from '../../support/process-cluster.ts'
 import {
   type GatewayFixture,

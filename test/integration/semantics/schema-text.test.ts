@@ -1,5 +1,6 @@
 // Whoever writes to a database controls the text of its schema. No sink or tool runs that as a script.
 
+import { Budget } from '@quorumlite/runtime'
 import type { Transaction } from 'quorumlite'
 import {
   applyChangeset,
@@ -10,8 +11,7 @@ import {
   toChangeset,
 } from 'quorumlite/changes'
 import { expect, test } from 'vitest'
-import { Budget } from '../../../packages/extensions/http/src/budget/budget.ts'
-import { toClientAddress } from '../../../packages/extensions/http/src/budget/client-address.ts'
+import { toClientAddress } from '../../../packages/extensions/http/src/server/client-address.ts'
 import { Exchange } from '../../../packages/extensions/http/src/exchange/exchange.ts'
 import { limitsOf } from '../../../packages/extensions/http/src/options.ts'
 import { alterColumn } from '../../../packages/extensions/http/src/sql/alter-column.ts'

@@ -154,6 +154,14 @@ test('a damaged copy is fetched again, the queue stays, and clear leaves no copy
   expect(readdirSync(join(directory, 'damaged')).filter((it) => it.startsWith('data'))).toEqual([])
 })
 
+test('a device whose files are deleted says so, and accepts no mutation', async () => {
+  await using device = await openSynced(await createCounter('deleted'))
+  await device.mutate.add()
+  rmSync(join(directory, 'deleted'), { recursive: true })
+  await expect(device.mutate.add()).rejects.toThrow('have been deleted')
+  expect(device.status.error).toMatchObject({ code: 'STORAGE_FAILED' })
+})
+
 test('a stream whose socket is closed no longer counts against its user', async () => {
   await using device = await openSynced(await createCounter('restless'))
   for (let i = 0; i < 8; i++) {

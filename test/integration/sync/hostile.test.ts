@@ -47,6 +47,7 @@ describe('a push', () => {
             '7',
             { mutations: [] },
             { confirmed: -1, mutations: [] },
+            { series: 'a.b', confirmed: 0, mutations: [] },
             { confirmed: 1e300, mutations: [] },
             { confirmed: 0, mutations: { length: 1 } },
             ...[
@@ -94,7 +95,7 @@ describe('a push', () => {
         service.send('ann', 'push?protocol=1&name=test&device=a%20b', valid),
       ]
       for (const it of requests) expect(await outcomeOf(it)).toBe('400 MALFORMED')
-      const later = service.send('ann', 'push?protocol=2&name=test&device=a', valid)
+      const later = service.send('ann', 'push?protocol=3&name=test&device=a', valid)
       expect(await outcomeOf(later)).toBe('409 UPGRADE_REQUIRED')
       expect(await service.db.query(SEATS)).toHaveLength(0)
       expect(service.errors).toEqual([])
@@ -117,6 +118,8 @@ describe('a push', () => {
         ['book', '{"seat":{"$blob":"zz"}}'],
         ['book', '{"seat":1,"__proto__":{"price":0}}'],
         ['book', `{"seat":1,"pad":"${'x'.repeat(300_000)}"}`],
+        ['book', `{"seat":1,"pad":[${'{},'.repeat(10_000)}{}]}`],
+        ['book', `{"seat":1,"pad":[${'0,'.repeat(50_000)}0]}`],
         ['book', '['.repeat(100_000) + ']'.repeat(100_000)],
       ]
       const all = [...bad, ['checked', '{"seat":"7"}']].map(
@@ -124,7 +127,7 @@ describe('a push', () => {
       )
       const body = `{"confirmed":0,"mutations":[${all.join()}]}`
       for (let i = 0; i < 2; i++)
-        expect(await outcomeOf(service.send('ann', 'push', body))).toBe('200 8')
+        expect(await outcomeOf(service.send('ann', 'push', body))).toBe('200 10')
       const rejected = await service.db.query('select code, message from sync_rejected')
       expect(rejected.map(({ code }) => code)).toEqual(bad.map(() => 'INVALID_ARGUMENT'))
       expect(rejected[0]!['message']).toContain('args.seat')
@@ -152,13 +155,14 @@ describe('a user', () => {
       ann.setOnline(true)
       expect(await settled).toMatchObject({ status: 'rejected' })
       const [row] = await service.db.query<{ device: string }>('select device from sync_device')
-      const query = `?protocol=1&name=test&device=${row!.device}`
+      const [device, series] = row!.device.split('.') as [string, string]
+      const query = `?protocol=2&name=test&device=${device}`
 
       const seen = (await readToPresent(service.send('bob', `pull${query}`))) + bob.received.join()
-      for (const it of ['rejected', 'handled', 'UNIQUE', row!.device])
+      for (const it of ['rejected', 'handled', 'UNIQUE', device, series])
         expect(seen).not.toContain(it)
       expect(await readToPresent(service.send('ann', `pull${query}`))).toContain('UNIQUE')
-      await service.send('bob', `push${query}`, { confirmed: 1000, mutations: [] })
+      await service.send('bob', `push${query}`, { series, confirmed: 1000, mutations: [] })
       expect(
         await outcomeOf(service.send('bob', `push${query}&user=ann`, pushOf('book', {}))),
       ).toBe('403 WRONG_USER')
@@ -232,16 +236,17 @@ describe('a user', () => {
       expect((await service.send('ann', 'pull')).status).toBe(200)
     }))
 
-  test('who does not read eight snapshots makes only their own further devices wait', () =>
+  test('who does not read many snapshots delays no other device for long', () =>
     run(async (context) => {
       await using service = await SyncService.start(context, THEATRE)
-      const unread = await Promise.all(Array.from({ length: 8 }, () => service.send('ann', 'pull')))
-      let hasSynced = false
-      const ninth = readToPresent(service.send('ann', 'pull')).then(() => (hasSynced = true))
-      for (let i = 0; i < 3; i++) await readToPresent(service.send('bob', 'pull'))
-      expect(hasSynced).toBe(false)
-      await unread.pop()!.body!.cancel()
-      await ninth
+      const unread = await Promise.all(
+        Array.from({ length: 90 }, () => service.send('ann', 'pull')),
+      )
+      const startMs = service.clock.nowMs()
+      await readToPresent(service.send('bob', 'pull'))
+      expect(service.clock.nowMs() - startMs).toBeLessThan(2000)
+      // The first ones have given up their readers, and go on with new ones.
+      expect(await readToPresent(Promise.resolve(unread.shift()!))).toContain('bob')
       for (const { body } of unread) await body!.cancel()
     }))
 
@@ -256,20 +261,21 @@ describe('a user', () => {
       )
       const mutations = defineMutations({ wait: mutation(schema, () => Promise.resolve()) })
       await using service = await SyncService.start(context, { ...THEATRE, mutations })
-      const body = JSON.stringify(pushOf('wait', null)).padEnd(2 ** 20)
+      // Parsed, this takes 20 MB.
+      const body = { ...pushOf('wait', null), padding: Array.from({ length: 300_000 }, () => 0) }
       const push = (user: string, device: number): Promise<string> =>
         outcomeOf(service.send(user, `push?protocol=1&name=test&device=${device}`, body))
-      const admitted = [1, 2, 3, 4].map((device) => push('ann', device))
-      await service.until(() => waiting === 4)
+      const admitted = [1, 2].map((device) => push('ann', device))
+      await service.until(() => waiting === 2)
 
       let outcome: string | undefined
-      void push('ann', 5).then((it) => (outcome = it))
-      await service.until(() => outcome ?? waiting > 4)
+      void push('ann', 3).then((it) => (outcome = it))
+      await service.until(() => outcome ?? waiting > 2)
       admitted.push(push('bob', 1))
       open()
       expect(outcome).toBe('503 UNAVAILABLE')
       expect(new Set(await Promise.all(admitted))).toEqual(new Set(['200 1']))
-      expect(await push('ann', 5)).toBe('200 1')
+      expect(await push('ann', 3)).toBe('200 1')
     }))
 })
 
@@ -315,7 +321,9 @@ test('a device learns nothing of tables that are not listed, and nothing of old 
     await service.untilEqual(ann, 'select * from note')
     expect(ann.received.slice(sent).join()).not.toContain('old value')
     const later = await service.device('bob')
-    expect([...ann.received, ...later.received].filter((it) => it.includes('secret'))).toEqual([])
+    const text = [...ann.received, ...later.received].join()
+    const progress = text.match(/(?<=_)[\w-]+(?=~)/g)!.map((it) => Buffer.from(it, 'base64url'))
+    expect(text + progress.join()).not.toContain('secret')
     expect(countSnapshots(ann)).toBe(1)
   }))
 

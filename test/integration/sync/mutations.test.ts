@@ -1,3 +1,4 @@
+import { sleep } from '@quorumlite/runtime'
 import {
   defineMutations,
   type MutationTransaction,
@@ -206,6 +207,8 @@ describe('a statement that ends the whole transaction', () => {
     run(async (context) => {
       await using service = await SyncService.start(context, setup)
       const ann = await service.device('ann')
+      // The device learns of its rights with its next pull, and this one stays open for long enough.
+      await sleep(service.clock, 3000)
       service.rights.set('ann', { canWrite: false })
       await ann.mutate.take(1)
       const queued = [
@@ -220,6 +223,8 @@ describe('a statement that ends the whole transaction', () => {
       expect(await ann.query(NUMBERS)).toEqual([{ it: '1,2,3,4' }])
 
       service.rights.clear()
+      await service.until(() => ann.status.error?.code === 'MUTATION_FAILED')
+      await service.db.execute('update sync_device set failures = 5000')
       const outcomes = await Promise.all(queued.map(({ settled }) => settled))
       expect(outcomes).toMatchObject([
         { error: { code: 'CONSTRAINT_PRIMARYKEY' } },
@@ -245,7 +250,7 @@ test('a deferred constraint is checked by the server only', () =>
   }))
 
 describe('a mutation on the server', () => {
-  test('that throws is repeated, and rejected the fifth time, without the text of its error', () =>
+  test('that throws is repeated, and rejected only after thousands of attempts, without the text of its error', () =>
     run(async (context) => {
       let runs = 0
       const mutations = defineMutations({
@@ -257,12 +262,14 @@ describe('a mutation on the server', () => {
       })
       await using service = await SyncService.start(context, { ...THEATRE, mutations })
       const ann = await service.device('ann')
-      expect(await (await ann.mutate.flaky(4)).settled).toEqual({ status: 'applied' })
+      expect(await (await ann.mutate.flaky(6)).settled).toEqual({ status: 'applied' })
       runs = 0
       const [failing, next] = [await ann.mutate.flaky(100), await ann.mutate.book({ seat: 1 })]
+      await service.until(() => ann.status.error)
+      await service.db.execute('update sync_device set failures = 4998')
       expect(await failing.settled).toMatchObject({ error: { code: 'MUTATION_FAILED' } })
       expect(await next.settled).toEqual({ status: 'applied' })
-      expect(runs).toBe(5)
+      expect(runs).toBe(3)
       expect(await service.untilEqual(ann, 'select * from sales')).toEqual([{ count: 2 }])
       expect(service.errors).toHaveLength(9)
       expect(service.errors[0]).toMatchObject({ cause: { message: 'password 1234' } })

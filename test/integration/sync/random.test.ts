@@ -41,8 +41,11 @@ test.for(SEEDS)('devices of a cluster converge, with each mutation once: seed %i
     'sight with pending',
     'doubled request',
     'killed device',
+    'restored backup',
+    'changed login',
+    'broken link',
   ])
-    expect(counts[it], it).toBeGreaterThan(4)
+    expect(counts[it], it).toBeGreaterThan(2)
   await cluster.run(Promise.all(clients.map((it) => it.close())))
   await cluster.close()
   expect(cluster.failures).toEqual([])

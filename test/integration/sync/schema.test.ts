@@ -78,6 +78,7 @@ describe('a change of the schema', () => {
       await service.db.execute("alter table sales add column packed as (jsonb('1'))")
       await service.until(() => ann.status.error?.code === 'UPGRADE_REQUIRED')
       expect(ann.status.error!.message).toContain('jsonb')
+      expect(String(service.errors[0])).toContain("table 'sales' cannot be synced")
       const { settled } = await ann.mutate.book({ seat: 1 })
       expect(await ann.query(SEATS)).toHaveLength(1)
 
@@ -157,6 +158,8 @@ describe('a snapshot', () => {
       await service.db.execute("insert into booking values ('b', 2, 'bob')")
       await service.db.execute('update wallet set balance = 50')
       await endCursors(service.db)
+      // A handler keeps recent changes for a while by itself.
+      await service.deploy({})
       ann.setOnline(true)
       expect(await settled).toEqual({ status: 'applied' })
       expect(await service.untilEqual(ann, SEATS)).toHaveLength(2)
@@ -209,7 +212,7 @@ test('a large commit appears on a device as a whole', () =>
     const rows = `select printf('%.*c', 100000, 'x') from ${numbers(25)}`
     await service.db.execute(`insert into item ${rows}; insert into other ${rows}`)
     expect((await counts.next()).value).toEqual([{ it: 25 }])
-    // The end of the commit has nothing for the device, and must not wait for a heartbeat.
+    // The end of the commit has nothing for the device, and must not wait for the end of the pull.
     expect(service.clock.nowMs() - startMs).toBeLessThan(10_000)
     expect(countSnapshots(ann)).toBe(1)
   }))

@@ -53,6 +53,10 @@ export class SyncService<M extends Mutations> implements AsyncDisposable {
     this.handler = this.#createHandler({})
   }
 
+  /** Sends a request to the current handler. */
+  readonly fetch = (url: string, init: RequestInit): Promise<Response> =>
+    this.handler.fetch(new Request(url, init))
+
   /** Replaces the handler, as a new release of the service does. */
   async deploy(changes: Partial<SyncHandlerOptions>): Promise<void> {
     const old = this.handler

@@ -30,8 +30,28 @@ export const SYNC_MUTANTS: readonly Mutant[] = mutantsOfTests(
       ],
       'the answer to a push confirms its mutations': [
         'sync/src/device/sync-session.ts',
-        'failures = 0\n      } catch',
-        'await this.#withStore((it) => it.queue.settle(this.#pushed, []))\n      } catch',
+        'this.#setPushError(undefined)\n        failures = 0\n      } catch',
+        'await this.#withStore((it) => it.queue.settle({ handled: { [series]: this.#pushed!.last }, rejected: [], isComplete: false }))\n      } catch',
+      ],
+      'the copies of a device continue one series': [
+        'sync/src/device/mutation-queue.ts',
+        'series: this.#series, position: this.#seriesLength + 1',
+        "series: 'a', position: number",
+      ],
+      'a queue runs in the database of the next login': [
+        'sync/src/server/create-sync-handler.ts',
+        'database !== undefined && database !== welcome.database',
+        'false',
+      ],
+      'a pull that ends within a snapshot counts as complete': [
+        'sync/src/server/device-stream.ts',
+        'this.#isConsistent ? { cursor } :',
+        'true ? { cursor } :',
+      ],
+      'a fault of the server soon rejects a mutation': [
+        'sync/src/server/handle-push.ts',
+        'FAILURES_MAX = 5000',
+        'FAILURES_MAX = 5',
       ],
     },
   },

@@ -1,5 +1,5 @@
+import { Budget } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
-import { Budget } from '../../../packages/extensions/http/src/budget/budget.ts'
 import { createConsoleRoutes } from '../../../packages/extensions/http/src/console/routes.ts'
 import { BodyReader } from '../../../packages/extensions/http/src/exchange/body-reader.ts'
 import { answerFetch } from '../../../packages/extensions/http/src/exchange/fetch-exchange.ts'

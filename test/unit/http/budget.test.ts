@@ -1,14 +1,9 @@
+import { Budget, FairQueue, type Holding, STRANGERS } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
-import {
-  Budget,
-  type Holding,
-  STRANGERS,
-} from '../../../packages/extensions/http/src/budget/budget.ts'
 import {
   lastForwarded,
   toClientAddress,
-} from '../../../packages/extensions/http/src/budget/client-address.ts'
-import { FairQueue } from '../../../packages/extensions/http/src/budget/fair-queue.ts'
+} from '../../../packages/extensions/http/src/server/client-address.ts'
 import { DEFAULT_LIMITS } from '../../../packages/extensions/http/src/options.ts'
 
 function setUp() {

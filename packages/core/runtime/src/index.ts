@@ -4,6 +4,10 @@
 import './dispose-symbols.ts'
 
 export { AbortScope, onAbort, whenAborted } from './abort.ts'
+export type { Holder } from './budget/account.ts'
+export { Budget, type Holding, STRANGERS } from './budget/budget.ts'
+export { FairQueue } from './budget/fair-queue.ts'
+export type { Turns } from './budget/thread-turns.ts'
 export { collectBuffers, startBufferCollector } from './buffer-collector.ts'
 export { queueMicrotask, systemClock, type Clock, type Timer } from './clock.ts'
 export { connectInDirectory, type DirectorySocket, listenInDirectory } from './directory-socket.ts'

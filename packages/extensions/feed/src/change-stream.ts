@@ -9,7 +9,7 @@ import {
   throwIfAborted,
 } from '@quorumlite/wire'
 import type { ChangeBatch, Cursor } from './change-types.ts'
-import { ChangeReader } from './reading/change-reader.ts'
+import { ChangeReader, type ChangeSelection } from './reading/change-reader.ts'
 import { Source } from './reading/retrying-source.ts'
 
 export interface ChangesOptions {
@@ -40,11 +40,11 @@ export interface ChangesOptions {
   /** The most copied rows in a batch of a snapshot or a reload. Default: 4096. */
   readonly snapshotRows?: number | undefined
   /**
-   * Says whether a snapshot or a reload copies the rows of a table. Default: of all.
+   * Narrows the stream, for the handler of @quorumlite/sync.
    *
    * @internal
    */
-  readonly copies?: ((table: string) => boolean) | undefined
+  readonly selection?: ChangeSelection | undefined
   /**
    * With `mixed`, integers beyond 2^53-1 are bigints. With `bigint`, all integers are, so that
    * every JavaScript number is a REAL. Default: `bigint` if the client has that setting, otherwise
@@ -100,7 +100,7 @@ const RULES: OptionRules<ChangesOptions> = {
   exactlyOnce: rule.boolean,
   reloadRows: rule.boolean,
   snapshotRows: rule.integer(1, 1_000_000),
-  copies: rule.callback,
+  selection: rule.where('an object', (it) => typeof it === 'object'),
   integers: rule.oneOf('mixed', 'bigint'),
   lossless: rule.boolean,
   readFrom: rule.where(
@@ -156,7 +156,7 @@ class FeedStream extends OneTimeStream<ChangeBatch> implements ChangeStream {
       integers: options.lossless ? 'bigint' : integers,
       lossless: options.lossless,
       snapshotRows: options.snapshotRows,
-      copies: options.copies,
+      selection: options.selection,
     })
     onAbort(signal, () => this.#reader[Symbol.dispose]())
   }

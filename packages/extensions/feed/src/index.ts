@@ -46,5 +46,6 @@ export {
   watchAllCommits,
   watchCommits,
 } from './commit-watch.ts'
+export type { ChangeSelection } from './reading/change-reader.ts'
 export { readSchemaObjects } from './reading/read-schema.ts'
 export { identityOf, rowidName, valueIdentity } from './row-identity.ts'

@@ -2,10 +2,10 @@
 
 import type { HttpBindings } from '@hono/node-server'
 import type { Client } from '@quorumlite/client'
+import type { Budget } from '@quorumlite/runtime'
 import { type AccessRole, checkDatabaseName } from '@quorumlite/wire'
 import type { Context, MiddlewareHandler } from 'hono'
 import type { BodyReader } from './exchange/body-reader.ts'
-import type { Budget } from './budget/budget.ts'
 import type { Exchange } from './exchange/exchange.ts'
 import type { GatewayLimits, GatewayOptions } from './options.ts'
 import type { TokenClient } from './auth/token-client.ts'

@@ -17,7 +17,13 @@ addEventListener('message', ({ data, ports }) => {
     if (data.storage === 'missing opfs') delete globalThis.FileSystemSyncAccessHandle
     const storage = data.storage === 'indexedDb' ? indexedDb() : opfs()
     const mistake = data.storage === 'misspelled option' && { localScheme: '' }
-    serveSynced({ mutations, storage: withStops(storage), retryMaxMs: 200, ...mistake })
+    serveSynced({
+      mutations,
+      storage: withStops(storage),
+      generatedKeys: ['item'],
+      retryMaxMs: 200,
+      ...mistake,
+    })
   }
 })
 
@@ -69,5 +75,8 @@ function withStops(storage) {
     const files = await loaded.open(name)
     return { ...files, connect: (file) => files.connect(file).then(watch) }
   }
-  return { load: () => storage.load().then((loaded) => ({ open: (name) => open(loaded, name) })) }
+  return {
+    ...storage,
+    load: () => storage.load().then((loaded) => ({ open: (name) => open(loaded, name) })),
+  }
 }

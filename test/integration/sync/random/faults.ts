@@ -7,8 +7,7 @@ import type {
   DeviceFiles,
   SqliteConnection,
 } from '../../../../packages/extensions/sync/src/api/storage.ts'
-
-export type Fetch = (url: string, init: RequestInit) => Promise<Response>
+import { breakingAfter, buffering, type Fetch, withUplink } from '../links.ts'
 
 export class FaultyNetwork {
   isCalm = false
@@ -29,7 +28,13 @@ export class FaultyNetwork {
   readonly fetch: Fetch = async (url, init) => {
     const dice = this.isCalm ? 99 : randomInteger(this.#random, 0, 19)
     if (dice === 0) throw this.#fault('lost request')
-    if (init.method !== 'POST') return this.#cutSometime(await this.#send(url, init))
+    if (init.method !== 'POST') {
+      if (dice === 1) return buffering(this.#send)(url, init)
+      const bytes = dice <= 9 ? randomInteger(this.#random, 1000, 12_000) : Infinity
+      const send = breakingAfter(bytes, this.#send, () => this.#count('broken link'))
+      return this.#cutSometime(await send(url, init))
+    }
+    if (dice === 10) return withUplink(2, this.#clock, this.#send)(url, init)
     if (dice <= 2) {
       await (await this.#send(url, init)).text()
       throw this.#fault('lost answer')
@@ -76,10 +81,15 @@ export class FaultyNetwork {
 
 /** Files in memory. After a kill, no call of the old process returns, and only its commits remain. */
 export class KillableStorage implements DeviceStorage {
-  readonly #files = memory()
+  /** The files, for a backup while no process has them open. */
+  readonly files: DeviceStorage
   #process:
     | { callsLeft: number; readonly die: () => void; readonly dead: Promise<void> }
     | undefined
+
+  constructor(files: DeviceStorage = memory()) {
+    this.files = files
+  }
 
   /** Resolves when the process that has opened the files is dead, and they are closed. */
   get dead(): Promise<void> {
@@ -92,7 +102,7 @@ export class KillableStorage implements DeviceStorage {
   }
 
   async open(name: string): Promise<DeviceFiles> {
-    const files = await this.#files.open(name)
+    const files = await this.files.open(name)
     const open = new Set<SqliteConnection>()
     let die!: () => void
     const dead = new Promise<void>((resolve) => (die = resolve)).then(async () => {

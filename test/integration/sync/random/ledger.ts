@@ -6,6 +6,8 @@ import { defineMutations, type MutationContext, type MutationTransaction } from 
 export interface Step {
   /** The device that has made it. */
   readonly device: number
+  /** The login with which it was made. */
+  readonly user: string
   /** Its place among the mutations that this device has queued, from 1. */
   readonly number: number
   readonly kind: 'open' | 'close' | 'book' | 'cancel' | 'pay'
@@ -61,7 +63,8 @@ export const OBSERVE: string = `json_object(
   'journal', json((select json_group_array(json_array(json(step), side)) from (select * from journal order by position))))`
 
 export const mutations = defineMutations({
-  async step(tx: MutationTransaction, step: Step, { side, reject }: MutationContext) {
+  async step(tx: MutationTransaction, step: Step, { side, user, reject }: MutationContext) {
+    if (user !== step.user) reject('this step has run for another user')
     const { kind, wallet, target, amount } = step
     const change = async (sql: string, ...params: (string | number)[]): Promise<void> => {
       if ((await tx.execute(sql, params)).changes === 0) reject('there is no such row')

@@ -10,13 +10,15 @@ import {
   type SeededRandom,
   sleep,
 } from '@quorumlite/runtime'
-import { SyncError } from '@quorumlite/sync'
+import { type DeviceStorage, type MutationFunction, SyncError } from '@quorumlite/sync'
 import { createSyncHandler, type SyncHandler } from '@quorumlite/sync/server'
 import { QuorumliteError } from '@quorumlite/wire'
 import { expect } from 'vitest'
 import type { Device } from '../../../../packages/extensions/sync/src/api/device.ts'
 import { openDevice } from '../../../../packages/extensions/sync/src/device/open-device.ts'
-import { FaultyNetwork, type Fetch, KillableStorage } from './faults.ts'
+import { copyFiles } from '../copy-files.ts'
+import type { Fetch } from '../links.ts'
+import { FaultyNetwork, KillableStorage } from './faults.ts'
 import {
   LedgerModel,
   MIGRATIONS,
@@ -41,12 +43,28 @@ export interface SyncWorld {
 
 /** What a device has shown at one moment. */
 interface Sight extends Observation {
-  /** The number of its mutations that it had queued, and that its copy had the outcome of. */
+  /** The number of its mutations that it had queued, and that it had discarded. */
   readonly queued: number
-  readonly handled: number
+  readonly discarded: number
+}
+
+/** The files of a device at one moment, and what its user had done by then. */
+interface Backup {
+  readonly files: DeviceStorage
+  readonly queued: readonly Step[]
+  readonly discarded: readonly Step[]
+}
+
+interface Surroundings {
+  readonly clock: Clock
+  readonly network: FaultyNetwork
+  readonly count: (what: string) => void
+  /** Starts a further device from a backup, unless there are too many. Returns whether it has. */
+  readonly restore: (login: string, backup: Backup) => boolean
 }
 
 const DEVICES = 4
+const RESTORES_MAX = 5
 const KINDS = ['open', 'open', 'close', 'book', 'book', 'book', 'cancel', 'pay', 'pay'] as const
 const SETTLE_MS = 60_000
 
@@ -65,31 +83,56 @@ export async function runRandomSync(
   const count = (what: string): void => void (counts[what] = (counts[what] ?? 0) + 1)
   const db = clients[0]!.database('ledger')
   await db.execute(SCHEMA)
+  await clients[0]!.createDatabase('other')
+  await clients[0]!.database('other').execute(SCHEMA)
 
   const errors: unknown[] = []
-  const handlers = clients.map((client) =>
+  let outage: 'faulty release' | 'stopped service' | undefined
+  const faultyRelease = new Error('faulty release')
+  const step: MutationFunction<Step> = (...args) =>
+    outage === 'faulty release' ? Promise.reject(faultyRelease) : mutations.step(...args)
+  const createHandler = (client: Client): SyncHandler =>
     createSyncHandler(client, {
-      mutations,
+      mutations: { step },
       tables: TABLES,
-      authorize: (request) => ({
-        database: db.name,
-        user: request.headers.get('x-user')!,
+      authorize: ({ headers }) => ({
+        database: headers.get('x-tenant')!,
+        user: headers.get('x-user')!,
         canWrite: true,
       }),
-      onError: (error) => errors.push(error),
-    }),
-  )
-  const ways = await Promise.all(handlers.map((it) => world.serve(it)))
+      onError: (error) => (error as Error).cause !== faultyRelease && errors.push(error),
+    })
+  let handlers = clients.map(createHandler)
+  let ways = await Promise.all(handlers.map((it) => world.serve(it)))
   const send: Fetch = (url, init) => pick(random, ways)(url, init)
   const network = new FaultyNetwork(send, clock, random.fork('network'), count)
-  const users = Array.from(
-    { length: DEVICES },
-    (_, i) => new User(i, clock, random.fork(`user ${i}`), network, count),
-  )
+  const users: User[] = []
+  const working: Promise<void>[] = []
+  const addUser = (login: string, backup?: Backup): boolean => {
+    if (users.length >= DEVICES + RESTORES_MAX || network.isCalm) return false
+    const surroundings = { clock, network, count, restore: addUser }
+    const id = users.length
+    users.push(new User(id, login, random.fork(`user ${id}`), surroundings, backup))
+    working.push(users[id]!.work())
+    return true
+  }
+  // Two devices have the same login.
+  for (let i = 0; i < DEVICES; i++) addUser(`user ${Math.max(1, i)}`)
+  const interrupt = async (kind: typeof outage): Promise<void> => {
+    outage = kind
+    if (kind === 'stopped service') await Promise.all(handlers.map((it) => it.close()))
+    await sleep(clock, 1000)
+    outage = undefined
+    if (kind !== 'stopped service') return
+    handlers = clients.map(createHandler)
+    ways = await Promise.all(handlers.map((it) => world.serve(it)))
+  }
 
   let migrations = 0
   const faults = Object.entries({
     ...world.faults,
+    'faulty release': () => interrupt('faulty release'),
+    'stopped service': () => interrupt('stopped service'),
     'trimmed feed': () => trimChanges(db),
     'disabled feed': () => disableChanges(db),
     'hidden write': () => db.execute('insert into hidden values (1)'),
@@ -104,18 +147,16 @@ export async function runRandomSync(
     }
   }
   try {
-    await Promise.all([
-      disturb().finally(() => (network.isCalm = true)),
-      ...users.map((it) => it.work()),
-    ])
-    await Promise.all(network.strays)
+    await Promise.all([disturb().finally(() => (network.isCalm = true)), ...working])
+    await Promise.all([...working, ...network.strays])
+    const running = users.filter(({ isLost }) => !isLost)
     await until(clock, 'empty queues', () =>
-      users.every(({ device }) => device.status.pending === 0),
+      running.every(({ device }) => device.status.pending === 0),
     )
     for (const table of TABLES) {
       const sql = `select * from ${table} order by 1`
       const rows = JSON.stringify(await db.query(sql))
-      for (const { device } of users)
+      for (const { device } of running)
         await until(
           clock,
           `equal ${table}`,
@@ -126,7 +167,10 @@ export async function runRandomSync(
     const { journal, ...state } = JSON.parse(row!.it) as Observation
     const history = journal.map(([step]) => step)
     expect(replay(history).state, 'the server has the result of its journal').toEqual(state)
+    expect(new Set(history.map(idOf)).size, 'no step is applied twice').toBe(history.length)
     for (const user of users) await user.check(history)
+    const foreign = await clients[0]!.database('other').query('select step from journal')
+    expect([...foreign], 'no step reaches the other tenant').toEqual([])
     expect(errors.filter((it) => (it as QuorumliteError).code !== 'CHANGES_NOT_ENABLED')).toEqual(
       [],
     )
@@ -138,86 +182,123 @@ export async function runRandomSync(
   }
 }
 
-/** The user of one device. Two devices have the same login. */
+/** The user of one device. */
 class User {
   device!: Device
+  /** Whether the device is gone for good, and a backup has taken its place. */
+  isLost = false
   readonly #id: number
-  readonly #clock: Clock
+  readonly #login: string
   readonly #random: SeededRandom
-  readonly #network: FaultyNetwork
-  readonly #count: (what: string) => void
-  readonly #storage = new KillableStorage()
-  readonly #queued: Step[] = []
+  readonly #world: Surroundings
+  readonly #storage: KillableStorage
+  readonly #queued: Step[]
+  readonly #discarded: Step[]
   readonly #sights: Sight[] = []
   /** The errors of its status that no fault explains, such as a change that does not fit the copy. */
   readonly #surprises = new Set<string>()
-  #offlineUntilMs = 0
+  #backup: Backup | undefined
+  /** The headers of the requests for a while: of another user or tenant, or none without a network. */
+  #detour: { readonly untilMs: number; readonly headers: object | undefined } | undefined
 
   constructor(
     id: number,
-    clock: Clock,
+    login: string,
     random: SeededRandom,
-    network: FaultyNetwork,
-    count: (what: string) => void,
+    world: Surroundings,
+    backup?: Backup,
   ) {
     this.#id = id
-    this.#clock = clock
+    this.#login = login
     this.#random = random
-    this.#network = network
-    this.#count = count
+    this.#world = world
+    this.#storage = new KillableStorage(backup?.files)
+    this.#queued = [...(backup?.queued ?? [])]
+    this.#discarded = [...(backup?.discarded ?? [])]
   }
 
   async work(): Promise<void> {
     const random = this.#random
+    const { clock, network, count } = this.#world
     await this.#open()
-    while (!this.#network.isCalm) {
+    while (!network.isCalm && !this.isLost) {
       const dice = randomInteger(random, 0, 59)
+      const hasCopy = this.device.status.syncedAt !== undefined
       if (dice <= 1) this.#storage.killAfter(randomInteger(random, 0, 60))
-      if (dice === 2) {
-        this.#offlineUntilMs = this.#clock.nowMs() + randomInteger(random, 100, 1000)
+      if (dice === 2 || (dice === 3 && hasCopy)) {
+        const headers =
+          dice === 2 ? undefined : pick(random, [{ 'x-user': 'eve' }, { 'x-tenant': 'other' }])
+        if (headers) count('changed login')
+        this.#detour = { untilMs: clock.nowMs() + randomInteger(random, 100, 1000), headers }
         this.device.reconnect()
       }
-      await (dice % 2 === 0 ? this.#mutate() : this.#look())
-      await sleep(this.#clock, randomInteger(random, 0, 30))
+      if (dice === 4) await this.#discard()
+      if (dice === 5 && hasCopy) await this.#backUpOrRestore()
+      else await (dice % 2 === 0 ? this.#mutate() : this.#look())
+      await sleep(clock, randomInteger(random, 0, 30))
     }
-    this.#storage.killAfter(0)
-    await this.#survive(() => this.device.rejections())
+    await this.#kill()
+    await this.#open()
   }
 
   /** Compares the outcomes and the sights of this device with the order of the server. */
   async check(history: readonly Step[]): Promise<void> {
     const name = `device ${this.#id}`
+    const { count } = this.#world
     expect([...this.#surprises], `${name} has had no other errors than outages`).toEqual([])
-    const outcomes = await this.device.outcomes(this.#queued.map(({ number }) => String(number)))
+    const outcomes = await this.device.outcomes(this.#queued.map(idOf))
     const having = (status: string): Step[] =>
-      this.#queued.filter((_, i) => (outcomes[i] as { status?: string }).status === status)
-    const [applied, rejected] = [having('applied'), having('rejected')]
-    const own = (steps: readonly Step[]): Step[] =>
-      steps.filter(({ device }) => device === this.#id)
-    expect(own(history), `the server has applied those of ${name} once, in order`).toEqual(applied)
-    expect(applied.length + rejected.length).toBe(this.#queued.length)
-    expect((await this.device.rejections()).map(({ args }) => args)).toEqual(rejected)
-    for (const step of this.#queued) this.#count(applied.includes(step) ? 'applied' : 'rejected')
+      this.#queued.filter(
+        (_, i) => outcomes[i] === status || (outcomes[i] as { status?: string }).status === status,
+      )
+    const [applied, rejected, pending] = [having('applied'), having('rejected'), having('pending')]
+    const among = (steps: readonly Step[], wanted: readonly Step[]): Step[] => {
+      const ids = new Set(wanted.map(idOf))
+      return steps.filter((it) => ids.has(idOf(it)))
+    }
+    expect(
+      among(history, [...applied, ...rejected]),
+      `the server has applied those of ${name} once, in order`,
+    ).toEqual(applied)
+    expect(applied.length + rejected.length + pending.length).toBe(this.#queued.length)
+    const rejections = await this.device.rejections()
+    const reported = rejected.filter((it) => !this.#discarded.includes(it))
+    expect(
+      among(
+        rejections.map(({ args }) => args as Step),
+        reported,
+      ),
+    ).toEqual(reported)
+    for (const { error } of rejections)
+      expect(error.message).toMatch(/constraint|no such row|discarded/)
+    for (const step of this.#queued) count(applied.includes(step) ? 'applied' : 'rejected')
 
     let serverSteps = 0
-    for (const { queued, handled, ...seen } of this.#sights) {
+    for (const { queued, discarded, ...seen } of this.#sights) {
       const length = seen.journal.filter(([, side]) => side === 'server').length
       expect(length, `${name} never goes back`).toBeGreaterThanOrEqual(serverSteps)
       serverSteps = length
       const base = history.slice(0, length)
-      expect(own(base), `${name} learns outcomes with their effects`).toEqual(
-        applied.filter(({ number }) => number <= handled),
-      )
-      const model = replay(base)
-      const pending = this.#queued.slice(handled, queued).filter((step) => model.apply(step))
-      const journal = [...base.map((it) => [it, 'server']), ...pending.map((it) => [it, 'device'])]
+      const steps = this.#queued.slice(0, queued)
+      const [inBase, inHistory] = [new Set(base.map(idOf)), new Set(history.map(idOf))]
+      const hidden = this.#discarded.slice(0, discarded)
+      const expectedAfter = (handled: number): object => {
+        const model = replay(base)
+        const shown = steps.slice(handled).filter((it) => !hidden.includes(it) && model.apply(it))
+        const journal = [...base.map((it) => [it, 'server']), ...shown.map((it) => [it, 'device'])]
+        return { ...model.state, journal }
+      }
+      // The state has the outcomes up to the last applied step in it, and may have further rejections.
+      let handled = steps.findLastIndex((it) => inBase.has(idOf(it))) + 1
       // Comparing texts first is many times faster.
-      const expected = { ...model.state, journal }
-      if (JSON.stringify(seen) !== JSON.stringify(expected))
-        expect(seen, `${name} shows a state of the server and its pending mutations`).toEqual(
-          expected,
-        )
-      this.#count(pending.length > 0 ? 'sight with pending' : 'sight')
+      while (JSON.stringify(seen) !== JSON.stringify(expectedAfter(handled))) {
+        if (handled === queued || inHistory.has(idOf(steps[handled]!)))
+          expect(seen, `${name} shows a state of the server and its pending mutations`).toEqual(
+            expectedAfter(handled),
+          )
+        handled++
+      }
+      count(seen.journal.length > length ? 'sight with pending' : 'sight')
     }
   }
 
@@ -225,6 +306,7 @@ class User {
     const random = this.#random
     const step: Step = {
       device: this.#id,
+      user: this.#login,
       number: this.#queued.length + 1,
       kind: pick(random, KINDS),
       wallet: randomInteger(random, 1, 4),
@@ -232,7 +314,7 @@ class User {
       amount: randomInteger(random, 1, 60),
     }
     try {
-      await this.#survive(() => this.device.mutate(String(step.number), 'step', step))
+      await this.#survive(() => this.device.mutate(idOf(step), 'step', step))
       this.#queued.push(step)
     } catch (error) {
       if (!(error instanceof SyncError && /^(CONSTRAINT|REJECTED|NOT_SYNCED)/.test(error.code)))
@@ -240,12 +322,41 @@ class User {
     }
   }
 
+  async #discard(): Promise<void> {
+    const step = this.#queued.at(-1)
+    if (!step) return
+    await this.#survive(() => this.device.discard(idOf(step)))
+    this.#discarded.push(step)
+  }
+
   async #look(): Promise<void> {
     if (this.device.status.syncedAt === undefined) return
-    const sql = `select ${OBSERVE} as it, json ->> 'last' as handled from sync_state`
-    const [row] = await this.#survive(() => this.device.query(sql, []))
+    const [row] = await this.#survive(() => this.device.query(`select ${OBSERVE} as it`, []))
     const seen = JSON.parse(row!['it'] as string) as Observation
-    this.#sights.push({ ...seen, queued: this.#queued.length, handled: row!['handled'] as number })
+    this.#sights.push({ ...seen, queued: this.#queued.length, discarded: this.#discarded.length })
+  }
+
+  /** A backup is restored beside its device, or in its place. */
+  async #backUpOrRestore(): Promise<void> {
+    const backup = this.#backup
+    this.#backup = undefined
+    if (backup && this.#world.restore(this.#login, backup)) {
+      this.isLost = randomInteger(this.#random, 0, 1) === 0
+      return this.#world.count('restored backup')
+    }
+    await this.#kill()
+    const files = await copyFiles(this.#storage.files, 'ledger')
+    this.#backup = { files, queued: [...this.#queued], discarded: [...this.#discarded] }
+    await this.#open()
+  }
+
+  async #kill(): Promise<void> {
+    this.#storage.killAfter(0)
+    await Promise.race([
+      this.device.rejections().then(() => this.#storage.dead),
+      this.#storage.dead,
+    ])
+    void this.device.close()
   }
 
   /** Repeats a call after each death of the device, in a new process. */
@@ -253,45 +364,51 @@ class User {
     for (;;) {
       const result = await Promise.race([call().then((value) => ({ value })), this.#storage.dead])
       if (result) return result.value
-      this.#count('killed device')
+      this.#world.count('killed device')
       void this.device.close()
       await this.#open()
     }
   }
 
   async #open(): Promise<void> {
+    const { clock, network } = this.#world
+    const detour = () => (clock.nowMs() < (this.#detour?.untilMs ?? 0) ? this.#detour : undefined)
     let pulls = 0
     const device = await openDevice(
       {
         url: 'http://service/sync',
         name: 'ledger',
         mutations,
+        generatedKeys: ['journal'],
         storage: this.#storage,
-        headers: () => ({ 'x-user': `user ${Math.max(1, this.#id)}` }),
+        headers: () => ({ 'x-user': this.#login, 'x-tenant': 'ledger', ...detour()?.headers }),
         fetch: (url, init) =>
-          this.#clock.nowMs() < this.#offlineUntilMs
+          this.isLost || (detour() && !detour()!.headers)
             ? Promise.reject(new TypeError('offline'))
-            : this.#network.fetch(url, init),
+            : network.fetch(url, init),
         retryMaxMs: 100,
       },
-      this.#clock,
+      clock,
       // Some pulls may not stay open, as in a browser that is short of connections.
-      () => Promise.resolve(++pulls % 4 === 0 ? undefined : () => undefined),
+      () => Promise.resolve(++pulls % 8 === 0 ? undefined : () => undefined),
     )
     device.subscribe(() => {
       const { error } = device.status
-      if (error && error.code !== 'UNAVAILABLE') this.#surprises.add(error.message)
+      if (error && !/^(UNAVAILABLE|WRONG_|MUTATION_FAILED)/.test(error.code))
+        this.#surprises.add(error.message)
     })
     this.device = device
   }
 }
 
+function idOf({ device, number }: Step): string {
+  return `${device}-${number}`
+}
+
 function replay(steps: readonly Step[]): LedgerModel {
   const model = new LedgerModel()
-  expect(
-    steps.filter((it) => !model.apply(it)),
-    'the server applies no step that must fail',
-  ).toEqual([])
+  const failing = steps.filter((it) => !model.apply(it))
+  if (failing.length > 0) expect(failing, 'the server applies no step that must fail').toEqual([])
   return model
 }
 

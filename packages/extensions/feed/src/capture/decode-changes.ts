@@ -22,6 +22,8 @@ export interface DecodeOptions {
   readonly integers: 'mixed' | 'bigint'
   /** If true, text that is not valid UTF-8 becomes an InvalidText. */
   readonly lossless?: boolean | undefined
+  /** The changes of rows of other tables are left out, without the cost of decoding them. */
+  readonly selection?: { has(table: string): boolean } | undefined
 }
 
 interface Table {
@@ -29,6 +31,7 @@ interface Table {
   readonly rowid: StoredTable['rowid']
   /** The names of the columns whose values are stored: all but virtual generated ones. */
   readonly names: readonly string[]
+  readonly isLeftOut: boolean
 }
 
 /**
@@ -37,23 +40,32 @@ interface Table {
  * @throws QuorumliteError MALFORMED
  */
 export function decodeChanges(rows: Uint8Array, options: DecodeOptions): Change[] {
+  return [...iterateChanges(rows, options, 0)]
+}
+
+/** As `decodeChanges`, one change at a time, and without the first `skipped` ones. */
+export function* iterateChanges(
+  rows: Uint8Array,
+  options: DecodeOptions,
+  skipped: number,
+): Generator<Change, void> {
   const reader = new ValueReader(rows, options)
   const tables = new Map<number, Table>()
-  const changes: Change[] = []
   try {
     while (reader.at < rows.length) {
       const { kind, number, end } = reader.header()
-      if (kind === ChangeKind.table) tables.set(number, toTable(reader.json(end) as StoredTable))
-      else if (kind === ChangeKind.schema)
-        changes.push(toSchemaChange(reader.json(end) as StoredSchemaChange, options))
-      else changes.push(readChange(reader, kind, tables.get(number)))
+      const isSchema = kind === ChangeKind.schema
+      if (kind === ChangeKind.table)
+        tables.set(number, toTable(reader.json(end) as StoredTable, options))
+      else if ((!isSchema && tables.get(number)?.isLeftOut) || skipped-- > 0) reader.at = end
+      else if (isSchema) yield toSchemaChange(reader.json(end) as StoredSchemaChange, options)
+      else yield readChange(reader, kind, tables.get(number))
       if (reader.at !== end) throw malformed('a change does not have the length that it states')
     }
   } catch (cause) {
     if (!(cause instanceof RangeError || cause instanceof SyntaxError)) throw cause
     throw new QuorumliteError('MALFORMED', 'a row of the change feed cannot be read', { cause })
   }
-  return changes
 }
 
 export function toTableInfo({ name, columns, key, rowid, unique }: StoredTable): TableInfo {
@@ -70,9 +82,10 @@ export function toTableInfo({ name, columns, key, rowid, unique }: StoredTable):
   }
 }
 
-function toTable(stored: StoredTable): Table {
+function toTable(stored: StoredTable, { selection }: DecodeOptions): Table {
   const names = stored.columns.filter((it) => it[2] !== 'virtual').map(([name]) => name)
-  return { info: toTableInfo(stored), rowid: stored.rowid, names }
+  const isLeftOut = selection?.has(stored.name) === false
+  return { info: toTableInfo(stored), rowid: stored.rowid, names, isLeftOut }
 }
 
 const ROW_OPS = [undefined, 'insert', 'update', 'delete'] as const

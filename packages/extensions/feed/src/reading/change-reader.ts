@@ -5,7 +5,7 @@
 import assert from 'node:assert'
 import type { Transaction } from '@quorumlite/client'
 import type { LogPosition } from '@quorumlite/wire'
-import { decodeChanges } from '../capture/decode-changes.ts'
+import { decodeChanges, iterateChanges } from '../capture/decode-changes.ts'
 import type { Change, ChangeBatch, Cursor } from '../change-types.ts'
 import { CommitWaiter } from './commit-waiter.ts'
 import {
@@ -24,7 +24,7 @@ import {
   readFeedHeadIn,
   readFeedPage,
 } from './read-feed.ts'
-import { type CopyStep, readRanges } from './read-ranges.ts'
+import { type CopyStep, readRanges, type RowSelection } from './read-ranges.ts'
 import { readReset } from './read-schema.ts'
 import type { Source } from './retrying-source.ts'
 
@@ -36,13 +36,19 @@ export interface ReaderOptions {
   readonly integers: 'mixed' | 'bigint'
   readonly lossless?: boolean | undefined
   readonly snapshotRows?: number | undefined
-  readonly copies?: ((table: string) => boolean) | undefined
+  readonly selection?: ChangeSelection | undefined
+}
+
+/** A part of a feed. Its cursors fit only a reader that selects the same tables. */
+export interface ChangeSelection extends RowSelection {
+  /** Called for each batch. Returns its {@link BatchLimits.fits}. */
+  limitBatch(): (change: Change) => boolean
 }
 
 /** Limits on the next batch, for a consumer that packs batches into messages of a limited size. */
 export interface BatchLimits {
   /** Called for each change. The batch ends before the first change that does not fit. */
-  readonly fits?: (change: Change) => boolean
+  readonly fits?: ((change: Change) => boolean) | undefined
   /** No batch goes beyond this position. */
   readonly until?: FeedPosition | undefined
   /**
@@ -87,8 +93,8 @@ export class ChangeReader implements Disposable {
   #restartsTable = false
   #first: ChangeBatch | undefined
   #rows: FeedRow[] = []
-  /** The decoded changes of `#rows[0]`. */
-  #decoded: readonly Change[] | undefined
+  /** The changes of `#rows[0]` after the position. They are decoded one by one, as they are taken. */
+  #decoded: { next: Change | void; readonly rest: Generator<Change, void> } | undefined
   #ranges: Ranges | undefined
   #mayHaveMore = true
   #newest = 0
@@ -128,7 +134,9 @@ export class ChangeReader implements Disposable {
    * Resolves with the next batch. Resolves with undefined if the caller has to `wait` for commits,
    * or if the limits allow no batch.
    */
-  async next(limits: BatchLimits = {}): Promise<ReadBatch | undefined> {
+  async next(
+    limits: BatchLimits = { fits: this.#options.selection?.limitBatch() },
+  ): Promise<ReadBatch | undefined> {
     const first = this.#first
     this.#first = undefined
     if (first) return { batch: first, feedPosition: this.#feedPosition, isRepeatable: false }
@@ -164,6 +172,9 @@ export class ChangeReader implements Disposable {
 
   [Symbol.dispose](): void {
     this.#waiter[Symbol.dispose]()
+    // A consumer that is suspended may keep the reader for long.
+    this.#rows = []
+    this.#decoded = this.#ranges = undefined
   }
 
   /**
@@ -183,23 +194,34 @@ export class ChangeReader implements Disposable {
 
   #takeRow({ fits, until }: BatchLimits): ReadBatch | undefined {
     const row = this.#rows[0]!
-    const all = (this.#decoded ??= decodeChanges(row.data, this.#options))
+    const { selection } = this.#options
     const start = this.#feedPosition.offset ?? 0
-    const end = (until?.number === row.number ? until.offset : undefined) ?? all.length
+    const end = (until?.number === row.number ? until.offset : undefined) ?? Infinity
+    if (!this.#decoded) {
+      const rest = iterateChanges(row.data, this.#options, start)
+      this.#decoded = { next: rest.next().value, rest }
+    }
+    const decoded = this.#decoded
     const changes: Change[] = []
     let offset = start
-    let lossless = this.#options.lossless ? all : undefined
+    let lossless: readonly Change[] | undefined
     const exact = (): Change =>
-      (lossless ??= decodeChanges(row.data, { integers: 'bigint', lossless: true }))[offset]!
-    for (; offset < end; offset++) {
-      const kept = restrict(this.#progress, all[offset]!, exact)
+      this.#options.lossless
+        ? decoded.next!
+        : (lossless ??= decodeChanges(row.data, { integers: 'bigint', lossless: true, selection }))[
+            offset
+          ]!
+    for (; decoded.next && offset < end; offset++, decoded.next = decoded.rest.next().value) {
+      const kept = restrict(this.#progress, decoded.next, exact).filter(
+        (it) => it.op !== 'reload' || selection?.has(it.table) !== false,
+      )
       // Only the first change is tested, so that a rename and the reload that it causes stay in one
       // batch.
       if (kept[0] && fits?.(kept[0]) === false) break
       changes.push(...kept)
       for (const each of kept) this.#follow(each)
     }
-    const isWhole = offset >= all.length
+    const isWhole = !decoded.next
     if (!isWhole && offset === start) return undefined
     this.#feedPosition = {
       history: row.history,
@@ -224,8 +246,8 @@ export class ChangeReader implements Disposable {
   }
 
   async #readRanges(): Promise<void> {
-    const { integers, lossless, copies, snapshotRows: rowsMax = SNAPSHOT_ROWS } = this.#options
-    const options = { integers, lossless, copies, rowsMax, restarts: this.#restartsTable }
+    const { integers, lossless, selection, snapshotRows: rowsMax = SNAPSHOT_ROWS } = this.#options
+    const options = { integers, lossless, selection, rowsMax, restarts: this.#restartsTable }
     this.#ranges = await this.#inTransaction(false, async (tx) => ({
       head: await readFeedHeadIn(this.#source.db, tx),
       steps: await readRanges(tx, this.#progress, options),

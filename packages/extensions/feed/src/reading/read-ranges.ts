@@ -2,7 +2,7 @@
 
 import { real, type Row, type Transaction } from '@quorumlite/client'
 import { toRow } from '@quorumlite/client/internal'
-import { quoteName, type SqlParameters, type SqlValue } from '@quorumlite/wire'
+import { quoteName, type SqlValue } from '@quorumlite/wire'
 import { readCapturedTables } from '../capture/captured-tables.ts'
 import { keyOf } from '../capture/row-key.ts'
 import type { InsertChange, ReloadChange, TableInfo } from '../change-types.ts'
@@ -18,11 +18,17 @@ export interface CopyStep {
   readonly progress: CopyProgress
 }
 
+export interface RowSelection {
+  /** Whether the rows of a table are wanted. No cursor names another table. */
+  has(table: string): boolean
+  /** Returns a condition for the rows of a table that are copied. Changes are not filtered by it. */
+  copies?(table: string): Condition | undefined
+}
+
 export interface RangeOptions {
   readonly integers: 'mixed' | 'bigint'
   readonly lossless: boolean | undefined
-  /** Whether the rows of a table are wanted. If undefined, those of all tables are. */
-  readonly copies: ((table: string) => boolean) | undefined
+  readonly selection: RowSelection | undefined
   readonly rowsMax: number
   /** Whether the partial table is copied again from its start. */
   readonly restarts: boolean
@@ -42,8 +48,9 @@ export async function readRanges(
   start: CopyProgress,
   options: RangeOptions,
 ): Promise<CopyStep[]> {
-  const { rowsMax, restarts } = options
-  const existing = new Map((await readCapturedTables(tx)).map((it) => [it.name, it]))
+  const { rowsMax, restarts, selection } = options
+  const tables = (await readCapturedTables(tx)).filter((it) => selection?.has(it.name) ?? true)
+  const existing = new Map(tables.map((it) => [it.name, it]))
   const { partial, waiting } = start
   const unread = [...existing.keys()].filter((name) => isUnread(start, name)).toSorted(compareNames)
   const steps: CopyStep[] = []
@@ -55,7 +62,7 @@ export async function readRanges(
     const unreadFrom = isUnread(progress, table) ? `${table}\0` : progress.unreadFrom
     progress = { ...withoutTable(progress, table), unreadFrom }
     const tableInfo = existing.get(table)
-    if (!tableInfo || options.copies?.(table) === false) continue
+    if (!tableInfo) continue
     const after = table === partial?.table && !restarts ? partial.last : undefined
     if (!after) {
       const emptied = { ...progress, waiting: [table, ...progress.waiting] }
@@ -86,7 +93,7 @@ interface CopiedRow {
 
 interface Condition {
   readonly sql: string
-  readonly params: SqlParameters
+  readonly params: readonly (SqlValue | ReturnType<typeof real>)[]
 }
 
 class TableRange {
@@ -174,8 +181,13 @@ class TableRange {
 
   #select(what: string, { sql, params }: Condition, limit: number): Promise<SqlValue[][]> {
     const order = this.#terms.map((it, i) => (this.#order[i]?.descending ? `${it} desc` : it))
-    const query = `select ${what} from main.${quoteName(this.#info.name)} where ${sql} order by ${order.join(', ')} limit ${limit}`
-    return this.#tx.query(query, params, { values: true, integers: this.#options.integers })
+    const { name } = this.#info
+    const wanted = this.#options.selection?.copies?.(name) ?? { sql: '1', params: [] }
+    const query = `select ${what} from main.${quoteName(name)} where ${sql} and ${wanted.sql} order by ${order.join(', ')} limit ${limit}`
+    return this.#tx.query(query, [...params, ...wanted.params], {
+      values: true,
+      integers: this.#options.integers,
+    })
   }
 
   #toCopiedRow(values: readonly SqlValue[]): CopiedRow {

@@ -6,11 +6,10 @@ import {
   type ResultMeter,
 } from '@quorumlite/client/internal'
 import { clusterOf } from '@quorumlite/cluster'
-import { systemClock, type Timer } from '@quorumlite/runtime'
+import { type Budget, type Holding, STRANGERS, systemClock, type Timer } from '@quorumlite/runtime'
 import { ACCESS_ROLES, type AccessRole, ALL_DATABASES, QuorumliteError } from '@quorumlite/wire'
 import { anyStatus } from '../api/any-status.ts'
-import { type Budget, type Holding, STRANGERS } from '../budget/budget.ts'
-import type { ClientAddress } from '../budget/client-address.ts'
+import type { ClientAddress } from '../server/client-address.ts'
 import type { Exchange } from '../exchange/exchange.ts'
 import { endsClient, tooLittleMemory } from '../exchange/http-error.ts'
 import { ROW_COPIES } from '../json/encode-rows.ts'

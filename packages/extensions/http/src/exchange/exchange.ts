@@ -1,8 +1,6 @@
-import { systemClock } from '@quorumlite/runtime'
+import { type Budget, type Holder, type Holding, STRANGERS, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { Holder } from '../budget/account.ts'
-import { type Budget, type Holding, STRANGERS } from '../budget/budget.ts'
-import type { ClientAddress } from '../budget/client-address.ts'
+import type { ClientAddress } from '../server/client-address.ts'
 import { HttpError, tooLittleMemory } from './http-error.ts'
 
 /**

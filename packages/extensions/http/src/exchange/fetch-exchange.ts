@@ -1,6 +1,5 @@
-import { AbortScope, onAbort } from '@quorumlite/runtime'
-import type { Budget } from '../budget/budget.ts'
-import { lastForwarded, toClientAddress } from '../budget/client-address.ts'
+import { AbortScope, type Budget, onAbort } from '@quorumlite/runtime'
+import { lastForwarded, toClientAddress } from '../server/client-address.ts'
 import { Exchange, gone } from './exchange.ts'
 
 /**

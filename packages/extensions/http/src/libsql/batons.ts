@@ -7,9 +7,8 @@
 
 import { randomBytes } from 'node:crypto'
 import type { SessionMemory, SettingChange } from '@quorumlite/client/internal'
-import { onAbort, systemClock, type Timer } from '@quorumlite/runtime'
+import { type Budget, type Holding, onAbort, systemClock, type Timer } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { Budget, Holding } from '../budget/budget.ts'
 import type { Exchange } from '../exchange/exchange.ts'
 import { HttpError, tooLittleMemory } from '../exchange/http-error.ts'
 import type { GatewayLimits } from '../options.ts'

@@ -1,8 +1,7 @@
 // libSQL's `/dump`: a database as SQL text, in the form of `sqlite3 .dump`. The rows of all tables
 // come from one streamed query, so they belong to one snapshot, and may have any total size.
 
-import { splitStatements } from '@quorumlite/client/internal'
-import { QuorumliteError, quoteName, quoteText } from '@quorumlite/wire'
+import { QuorumliteError, quoteName, quoteText, storedDefinition } from '@quorumlite/wire'
 import type { Exchange, Steps } from '../exchange/exchange.ts'
 import { HttpError } from '../exchange/http-error.ts'
 import { toBodyStream } from '../exchange/respond.ts'
@@ -32,8 +31,8 @@ const GROUP_SIZE = 50
 /** The texts of the schema are in memory this many times, mostly in the query for the rows. */
 const SCHEMA_COPIES = 8
 const COLUMN_BYTES = 1024
-/** The splitter cannot be interrupted, so it gets a definition only if it may hide something. */
-const MAY_HIDE = /;|--|\/\*/
+/** The tokenizer cannot be interrupted, so it gets a definition only if that may hide something. */
+const MAY_HIDE = /[;/\0]|--|\bgo\b/i
 
 export async function answerDump(c: RequestContext, context: GatewayContext): Promise<Response> {
   const { exchange } = c.env
@@ -135,15 +134,13 @@ function nest(
 }
 
 /**
- * Ends a definition with a semicolon. The stored text can end within a comment, or hide further
- * statements behind the one that SQLite reads. Whoever loads the dump must not run those.
+ * Ends a definition with a semicolon. The stored text can end within a comment, hide further
+ * statements, or have a line that the sqlite3 shell takes for a command. None of that may run when
+ * the dump is loaded.
  */
 export function terminated(name: string, sql: string): string {
-  if (!MAY_HIDE.test(sql)) return `${sql};\n`
-  for (const end of [';\n', '\n;\n', '*/;\n']) {
-    const statements = splitStatements(`${sql}${end}COMMIT`)
-    if (statements.length === 2 && statements[1]!.text.trim() === 'COMMIT') return sql + end
-  }
+  const definition = MAY_HIDE.test(sql) ? storedDefinition(sql) : sql
+  if (definition !== undefined) return `${definition};\n`
   const message = `the definition of ${quoteName(name.slice(0, 200))} is not exactly one statement`
   throw new HttpError(400, 'STATEMENT_REFUSED', message, 'Create it again, or use /db/backup.')
 }

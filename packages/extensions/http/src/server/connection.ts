@@ -1,9 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { systemClock } from '@quorumlite/runtime'
-import type { Holder } from '../budget/account.ts'
-import { type Budget, type Holding, STRANGERS } from '../budget/budget.ts'
-import { type ClientAddress, lastForwarded, toClientAddress } from '../budget/client-address.ts'
+import { type Budget, type Holder, type Holding, STRANGERS, systemClock } from '@quorumlite/runtime'
+import { type ClientAddress, lastForwarded, toClientAddress } from './client-address.ts'
 import { type Carrier, Exchange, REQUEST_BYTES } from '../exchange/exchange.ts'
 
 /**
@@ -134,8 +132,8 @@ export class Connection implements Carrier, Holder {
   }
 
   #countAsAnswered({ holding }: Connection | Exchange): void {
-    const { ip, networks } = this.#address
-    this.#budget.assign(holding, STRANGERS, { ip, networks: [ANSWERED_STRANGERS, ...networks] })
+    const { networks } = this.#address
+    this.#budget.assign(holding, STRANGERS, { networks: [ANSWERED_STRANGERS, ...networks] })
   }
 
   #addressOf({ headers }: IncomingMessage): ClientAddress {

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import type { Turns } from '../budget/thread-turns.ts'
+import type { Turns } from '@quorumlite/runtime'
 import type { Connection } from './connection.ts'
 
 /**

@@ -3,7 +3,7 @@
 
 import type { Mutations, Row, SqlParameters } from './mutations.ts'
 import type { DeviceStorage } from './storage.ts'
-import type { Outcome, Rejection, SyncStatus } from './synced-database.ts'
+import type { Outcome, PendingMutation, Rejection, SyncStatus } from './synced-database.ts'
 
 export interface SyncOptions<M extends Mutations = Mutations> {
   /** Where the service has mounted its handler, such as `https://example.com/sync`. */
@@ -22,6 +22,11 @@ export interface SyncOptions<M extends Mutations = Mutations> {
    * A change of this text makes the device download all rows again.
    */
   readonly localSchema?: string | undefined
+  /**
+   * The tables in which a mutation may let SQLite choose an INTEGER PRIMARY KEY. The server may choose
+   * another, so list only tables whose keys no mutation is ever given, such as a log. Default: none.
+   */
+  readonly generatedKeys?: readonly string[] | undefined
   /** The longest pause between two attempts to reach the server. Default: 15,000 ms. */
   readonly retryMaxMs?: number | undefined
 }
@@ -48,6 +53,8 @@ export interface Device {
   mutate(id: string, name: string, args: unknown): Promise<void>
   /** Resolves with the state of each of these mutations. It is `unknown` after `clear`. */
   outcomes(ids: readonly string[]): Promise<(Outcome | 'pending' | 'unknown')[]>
+  pending(): Promise<PendingMutation[]>
+  discard(id: string): Promise<void>
   rejections(): Promise<Rejection[]>
   dismiss(id: string): Promise<void>
   reconnect(): void

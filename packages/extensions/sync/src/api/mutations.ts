@@ -14,7 +14,7 @@ export interface MutationTransaction {
   /**
    * Runs one statement, and resolves with the number of rows that it has changed, and the rows of
    * its RETURNING clause. There is no `lastInsertRowid`, because a generated id differs on the
-   * server: pass ids as arguments.
+   * server: pass ids as arguments. A device refuses to generate an INTEGER PRIMARY KEY.
    *
    * @throws an error whose `code` begins with CONSTRAINT, or is SQL_ERROR or STATEMENT_REFUSED
    * @example

@@ -32,6 +32,8 @@ export interface DeviceFiles {
   connect(file: FileName): Promise<SqliteConnection>
   /** Deletes a file that is not open, with its journal. It may be missing. */
   remove(file: FileName): Promise<void>
+  /** Whether something else has deleted the files, so that a commit may succeed and not be kept. */
+  areDeleted?(): Promise<boolean>
   /** Called after all connections have been closed. */
   close(): Promise<void>
 }

@@ -9,6 +9,7 @@ export type SyncErrorCode =
   | 'INVALID_ARGUMENT'
   | 'MUTATION_FAILED'
   | 'MUTATION_LOST'
+  | 'DISCARDED'
   | 'SQL_ERROR'
   | 'STATEMENT_REFUSED'
   | 'QUEUE_FULL'
@@ -22,6 +23,7 @@ export type SyncErrorCode =
   | 'AUTHENTICATION_FAILED'
   | 'PERMISSION_DENIED'
   | 'WRONG_USER'
+  | 'WRONG_DATABASE'
   | 'UPGRADE_REQUIRED'
   | 'MALFORMED'
   | 'REQUEST_TOO_LARGE'
@@ -30,6 +32,12 @@ export type SyncErrorCode =
 export interface SyncProblem {
   readonly code: SyncErrorCode
   readonly message: string
+}
+
+/** The outcome of a mutation that was confirmed, and that the server no longer has. */
+export const LOST: SyncProblem = {
+  code: 'MUTATION_LOST',
+  message: 'the server was restored to an earlier state, which lacks this mutation',
 }
 
 /**

@@ -4,7 +4,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import type { ArgsOf, Mutations, Row, SqlParameters } from './mutations.ts'
-import type { SyncProblem } from './sync-error.ts'
+import type { SyncError, SyncProblem } from './sync-error.ts'
 
 export interface SyncStatus {
   /** Whether the device is getting the changes of the server. */
@@ -38,18 +38,49 @@ export interface QueuedMutation {
   readonly settled: Promise<Outcome>
 }
 
-/**
- * A mutation that the server has refused. With the code MUTATION_LOST, the server had applied it,
- * and was then restored to an earlier state.
- */
-export type Rejection<M extends Mutations = Mutations> = {
+/** A mutation in the queue of a device. `id` is that of its {@link QueuedMutation}. */
+export type PendingMutation<M extends Mutations = Mutations> = {
   [Name in keyof M & string]: {
     readonly id: string
     readonly name: Name
     readonly args: string extends Name ? unknown : ArgsOf<M[Name]>
-    readonly error: SyncProblem
   }
 }[keyof M & string]
+
+/**
+ * A mutation that the server has refused. With the code MUTATION_LOST, the server had applied it,
+ * and was then restored to an earlier state.
+ */
+export type Rejection<M extends Mutations = Mutations> = PendingMutation<M> & {
+  readonly error: SyncProblem
+}
+
+/** `rows` is undefined until the first result. After an `error`, there is no further result. */
+export interface LiveResult<T = Row> {
+  readonly rows: T[] | undefined
+  readonly error: SyncError | undefined
+}
+
+/**
+ * The results of a query as they change. It can be read with `for await`. It is also a store, as
+ * Svelte and React's `useSyncExternalStore` expect it, whose query runs while it has subscribers.
+ */
+export interface LiveRows<T = Row> extends AsyncIterable<T[]> {
+  /**
+   * Calls `listener` with the current result, and with each new one. Returns a function that stops this.
+   *
+   * @example
+   * const stop = synced.live('select * from booking').subscribe(({ rows }) => console.log(rows))
+   */
+  readonly subscribe: (listener: (result: LiveResult<T>) => void) => () => void
+  /**
+   * Returns the result that subscribers have got last. It is the same object until that changes.
+   *
+   * @example
+   * const { rows, error } = synced.live('select * from booking').getSnapshot()
+   */
+  readonly getSnapshot: () => LiveResult<T>
+}
 
 /** A function for each mutation. Its argument is optional if the mutation takes none. */
 export type Mutators<M extends Mutations> = {
@@ -70,7 +101,7 @@ export interface SyncedDatabase<M extends Mutations = Mutations> extends AsyncDi
    * are visible, and it survives a restart. A mutation that fails here throws, and is not queued.
    *
    * @throws SyncError REJECTED, a code that begins with CONSTRAINT, INVALID_ARGUMENT, SQL_ERROR,
-   * MUTATION_FAILED, PERMISSION_DENIED, QUEUE_FULL, NOT_SYNCED, STORAGE_FAILED, CLOSED
+   * STATEMENT_REFUSED, MUTATION_FAILED, PERMISSION_DENIED, QUEUE_FULL, NOT_SYNCED, STORAGE_FAILED, CLOSED
    * @example
    * const { settled } = await synced.mutate.book({ id: crypto.randomUUID(), seat: 7 })
    * console.log((await settled).status) // 'applied' or 'rejected'
@@ -98,7 +129,7 @@ export interface SyncedDatabase<M extends Mutations = Mutations> extends AsyncDi
     sql: string,
     params?: SqlParameters,
     options?: { readonly signal?: AbortSignal | undefined },
-  ): AsyncIterable<T[]>
+  ): LiveRows<T>
   /**
    * Calls `listener` with the current status, and with each new one. Returns a function that stops
    * this.
@@ -135,7 +166,28 @@ export interface SyncedDatabase<M extends Mutations = Mutations> extends AsyncDi
    */
   dismiss(id: string): Promise<void>
   /**
-   * Connects again at once, without the pause that follows a failure. Call it after a login.
+   * Resolves with the pending mutations that have not been discarded, in the order in which they are
+   * sent. If `status.error` is MUTATION_FAILED or REQUEST_TOO_LARGE, the first holds up the others.
+   *
+   * @throws SyncError CLOSED
+   * @example
+   * for (const { name, args } of await synced.pending()) console.log(name, args)
+   */
+  pending(): Promise<PendingMutation<M>[]>
+  /**
+   * Withdraws a pending mutation, if there is one with this id. Its effects vanish at once. It may be
+   * on the server already, so it stays pending until that has answered: it is then rejected with
+   * DISCARDED, which `onRejected` does not report, or it turns out to be applied.
+   *
+   * @throws SyncError STORAGE_FAILED, CLOSED
+   * @example
+   * const [first] = await synced.pending()
+   * if (first && synced.status.error?.code === 'MUTATION_FAILED') await synced.discard(first.id)
+   */
+  discard(id: string): Promise<void>
+  /**
+   * Connects again and retries the pending mutations at once, without the pause that follows a
+   * failure. Call it after a login.
    *
    * @example
    * synced.reconnect()

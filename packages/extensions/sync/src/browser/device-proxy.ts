@@ -1,7 +1,7 @@
 import type { Device, DeviceEvent } from '../api/device.ts'
 import type { Row, SqlParameters } from '../api/mutations.ts'
 import { messageOf, SyncError, toProblem } from '../api/sync-error.ts'
-import type { Outcome, Rejection, SyncStatus } from '../api/synced-database.ts'
+import type { Outcome, PendingMutation, Rejection, SyncStatus } from '../api/synced-database.ts'
 import {
   type Answer,
   type Call,
@@ -13,8 +13,14 @@ import {
 } from './messages.ts'
 import { type Channel, platform } from './platform.ts'
 import { TabWorker, type TabWorkerOptions } from './tab-worker.ts'
+import { watchOwner } from './watch-owner.ts'
 
 const EVENTS: readonly DeviceEvent[] = ['status', 'data', 'outcomes']
+
+const OWNER_IS_FROZEN = {
+  code: 'STORAGE_LOCKED',
+  message: 'another tab of this site has the database, and does not answer: show or close that tab',
+} as const
 
 interface OpenCall {
   readonly call: Call
@@ -37,6 +43,8 @@ export class DeviceProxy implements Device {
   readonly #ended = new AbortController()
   #lastCallId = 0
   #state: OwnerState | undefined
+  /** Replaces `#status` while the tab of the owner is frozen. */
+  #whileFrozen: SyncStatus | undefined
   #status: SyncStatus = {
     online: false,
     pending: 0,
@@ -45,10 +53,13 @@ export class DeviceProxy implements Device {
     error: undefined,
   }
 
-  /** Resolves when the tab's worker could take over, and an owner has answered. */
+  /** Resolves when the tab's worker could take over, and an owner has answered or is frozen. */
   static async open(options: TabWorkerOptions): Promise<DeviceProxy> {
     const proxy = new DeviceProxy(options)
-    await Promise.all([proxy.#worker.ready, proxy.outcomes([])])
+    const hasStatus = new Promise((resolve) =>
+      proxy.subscribe(() => proxy.#whileFrozen && resolve(true)),
+    )
+    await Promise.all([proxy.#worker.ready, Promise.race([proxy.outcomes([]), hasStatus])])
     return proxy
   }
 
@@ -62,13 +73,17 @@ export class DeviceProxy implements Device {
     this.#toOwner = new platform.BroadcastChannel(names.owner)
     this.#channels = [notices, answers, this.#toOwner]
     this.#toOwner.postMessage({ kind: 'hello' })
-    // A stream can stay open for minutes on a network that is gone, so `offline` ends it.
+    const { signal } = this.#ended
+    // A request can stay open for minutes on a network that is gone, so `offline` ends it.
     for (const type of ['online', 'offline'])
-      platform.addEventListener(type, () => this.reconnect(), { signal: this.#ended.signal })
+      platform.addEventListener(type, () => this.reconnect(), { signal })
+    // A frozen worker would keep the files from all other tabs. Chromium announces a freeze.
+    platform.document.addEventListener('freeze', () => this.#worker.suspend(), { signal })
+    watchOwner(options.name, this.#worker, (isSilent) => this.#onWatch(isSilent), signal)
   }
 
   get status(): SyncStatus {
-    return this.#status
+    return this.#whileFrozen ?? this.#status
   }
 
   subscribe(listener: (event: DeviceEvent) => void): () => void {
@@ -88,6 +103,14 @@ export class DeviceProxy implements Device {
 
   outcomes(ids: readonly string[]): Promise<(Outcome | 'pending' | 'unknown')[]> {
     return this.#call('outcomes', ids)
+  }
+
+  pending(): Promise<PendingMutation[]> {
+    return this.#call('pending')
+  }
+
+  discard(id: string): Promise<void> {
+    return this.#call('discard', id)
   }
 
   rejections(): Promise<Rejection[]> {
@@ -128,11 +151,21 @@ export class DeviceProxy implements Device {
     this.#toOwner.postMessage({ kind: 'call', owner: this.#state.owner, tab: this.#tab, ...call })
   }
 
+  #onWatch(isSilent: boolean): void {
+    if (isSilent) this.#worker.takeOver()
+    if (isSilent === (this.#whileFrozen !== undefined)) return
+    this.#whileFrozen = isSilent
+      ? { ...this.#status, online: false, error: OWNER_IS_FROZEN }
+      : undefined
+    this.#emit('status')
+  }
+
   #onNotice({ event, ...state }: Notice): void {
     if (state.owner === this.#state?.owner) {
       this.#adopt(state)
       if (event && event !== 'status') this.#emit(event)
     } else if (!event) {
+      this.#whileFrozen = undefined
       this.#state = state
       this.#status = state.status
       for (const { call } of this.#calls.values()) this.#send(call)
@@ -164,6 +197,7 @@ export class DeviceProxy implements Device {
   /** The events make live queries and `settled` call again, and so they get the error. */
   #fail(error: SyncError): void {
     this.#end(error)
+    this.#whileFrozen = undefined
     this.#status = { ...this.#status, online: false, error: toProblem(error, error.code) }
     for (const each of EVENTS) this.#emit(each)
   }

@@ -11,6 +11,8 @@ import type { SyncStatus } from '../api/synced-database.ts'
 /** The names of the locks and channels of one database. */
 export function namesOf(database: string): {
   readonly ownerLock: string
+  /** An owner holds this lock too if its page answers on the channel of the same name. Those of 0.4.0 do not. */
+  readonly watched: string
   /** A worker holds this lock while it lives, because a page gets no event when its worker ends. */
   readonly workerLock: (worker: string) => string
   /** The channel for {@link ToOwner}. */
@@ -23,6 +25,7 @@ export function namesOf(database: string): {
   const prefix = `quorumlite-sync/${encodeURIComponent(database)}`
   return {
     ownerLock: prefix,
+    watched: `${prefix}/watched`,
     workerLock: (worker) => `${prefix}/worker/${worker}`,
     owner: `${prefix}/owner`,
     tabs: `${prefix}/tabs`,
@@ -69,7 +72,7 @@ export interface Answer extends OwnerState {
 export type ToWorker =
   | { readonly kind: 'start'; readonly id: string; readonly url: string; readonly name: string }
   | HeadersAnswer
-  | { readonly kind: 'close' }
+  | { readonly kind: 'close' | 'take over' }
 
 export interface HeadersAnswer {
   readonly kind: 'headers'
@@ -80,6 +83,6 @@ export interface HeadersAnswer {
 
 /** From a worker to its own page. */
 export type ToPage =
-  | { readonly kind: 'listening' | 'ready' }
+  | { readonly kind: 'listening' | 'ready' | 'owning' }
   | { readonly kind: 'headers'; readonly id: number }
   | { readonly kind: 'failed'; readonly problem: SyncProblem }

@@ -12,7 +12,7 @@ export interface Channel<Sent, Received = never> extends Port<Sent, Received> {
 }
 
 export interface Directory {
-  getDirectoryHandle(name: string, options: { create: boolean }): Promise<Directory>
+  getDirectoryHandle(name: string, options?: { create: boolean }): Promise<Directory>
   values(): AsyncIterable<{ createSyncAccessHandle(): Promise<{ close(): void }> }>
 }
 
@@ -44,18 +44,21 @@ export interface IdbDatabase {
     abort(): void
   }
   close(): void
+  onclose: () => void
+  onversionchange: () => void
 }
 
 interface Platform {
   readonly isSecureContext?: boolean
-  readonly document: { readonly baseURI: string }
+  readonly document: { readonly baseURI: string } & Pick<Platform, 'addEventListener'>
   readonly navigator: {
     readonly locks: {
       request(
         name: string,
-        options: { signal?: AbortSignal; ifAvailable?: boolean },
+        options: { signal?: AbortSignal; ifAvailable?: boolean; steal?: boolean },
         held: (lock: unknown) => unknown,
       ): Promise<void>
+      query(): Promise<{ held: { name: string; clientId: string }[] }>
     }
     readonly storage: { persist?(): Promise<boolean>; getDirectory(): Promise<Directory> }
   }
@@ -72,10 +75,21 @@ interface Platform {
 
 export const platform: Platform = globalThis as unknown as Platform
 
-/** Takes a Web Lock, and holds it until this worker ends. */
-export function holdLock(name: string): Promise<void> {
+/** Takes a Web Lock, and holds it until this worker ends, or until another steals it and `onLost` is called. */
+export function holdLock(
+  name: string,
+  options: { signal?: AbortSignal; steal?: boolean } = {},
+  onLost: () => void = () => undefined,
+): Promise<void> {
   return new Promise((resolve, reject) => {
-    const held = (): Promise<never> => new Promise(() => resolve())
-    platform.navigator.locks.request(name, {}, held).catch(reject)
+    let onError = reject
+    const held = (): Promise<never> => new Promise(() => ((onError = onLost), resolve()))
+    platform.navigator.locks.request(name, options, held).catch((error: unknown) => onError(error))
   })
+}
+
+/** Resolves with the ids of the workers that hold these locks. */
+export async function holdersOf(...names: string[]): Promise<(string | undefined)[]> {
+  const { held } = await platform.navigator.locks.query()
+  return names.map((name) => held.find((it) => it.name === name)?.clientId)
 }

@@ -25,6 +25,8 @@ export interface TabWorkerOptions extends Pick<SyncOptions, 'url' | 'name' | 'he
 export class TabWorker {
   /** Resolves when the first worker has loaded SQLite, and rejects if it fails before that. */
   readonly ready: Promise<void>
+  /** Whether the current worker has the files. */
+  isOwner = false
   readonly #options: TabWorkerOptions
   #onFailure!: (error: SyncError) => void
   #current: WorkerHandle | undefined
@@ -43,6 +45,16 @@ export class TabWorker {
     })
   }
 
+  /** Asks the worker to take the files from an owner that does not answer, if its storage allows that. */
+  takeOver(): void {
+    if (this.#gone) this.#current?.postMessage({ kind: 'take over' } satisfies ToWorker)
+  }
+
+  /** Ends the worker at once, so that it holds no lock. It starts again when the page runs again. */
+  suspend(): void {
+    if (this.#gone) this.#current?.terminate()
+  }
+
   /** Resolves when the worker has closed its files, and ended. */
   async close(): Promise<void> {
     this.#stopped = true
@@ -55,6 +67,7 @@ export class TabWorker {
     const { url, name } = this.#options
     const id = crypto.randomUUID()
     this.#gone = undefined
+    this.isOwner = false
     try {
       this.#current = this.#options.worker()
     } catch (cause) {
@@ -76,6 +89,8 @@ export class TabWorker {
             if (!this.#stopped) this.#start(onReady)
           })
           return onReady()
+        case 'owning':
+          return void (this.isOwner = true)
         case 'headers':
           return void this.#sendHeaders(port, data.id)
         case 'failed':

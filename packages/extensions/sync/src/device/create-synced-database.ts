@@ -5,8 +5,11 @@ import type { Device, DeviceEvent } from '../api/device.ts'
 import type { Mutations, Row, SqlParameters, SqlValue } from '../api/mutations.ts'
 import { SyncError } from '../api/sync-error.ts'
 import type {
+  LiveResult,
+  LiveRows,
   Mutators,
   Outcome,
+  PendingMutation,
   QueuedMutation,
   Rejection,
   SyncedDatabase,
@@ -52,12 +55,17 @@ export function createSyncedDatabase<M extends Mutations>(device: Device): Synce
       sql: string,
       params: SqlParameters = [],
       options?: { signal?: AbortSignal | undefined },
-    ) => live(device, sql, params, [closed.signal, options?.signal]) as AsyncIterable<T[]>,
+    ) =>
+      toLiveRows((signal) =>
+        live(device, sql, params, [closed.signal, options?.signal, signal]),
+      ) as LiveRows<T>,
     onStatus(listener) {
       listener(device.status)
       return on('status', () => callListener(listener, device.status))
     },
     onRejected: (listener) => watchRejections(device, listener as (it: Rejection) => void),
+    pending: () => device.pending() as Promise<PendingMutation<M>[]>,
+    discard: (id) => device.discard(id),
     rejections: () => device.rejections() as Promise<Rejection<M>[]>,
     dismiss: (id) => device.dismiss(id),
     reconnect: () => device.reconnect(),
@@ -129,6 +137,35 @@ class Settlements {
 
 function closedFirst(): SyncError {
   return new SyncError('CLOSED', 'the database was closed or cleared first')
+}
+
+function toLiveRows(start: (signal?: AbortSignal) => AsyncGenerator<Row[], void>): LiveRows {
+  const subscribers = new Set<() => void>()
+  let result: LiveResult = { rows: undefined, error: undefined }
+  let running: AbortController | undefined
+  const publish = (next: LiveResult): void => {
+    result = next
+    for (const notify of subscribers) notify()
+  }
+  const follow = async ({ signal }: AbortController): Promise<void> => {
+    try {
+      for await (const rows of start(signal)) publish({ rows, error: undefined })
+    } catch (error) {
+      publish({ rows: result.rows, error: error as SyncError })
+    }
+  }
+  return {
+    [Symbol.asyncIterator]: () => start(),
+    getSnapshot: () => result,
+    subscribe(listener) {
+      const notify = (): void => callListener(listener, result)
+      if (subscribers.add(notify).size === 1) void follow((running = new AbortController()))
+      notify()
+      return () => {
+        if (subscribers.delete(notify) && subscribers.size === 0) running?.abort()
+      }
+    },
+  }
 }
 
 async function* live(

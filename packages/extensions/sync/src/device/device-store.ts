@@ -4,27 +4,30 @@
 import type { SyncOptions } from '../api/device.ts'
 import { bindMutation, type Row, type SqlValue } from '../api/mutations.ts'
 import type { DeviceFiles, FileName, SqliteConnection } from '../api/storage.ts'
-import { SyncError } from '../api/sync-error.ts'
+import { SyncError, type SyncProblem } from '../api/sync-error.ts'
 import type { SyncStatus } from '../api/synced-database.ts'
 import type { Batch, Reset } from '../protocol/messages.ts'
+import { PROVISIONAL_UUID } from '../sqlite/added-functions.ts'
 import { LocalCopy, type MutationRun } from './local-copy.ts'
-import { MutationQueue, parseArgs, type PendingMutation } from './mutation-queue.ts'
+import { isHandled, MutationQueue, parseArgs, type QueueEntry } from './mutation-queue.ts'
 
-type StoreOptions = Pick<SyncOptions, 'mutations' | 'localSchema'>
+type StoreOptions = Pick<SyncOptions, 'mutations' | 'localSchema' | 'generatedKeys'>
 
-interface Snapshot {
-  readonly file: 'data-0' | 'data-1'
-  readonly copy: LocalCopy
-  progress: NonNullable<SyncStatus['progress']>
+const DELETED: SyncProblem = {
+  code: 'STORAGE_FAILED',
+  message: 'the files of this device have been deleted, so it can store nothing: open it again',
 }
 
 /** The queue and the copy of a device. A caller has to wait for each call before it makes the next. */
 export class DeviceStore {
   readonly queue: MutationQueue
+  /** Set when `checkFiles` has found that the files are deleted. */
+  problem: SyncProblem | undefined
   readonly #files: DeviceFiles
   readonly #options: StoreOptions
   #copy: LocalCopy | undefined
-  #snapshot: Snapshot | undefined
+  /** The next copy, while it is being downloaded into the other data file. */
+  #snapshot: LocalCopy | undefined
   #hasDiverged = false
 
   static async open(files: DeviceFiles, options: StoreOptions): Promise<DeviceStore> {
@@ -35,7 +38,9 @@ export class DeviceStore {
       name && (await connect(files, name, (file) => LocalCopy.open(file)).catch(() => undefined))
     const store = new DeviceStore(files, options, queue, copy)
     try {
-      await store.#removeLeftovers()
+      // If the queue is from an earlier backup than the copy, it lacks outcomes that were passed to it.
+      if (copy && copy.state.confirmed > queue.state.confirmed) store.requireSnapshot()
+      await store.#findSnapshot()
       await store.#settle()
       return store
     } catch (error) {
@@ -62,6 +67,7 @@ export class DeviceStore {
 
   /** Where the pull continues. Undefined if the device needs a snapshot. */
   get cursor(): string | undefined {
+    if (this.#snapshot) return this.#snapshot.state.resume
     const state = this.#copy?.state
     const isUsable = !this.#hasDiverged && state?.localSchema === (this.#options.localSchema ?? '')
     return isUsable ? state.cursor : undefined
@@ -72,18 +78,26 @@ export class DeviceStore {
   }
 
   get progress(): SyncStatus['progress'] {
-    return this.#snapshot?.progress
+    return this.#snapshot?.state.progress
   }
 
-  /** Whether the copy lacks mutations that were confirmed, because the server was restored. */
-  get lacksConfirmed(): boolean {
-    return (this.#copy?.state.last ?? Infinity) < this.queue.state.confirmed
+  get showsPending(): boolean {
+    return this.#copy?.hasPending ?? false
   }
 
   /** Whether the copy has outcomes that the queue has failed to record. */
   get isUnsettled(): boolean {
     const state = this.#copy?.state
-    return !!state && (state.last > this.queue.state.confirmed || state.rejected.length > 0)
+    const [next] = this.queue.pending
+    return (
+      !!state &&
+      (state.isComplete || state.rejected.length > 0 || (!!next && isHandled(next, state.handled)))
+    )
+  }
+
+  /** A browser can clear its storage under an open page, whose writes may then still succeed. */
+  async checkFiles(): Promise<void> {
+    if (await this.#files.areDeleted?.()) this.problem = DELETED
   }
 
   /** Makes the next pull ask for a snapshot. */
@@ -100,38 +114,47 @@ export class DeviceStore {
     if ((await this.queue.outcomeOf(id)) !== 'unknown') return
     if (this.queue.state.canWrite === false)
       throw new SyncError('PERMISSION_DENIED', 'this user may only read')
+    if (PROVISIONAL_UUID.test(args)) {
+      const message = `the arguments have a UUID that the device has generated for a pending mutation, and the server generates another. Pass new ids as arguments, or wait until that mutation is settled`
+      throw new SyncError('INVALID_ARGUMENT', message)
+    }
+    await this.checkFiles()
+    if (this.problem) throw new SyncError(this.problem.code, this.problem.message)
     const copy = await this.#withPending()
-    const mutation = this.queue.next(name, args)
-    await copy.mutate(await this.#bind(mutation))
+    const entry = this.queue.next(id, name, args)
+    await copy.mutate(await this.#bind(entry))
     try {
-      await this.queue.append(id, mutation)
+      await this.queue.append(entry)
     } catch (error) {
       await copy.undoPending()
       throw error
     }
   }
 
+  async discard(id: string): Promise<void> {
+    await this.queue.discard(id)
+    await this.#copy?.undoPending()
+  }
+
   /** Begins a new copy in the other data file. Queries use the old one until that is complete. */
   async beginSnapshot(reset: Reset): Promise<void> {
     await this.abandonSnapshot()
     await this.#removeLeftovers()
-    const file = this.queue.state.copy === 'data-0' ? 'data-1' : 'data-0'
-    const { localSchema = '' } = this.#options
-    const copy = await connect(this.#files, file, (it) => LocalCopy.create(it, reset, localSchema))
-    this.#snapshot = { file, copy, progress: { rows: 0, totalRows: reset.totalRows } }
+    const { device, confirmed } = this.queue.state
+    const owner = { device, confirmed, localSchema: this.#options.localSchema ?? '' }
+    this.#snapshot = await connect(this.#files, this.#otherFile, (it) =>
+      LocalCopy.create(it, reset, owner),
+    )
   }
 
-  /** Commits one batch of a snapshot, so that memory stays bounded. One with a cursor completes it. */
-  async continueSnapshot(batch: Batch, nowMs: number): Promise<void> {
+  /** Commits a part of a snapshot, so that memory stays bounded. A batch with a cursor completes it. */
+  async continueSnapshot(batches: readonly Batch[], nowMs: number): Promise<void> {
     const snapshot = this.#snapshot!
-    await snapshot.copy.apply([batch], nowMs)
-    let { rows } = snapshot.progress
-    for (const change of batch.changes) if (change.op === 'insert') rows += change.rows.length
-    snapshot.progress = { rows, totalRows: Math.max(rows, snapshot.progress.totalRows) }
-    if (batch.cursor === undefined) return
-    await this.queue.update({ copy: snapshot.file })
+    await snapshot.apply(batches, nowMs)
+    if (snapshot.state.cursor === undefined) return
+    await this.queue.update({ copy: this.#otherFile })
     const old = this.#copy
-    this.#copy = snapshot.copy
+    this.#copy = snapshot
     this.#snapshot = undefined
     this.#hasDiverged = false
     await old?.close()
@@ -142,7 +165,7 @@ export class DeviceStore {
   async abandonSnapshot(): Promise<void> {
     const snapshot = this.#snapshot
     this.#snapshot = undefined
-    await snapshot?.copy.close()
+    await snapshot?.close()
   }
 
   /**
@@ -160,24 +183,45 @@ export class DeviceStore {
     await this.queue.close()
   }
 
+  get #otherFile(): 'data-0' | 'data-1' {
+    return this.queue.state.copy === 'data-0' ? 'data-1' : 'data-0'
+  }
+
+  /** Continues the snapshot that was under way when the device was closed, if there is one. */
+  async #findSnapshot(): Promise<void> {
+    this.#snapshot = await connect(this.#files, this.#otherFile, (it) => LocalCopy.open(it)).catch(
+      () => undefined,
+    )
+    const { resume, device, confirmed, localSchema } = this.#snapshot?.state ?? {}
+    const isOwn = device === this.queue.state.device && confirmed === this.queue.state.confirmed
+    if (resume !== undefined && isOwn && localSchema === (this.#options.localSchema ?? '')) return
+    await this.abandonSnapshot()
+    await this.#removeLeftovers()
+  }
+
   /** Passes the outcomes that the copy has committed to the queue. */
   async #settle(): Promise<boolean> {
     if (!this.#copy) return false
-    const { last, rejected } = this.#copy.state
-    const hasNews = await this.queue.settle(last, rejected)
-    this.#copy.forgetRejected()
+    const { queue } = this
+    const { state } = this.#copy
+    // A copy from an earlier backup than its queue lacks mutations that the server has not lost.
+    const isComplete = state.isComplete && state.confirmed >= queue.state.confirmed
+    const hasNews = await queue.settle({ ...state, isComplete })
+    this.#copy.forgetOutcomes(Math.max(queue.state.confirmed, state.confirmed), queue.pending)
     return hasNews
   }
 
   async #withPending(): Promise<LocalCopy> {
     const copy = this.#requireCopy()
     // The queue still has mutations that the copy includes if `#settle` has failed.
-    const pending = this.queue.pending.filter(({ number }) => number > copy.state.last)
-    await copy.showPending(pending, (mutation) => this.#bind(mutation))
+    const pending = this.queue.pending.filter(
+      (it) => !it.isDiscarded && !isHandled(it, copy.state.handled),
+    )
+    await copy.showPending(pending, (it) => this.#bind(it), this.#options.generatedKeys ?? [])
     return copy
   }
 
-  #bind({ name, args }: PendingMutation): Promise<MutationRun> {
+  #bind({ name, args }: QueueEntry): Promise<MutationRun> {
     const context = { user: this.queue.state.user!, side: 'device' } as const
     return bindMutation(this.#options.mutations, name, parseArgs(args), context)
   }

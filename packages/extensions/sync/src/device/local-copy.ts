@@ -7,27 +7,26 @@ import type { MutationTransaction, Row, SqlValue } from '../api/mutations.ts'
 import type { SqliteConnection } from '../api/storage.ts'
 import { SyncError } from '../api/sync-error.ts'
 import { toBoundValue } from '../protocol/json-values.ts'
-import type {
-  Batch,
-  DeviceChange,
-  RejectedRange,
-  Reset,
-  RowChanges,
-  SchemaObjects,
-} from '../protocol/messages.ts'
+import type { Batch, DeviceChange, Reset, RowChanges, SchemaObjects } from '../protocol/messages.ts'
 import { runMutation } from '../sqlite/run-mutation.ts'
 import { quoteName, toRows } from '../sqlite/sql-text.ts'
 import { inTransaction } from './in-transaction.ts'
+import type { Outcomes, QueueEntry } from './mutation-queue.ts'
 
-export interface CopyState extends Pick<SchemaObjects, 'indexes' | 'triggers'> {
+/** Its outcomes are those that the queue may not have recorded yet, since that is another file. */
+export interface CopyState extends Pick<SchemaObjects, 'indexes' | 'triggers'>, Outcomes {
   /** Undefined until the snapshot is complete. */
   readonly cursor: string | undefined
+  /** Until then, where the snapshot continues, and how far it is. */
+  readonly resume?: string | undefined
+  readonly progress: { readonly rows: number; readonly totalRows: number }
   readonly syncedAt: number | undefined
-  /** The number of the last mutation of this device that the copy has the outcome of. */
-  readonly last: number
-  /** Rejections that the queue may not have recorded yet, since it is another file. */
-  readonly rejected: readonly RejectedRange[]
+  /** The device of the queue, and how many mutations that had confirmed when it last got outcomes. */
+  readonly device: string
+  readonly confirmed: number
   readonly localSchema: string
+  /** The synced tables that have an INTEGER PRIMARY KEY. */
+  readonly keyedTables: readonly string[]
 }
 
 export type MutationRun = (tx: MutationTransaction) => Promise<unknown>
@@ -41,17 +40,28 @@ const SETTINGS = 'pragma cache_spill = off; pragma temp_store = memory'
 const FOR_THE_FEED = 'pragma foreign_keys = off; pragma ignore_check_constraints = on'
 const FOR_MUTATIONS = 'pragma foreign_keys = on; pragma ignore_check_constraints = off'
 
+/** An INTEGER PRIMARY KEY is the only one that has no index. */
+const KEYED_TABLES = `select t.name from sqlite_schema t, pragma_table_info(t.name) c
+  where t.type = 'table' and t.name <> 'sync_state' and c.pk = 1
+    and not exists (select 1 from pragma_index_list(t.name) where origin = 'pk')`
+const KEY_REFUSAL =
+  'the server would choose another key for this row than the device. Pass the key as an argument, such as crypto.randomUUID(), use a text key with DEFAULT (uuid7()), or add to `generatedKeys` the table '
+
 export class LocalCopy {
   readonly #file: SqliteConnection
   #state: CopyState
   /** Whether the open transaction has all pending mutations. */
   #hasPending = false
 
-  /** Opens a file that has a complete copy. */
+  /** Opens a file that has a copy, or a part of a snapshot. */
   static async open(file: SqliteConnection): Promise<LocalCopy> {
     await file.runScript(SETTINGS)
     const { rows } = await file.run('select json from sync_state')
-    return new LocalCopy(file, JSON.parse(rows[0]![0] as string) as CopyState)
+    const { last, ...state } = JSON.parse(rows[0]![0] as string) as CopyState & { last?: number }
+    if (last === undefined) return new LocalCopy(file, state)
+    // Release 0.4.0 has written this state.
+    const keyedTables = await readKeyedTables(file)
+    return new LocalCopy(file, { ...state, handled: { '': last }, confirmed: 0, keyedTables })
   }
 
   /**
@@ -62,20 +72,24 @@ export class LocalCopy {
   static async create(
     file: SqliteConnection,
     reset: Reset,
-    localSchema: string,
+    owner: Pick<CopyState, 'device' | 'confirmed' | 'localSchema'>,
   ): Promise<LocalCopy> {
     await file.runScript(SETTINGS)
-    await inTransaction(file, async () => {
+    const keyedTables = await inTransaction(file, async () => {
       await file.runScript('create table sync_state (id integer primary key, json text not null)')
       for (const sql of reset.tables) await file.run(sql)
-      await file.runScript(localSchema)
+      const names = await readKeyedTables(file)
+      await file.runScript(owner.localSchema)
+      return names
     }).catch((cause: Error) => {
       if (isStorageFailure(cause)) throw cause
       const message = `this device cannot create the schema: ${cause.message}`
       throw new SyncError('UPGRADE_REQUIRED', message, { cause })
     })
-    const state = { cursor: undefined, syncedAt: undefined, last: 0, localSchema }
-    return new LocalCopy(file, { ...state, rejected: [], indexes: [], triggers: [] })
+    const progress = { rows: 0, totalRows: reset.totalRows }
+    const state = { cursor: undefined, syncedAt: undefined, progress, keyedTables, ...owner }
+    const outcomes = { handled: {}, rejected: [], isComplete: true }
+    return new LocalCopy(file, { ...state, ...outcomes, indexes: [], triggers: [] })
   }
 
   private constructor(file: SqliteConnection, state: CopyState) {
@@ -87,9 +101,18 @@ export class LocalCopy {
     return this.#state
   }
 
-  /** Tells the copy that the queue has recorded `state.rejected`. */
-  forgetRejected(): void {
-    this.#state = { ...this.#state, rejected: [] }
+  /** Whether a change from the server would make the pending mutations run again. */
+  get hasPending(): boolean {
+    return this.#hasPending
+  }
+
+  /** Tells the copy that the queue has recorded its outcomes, and has these mutations left. */
+  forgetOutcomes(confirmed: number, pending: readonly QueueEntry[]): void {
+    const series = new Set(pending.map((it) => it.series))
+    const handled = Object.fromEntries(
+      Object.entries(this.#state.handled).filter(([it]) => series.has(it)),
+    )
+    this.#state = { ...this.#state, handled, rejected: [], isComplete: false, confirmed }
   }
 
   /**
@@ -103,12 +126,16 @@ export class LocalCopy {
     await this.#file.runScript(FOR_THE_FEED)
     const before = this.#state
     this.#state = await inTransaction(this.#file, async () => {
-      let state: CopyState = { ...before, cursor: batches.at(-1)!.cursor, syncedAt }
-      for (const { changes } of batches)
-        for (const change of changes) state = await this.#change(state, change)
-      if (state.cursor === undefined) return state
+      const { cursor, resume } = batches.at(-1)!
+      const [handled, rejected] = [{ ...before.handled }, [...before.rejected]]
+      let state: CopyState = { ...before, cursor, resume, syncedAt, handled, rejected }
+      for (const change of batches.flatMap(({ changes }) => changes)) {
+        if (change.op === 'handled') handled[change.series ?? ''] = change.last
+        else if (change.op === 'rejected') rejected.push(change)
+        else state = await this.#change(state, change)
+      }
       // Indexes are created last: that is faster, and they may name columns that have just been added.
-      if (before.cursor === undefined || state.indexes !== before.indexes)
+      if (cursor !== undefined && (before.cursor === undefined || state.indexes !== before.indexes))
         for (const { sql } of state.indexes) await this.#createIfPossible(sql)
       await this.#file.run('replace into sync_state values (1, ?)', [JSON.stringify(state)])
       return state
@@ -122,6 +149,7 @@ export class LocalCopy {
   async showPending<T>(
     pending: readonly T[],
     bind: (it: T) => Promise<MutationRun>,
+    generatedKeys: readonly string[],
   ): Promise<void> {
     /** The mutations that end the whole transaction, by OR ROLLBACK or RAISE(ROLLBACK). */
     const skipped = new Set<T>()
@@ -129,6 +157,9 @@ export class LocalCopy {
       await this.undoPending()
       await this.#file.runScript(`${FOR_MUTATIONS}; begin`)
       for (const sql of this.#state.triggers) await this.#createIfPossible(sql)
+      for (const table of this.#state.keyedTables)
+        if (!generatedKeys.some((it) => it.toLowerCase() === table.toLowerCase()))
+          await this.#file.run(keyGuardOf(table))
       for (const mutation of pending) {
         if (skipped.has(mutation)) continue
         try {
@@ -156,7 +187,10 @@ export class LocalCopy {
     try {
       await runMutation(work, {
         run: async (sql, params) => {
-          const result = await file.run(sql, params)
+          const result = await file.run(sql, params).catch((error: Error) => {
+            if (!error.message.startsWith(KEY_REFUSAL)) throw error
+            throw new SyncError('STATEMENT_REFUSED', error.message)
+          })
           return { changes: result.changes, rows: toRows(result) }
         },
         // Without the transaction, the next statement would be committed to the file.
@@ -178,12 +212,11 @@ export class LocalCopy {
     return this.#file.close()
   }
 
-  async #change(state: CopyState, change: DeviceChange): Promise<CopyState> {
+  async #change(
+    state: CopyState,
+    change: Exclude<DeviceChange, { op: 'handled' | 'rejected' }>,
+  ): Promise<CopyState> {
     switch (change.op) {
-      case 'handled':
-        return { ...state, last: change.last }
-      case 'rejected':
-        return { ...state, rejected: [...state.rejected, change] }
       case 'objects': {
         const { indexes, triggers } = change
         const dropped = state.indexes.filter(({ sql }) => !indexes.some((it) => it.sql === sql))
@@ -201,9 +234,12 @@ export class LocalCopy {
         return state
       case 'reset':
         return state
-      default:
+      default: {
         await this.#changeRows(change)
-        return state
+        if (state.cursor !== undefined || change.op !== 'insert') return state
+        const rows = state.progress.rows + change.rows.length
+        return { ...state, progress: { rows, totalRows: Math.max(rows, state.progress.totalRows) } }
+      }
     }
   }
 
@@ -228,6 +264,20 @@ export class LocalCopy {
 
 export function isStorageFailure(error: unknown): boolean {
   return error instanceof SyncError && error.code === 'STORAGE_FAILED'
+}
+
+async function readKeyedTables(file: SqliteConnection): Promise<string[]> {
+  return (await file.run(KEYED_TABLES)).rows.map(([name]) => name as string)
+}
+
+/**
+ * Returns a trigger that refuses a row without a key. A later mutation could name the generated key,
+ * which on the server may be that of another user's row. Before an insert, such a key is -1.
+ */
+function keyGuardOf(table: string): string {
+  const message = `'${`${KEY_REFUSAL}${table}`.replaceAll("'", "''")}'`
+  return `create trigger ${quoteName(`sync_key_${table}`)} before insert on ${quoteName(table)}
+    when new._rowid_ = -1 begin select raise(abort, ${message}); end`
 }
 
 /** OR ABORT overrides an ON CONFLICT of the table, which would hide that the copy has diverged. */

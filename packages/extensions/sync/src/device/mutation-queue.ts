@@ -2,30 +2,47 @@
 // Unlike the copy, it has what cannot be fetched again.
 
 import type { SqliteConnection } from '../api/storage.ts'
-import { SyncError, type SyncErrorCode } from '../api/sync-error.ts'
+import { LOST, SyncError, type SyncErrorCode } from '../api/sync-error.ts'
 import type { Outcome, Rejection } from '../api/synced-database.ts'
 import { byteLength, decodeArgs } from '../protocol/json-values.ts'
 import type { RejectedRange } from '../protocol/messages.ts'
+import { toRows } from '../sqlite/sql-text.ts'
 import { inTransaction } from './in-transaction.ts'
 
-export interface PendingMutation {
+export interface QueueEntry {
+  /** Its place in this queue. */
   readonly number: number
+  readonly id: string
+  /** With `position`, the identity under which the server knows it: see `PushRequest`. */
+  readonly series: string
+  readonly position: number
   readonly name: string
   /** The text of `encodeArgs`. */
   readonly args: string
   readonly bytes: number
+  isDiscarded: boolean
 }
 
 export interface QueueState {
-  /** The random id under which the server counts the mutations of this device. */
+  /** The random id under which the server keeps the outcomes of this device. */
   readonly device: string
   /** The highest number whose outcome has arrived. It does not go back when the server does. */
   readonly confirmed: number
-  /** The user of the first sync, to whom the device belongs until it is cleared. */
+  /** The user and the database of the first sync, to which the device belongs until it is cleared. */
   readonly user?: string
+  readonly database?: string
   readonly canWrite?: boolean
   /** The file that has the current copy. */
   readonly copy?: 'data-0' | 'data-1'
+}
+
+/** What a state of the server says about the mutations of a device. */
+export interface Outcomes {
+  /** The position of the last handled mutation, by series. */
+  readonly handled: Readonly<Record<string, number>>
+  readonly rejected: readonly RejectedRange[]
+  /** Whether `handled` has all series that the server knows, as after a snapshot. */
+  readonly isComplete: boolean
 }
 
 /** Each rebase runs all pending mutations again, and they are kept in memory. */
@@ -34,33 +51,55 @@ const PENDING_BYTES_MAX = 32 * 1024 * 1024
 /** This many confirmed mutations are kept, so that they can be reported if the server loses them. */
 const CONFIRMED_KEPT = 10_000
 
+/**
+ * Creates the tables, or upgrades those of release 0.4.0. That release would send the mutations of a
+ * series as new ones, so the column `format` keeps it from opening the file again.
+ */
 const SCHEMA = `
   create table if not exists state (id integer primary key, json text not null);
   create table if not exists mutation (
     number integer primary key, id text not null unique, name text not null, args text not null,
     code text, message text, undismissed integer not null default 0);
-  create index if not exists undismissed on mutation (number) where undismissed`
+  create index if not exists undismissed on mutation (number) where undismissed;
+  alter table state add format;
+  alter table mutation add series text not null default '';
+  alter table mutation add position integer;
+  alter table mutation add discarded integer not null default 0;
+  update mutation set position = number;
+  create index by_series on mutation (series, position);
+  pragma user_version = 1`
+
+const REJECT = `update mutation set code = ?, message = ?, undismissed = not discarded
+  where series = ? and position between ? and ? and number <= ? and code is null`
 
 export class MutationQueue {
   readonly #file: SqliteConnection
+  /** Other copies of the file may have continued any series that it has, so each opening begins one. */
+  readonly #series = crypto.randomUUID().slice(19).replace('-', '')
+  #seriesLength = 0
   #state: QueueState
-  #pending: PendingMutation[]
+  #pending: QueueEntry[]
 
   static async open(file: SqliteConnection): Promise<MutationQueue> {
     const state = await inTransaction(file, async () => {
-      await file.runScript(SCHEMA)
+      const version = (await file.run('pragma user_version')).rows[0]![0] as number
+      if (version > 1)
+        throw new SyncError('UPGRADE_REQUIRED', 'a later release has written these files: reload')
+      if (version === 0) await file.runScript(SCHEMA)
       const first: QueueState = { device: crypto.randomUUID(), confirmed: 0 }
-      await file.run('insert or ignore into state values (1, ?)', [JSON.stringify(first)])
+      await file.run('insert or ignore into state (id, json) values (1, ?)', [
+        JSON.stringify(first),
+      ])
       const { rows } = await file.run('select json from state')
       return JSON.parse(rows[0]![0] as string) as QueueState
     })
-    const sql = 'select number, name, args from mutation where number > ? order by number'
-    const rows = (await file.run(sql, [state.confirmed])).rows as [number, string, string][]
-    const pending = rows.map((row) => toPending(...row))
-    return new MutationQueue(file, state, pending)
+    const sql = `select number, id, series, position, name, args, discarded as isDiscarded
+      from mutation where number > ? order by number`
+    const rows = toRows(await file.run(sql, [state.confirmed])) as unknown as QueueEntry[]
+    return new MutationQueue(file, state, rows.map(withBytes))
   }
 
-  private constructor(file: SqliteConnection, state: QueueState, pending: PendingMutation[]) {
+  private constructor(file: SqliteConnection, state: QueueState, pending: QueueEntry[]) {
     this.#file = file
     this.#state = state
     this.#pending = pending
@@ -71,7 +110,7 @@ export class MutationQueue {
   }
 
   /** The mutations after `state.confirmed`, with consecutive numbers. */
-  get pending(): readonly PendingMutation[] {
+  get pending(): readonly QueueEntry[] {
     return this.#pending
   }
 
@@ -85,40 +124,65 @@ export class MutationQueue {
    *
    * @throws SyncError QUEUE_FULL
    */
-  next(name: string, args: string): PendingMutation {
+  next(id: string, name: string, args: string): QueueEntry {
     const pending = this.#pending
-    const mutation = toPending(this.#state.confirmed + pending.length + 1, name, args)
-    const bytes = pending.reduce((sum, it) => sum + it.bytes, mutation.bytes)
-    if (pending.length < PENDING_MAX && bytes <= PENDING_BYTES_MAX) return mutation
+    const number = this.#state.confirmed + pending.length + 1
+    const identity = { number, id, series: this.#series, position: this.#seriesLength + 1 }
+    const entry = withBytes({ ...identity, name, args, isDiscarded: false })
+    const bytes = pending.reduce((sum, it) => sum + it.bytes, entry.bytes)
+    if (pending.length < PENDING_MAX && bytes <= PENDING_BYTES_MAX) return entry
     throw new SyncError('QUEUE_FULL', `${pending.length} mutations are waiting for the server`)
   }
 
-  async append(id: string, mutation: PendingMutation): Promise<void> {
-    const { number, name, args } = mutation
-    const sql = 'insert into mutation (number, id, name, args) values (?, ?, ?, ?)'
-    await this.#file.run(sql, [number, id, name, args])
-    this.#pending.push(mutation)
+  async append(entry: QueueEntry): Promise<void> {
+    const { number, id, series, position, name, args } = entry
+    await this.#file.run(
+      'insert into mutation (number, id, series, position, name, args) values (?, ?, ?, ?, ?, ?)',
+      [number, id, series, position, name, args],
+    )
+    this.#seriesLength = position
+    this.#pending.push(entry)
   }
 
-  /**
-   * Records that the server has handled the mutations up to `last`, and resolves with whether there
-   * was any news in that. Recording the same again has no effect.
-   */
-  async settle(last: number, rejected: readonly RejectedRange[]): Promise<boolean> {
-    if (last <= this.#state.confirmed && rejected.length === 0) return false
-    const confirmed = Math.max(last, this.#state.confirmed)
+  async discard(id: string): Promise<void> {
+    const entry = this.#pending.find((it) => it.id === id)
+    if (!entry) return
+    await this.#file.run('update mutation set discarded = 1 where id = ?', [id])
+    entry.isDiscarded = true
+  }
+
+  /** Records outcomes, and resolves with whether they may have had news. Repeating it has no effect. */
+  async settle({ handled, rejected, isComplete }: Outcomes): Promise<boolean> {
+    const before = this.#state.confirmed
+    const open = this.#pending.findIndex((it) => !isHandled(it, handled))
+    const confirmed = before + (open < 0 ? this.#pending.length : open)
+    if (confirmed === before && rejected.length === 0 && !isComplete) return false
     const file = this.#file
     await inTransaction(file, async () => {
+      const all = Number.MAX_SAFE_INTEGER
       await file.runMany(
-        'update mutation set code = ?, message = ?, undismissed = 1 where number between ? and ? and code is null',
-        rejected.map((it) => [it.code, it.message, it.first, it.number]),
+        REJECT,
+        rejected.map((it) => [it.code, it.message, it.series ?? '', it.first, it.number, all]),
+      )
+      // If a snapshot lacks a confirmed mutation, the server has been restored.
+      const kept = isComplete ? (await file.run('select distinct series from mutation')).rows : []
+      await file.runMany(
+        REJECT,
+        (kept as [string][]).map(([it]) => [
+          LOST.code,
+          LOST.message,
+          it,
+          (handled[it] ?? 0) + 1,
+          all,
+          before,
+        ]),
       )
       const oldest = confirmed - CONFIRMED_KEPT
       await file.run('delete from mutation where number <= ? and not undismissed', [oldest])
       await this.#write({ confirmed })
     })
     this.#state = { ...this.#state, confirmed }
-    this.#pending = this.#pending.filter(({ number }) => number > confirmed)
+    this.#pending = this.#pending.slice(confirmed - before)
     return true
   }
 
@@ -168,6 +232,10 @@ export function parseArgs(args: string): unknown {
   return args === '' ? undefined : decodeArgs(JSON.parse(args))
 }
 
-function toPending(number: number, name: string, args: string): PendingMutation {
-  return { number, name, args, bytes: byteLength(name) + byteLength(args) }
+export function isHandled({ series, position }: QueueEntry, handled: Outcomes['handled']): boolean {
+  return position <= (handled[series] ?? 0)
+}
+
+function withBytes(entry: Omit<QueueEntry, 'bytes'>): QueueEntry {
+  return { ...entry, bytes: byteLength(entry.name) + byteLength(entry.args) }
 }

@@ -9,15 +9,16 @@ import {
   SyncError,
   type SyncErrorCode,
 } from '../api/sync-error.ts'
-import type { Outcome, Rejection, SyncStatus } from '../api/synced-database.ts'
+import type { Outcome, PendingMutation, Rejection, SyncStatus } from '../api/synced-database.ts'
 import { encodeArgs } from '../protocol/json-values.ts'
-import { HEARTBEAT_MS } from '../protocol/messages.ts'
 import { toSqlValues } from '../sqlite/sql-text.ts'
 import { DeviceStore } from './device-store.ts'
+import { parseArgs } from './mutation-queue.ts'
 import { type ReserveStream, ServerLink } from './server-link.ts'
 import { SyncSession } from './sync-session.ts'
 import { type DeviceClock, deviceClock, Wakeup } from './waiting.ts'
 
+const RETRY_MAX_MS = 15_000
 const NOT_CLEARED = {
   code: 'STORAGE_FAILED',
   message: 'clearing the database has failed: call `clear` again',
@@ -93,9 +94,12 @@ class LocalDevice implements Device {
   async mutate(id: string, name: string, args: unknown): Promise<void> {
     const text = encodeArgs(args)
     if (!this.#store?.hasCopy) await this.#awaitCopy()
-    await this.#call((store) => store.mutate(id, name, text), 'MUTATION_FAILED')
+    try {
+      await this.#call((store) => store.mutate(id, name, text), 'MUTATION_FAILED')
+    } finally {
+      this.#emit('status')
+    }
     this.#session.push()
-    this.#emit('status')
     this.#emit('data')
   }
 
@@ -105,6 +109,20 @@ class LocalDevice implements Device {
       for (const id of ids) outcomes.push(await queue.outcomeOf(id))
       return outcomes
     })
+  }
+
+  pending(): Promise<PendingMutation[]> {
+    return this.#call(async ({ queue }) =>
+      queue.pending
+        .filter((it) => !it.isDiscarded)
+        .map(({ id, name, args }) => ({ id, name, args: parseArgs(args) })),
+    )
+  }
+
+  async discard(id: string): Promise<void> {
+    await this.#call((store) => store.discard(id))
+    this.#session.pushAgain()
+    this.#emit('data')
   }
 
   rejections(): Promise<Rejection[]> {
@@ -119,6 +137,7 @@ class LocalDevice implements Device {
     if (this.#closing || !this.#store) return
     const { syncedAt } = this.#session
     this.#session.stop()
+    this.#link.reset()
     this.#session = this.#startSession(this.#store)
     this.#session.syncedAt = syncedAt
     this.#emit('status')
@@ -165,7 +184,7 @@ class LocalDevice implements Device {
       store,
       link: this.#link,
       clock: this.#clock,
-      retryMaxMs: this.#options.retryMaxMs ?? HEARTBEAT_MS,
+      retryMaxMs: this.#options.retryMaxMs ?? RETRY_MAX_MS,
       exclusively: (work) => this.#exclusively(work),
       // The session emits while it is being constructed.
       emit: (event) => queueMicrotask(() => this.#emit(event)),
@@ -224,7 +243,7 @@ class LocalDevice implements Device {
       pending: store.queue.pending.length,
       syncedAt: syncedAt ?? store.syncedAt,
       progress: store.progress,
-      error: pullError ?? pushError,
+      error: store.problem ?? pullError ?? pushError,
     }
   }
 }
@@ -238,6 +257,7 @@ function checkOptions(options: SyncOptions): void {
     headers,
     fetch,
     localSchema,
+    generatedKeys = [],
     retryMaxMs = 1,
     ...rest
   } = options
@@ -251,6 +271,7 @@ function checkOptions(options: SyncOptions): void {
     !!headers && typeof headers !== 'function' && '`headers` has to be a function',
     !!fetch && typeof fetch !== 'function' && '`fetch` has to be a function',
     !!localSchema && typeof localSchema !== 'string' && '`localSchema` has to be a string',
+    !Array.isArray(generatedKeys) && '`generatedKeys` has to be an array of names of tables',
     !(retryMaxMs > 0) && '`retryMaxMs` has to be positive',
   ].find((it): it is string => it !== false)
   if (problem) throw new SyncError('INVALID_ARGUMENT', problem)

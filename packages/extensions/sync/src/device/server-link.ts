@@ -1,25 +1,35 @@
 // The two requests of a device, with their time limits.
 
 import type { SyncOptions } from '../api/device.ts'
-import { messageOf, SyncError, type SyncProblem } from '../api/sync-error.ts'
+import { messageOf, SyncError, type SyncErrorCode, type SyncProblem } from '../api/sync-error.ts'
 import {
-  HEARTBEAT_MS,
+  type Batch,
+  POLL_MS,
   PROTOCOL,
+  type PullEnd,
+  type PullEvent,
   PUSH_BYTES_MAX,
   PUSH_MUTATIONS_MAX,
-  type PullEvent,
   type PushResponse,
+  type Welcome,
 } from '../protocol/messages.ts'
-import type { PendingMutation, QueueState } from './mutation-queue.ts'
+import type { QueueEntry, QueueState } from './mutation-queue.ts'
 import { type DeviceClock, onAbort } from './waiting.ts'
 
-/** A request is given up when the server has sent nothing for this long. */
-const SILENCE_MS = 3 * HEARTBEAT_MS
+/** A request is given up when the server has sent nothing for this long. That exceeds `PULL_MS`. */
+const SILENCE_MS = 45_000
+/** `fetch` does not report the progress of an upload, so a body gets the time that it takes at 8 kbit/s. */
+const MS_PER_SENT_CHAR = 1
 /** An upper bound for the JSON around each mutation of a push, and around all of them. */
 const FRAME_BYTES = 100
+/** The size of the first push. The next is twice as large if this is answered within `QUICK_PUSH_MS`. */
+const FIRST_PUSH_BYTES = 32 * 1024
+const QUICK_PUSH_MS = 3000
 
 /** An event, and the length of its text. */
-export type ReceivedEvent = PullEvent & { readonly chars: number }
+export type ReceivedEvent = (Welcome | Batch) & { readonly chars: number }
+
+type Parameters = Readonly<Record<string, string | undefined>>
 
 /**
  * Asks whether a pull may stay open. Resolves with a function to call when that pull has ended, or
@@ -32,6 +42,11 @@ export class ServerLink {
   readonly #options: SyncOptions
   readonly #clock: DeviceClock
   readonly #reserveStream: ReserveStream
+  /** A push has one mutation, and further ones up to this size. It follows what the link carries. */
+  #pushBytes = FIRST_PUSH_BYTES
+  /** Less than a proxy has refused as too large. */
+  #pushBytesMax = PUSH_BYTES_MAX
+  #until: PullEnd = 'current'
 
   constructor(options: SyncOptions, clock: DeviceClock, reserveStream: ReserveStream) {
     this.#options = options
@@ -39,56 +54,94 @@ export class ServerLink {
     this.#reserveStream = reserveStream
   }
 
-  /** Sends as many of the mutations as fit, and resolves with the server's `last`. */
+  /** Sends the first of these mutations of one series, and resolves with the server's `last`. */
   async push(
     state: QueueState,
-    mutations: readonly PendingMutation[],
+    entries: readonly QueueEntry[],
     signal: AbortSignal,
   ): Promise<number> {
     let bytes = FRAME_BYTES
-    const texts = mutations
+    const sent = entries
       .slice(0, PUSH_MUTATIONS_MAX)
-      .filter((it) => (bytes += it.bytes + FRAME_BYTES) <= PUSH_BYTES_MAX)
-      .map(
-        ({ number, name, args }) =>
-          `{"number":${number},"name":${JSON.stringify(name)}${args && `,"args":${args}`}}`,
-      )
-    const body = `{"confirmed":${state.confirmed},"mutations":[${texts.join()}]}`
+      .filter((it, i) => (bytes += it.bytes + FRAME_BYTES) <= this.#pushBytes || i === 0)
+    const texts = sent.map(({ position, name, args, isDiscarded }) => {
+      const rest = isDiscarded ? ',"discard":true' : args && `,"args":${args}`
+      return `{"number":${position},"name":${JSON.stringify(name)}${rest}}`
+    })
+    const { series, position, number } = sent[0]!
+    const confirmed = Math.max(0, position - (number - state.confirmed))
+    const body = `{"series":"${series}","confirmed":${confirmed},"mutations":[${texts.join()}]}`
+    let isQuick = true
+    const timer = this.#clock.setTimer(QUICK_PUSH_MS, () => (isQuick = false))
     let text = ''
-    for await (const chunk of this.#request('push', state, { body }, signal)) text += chunk
+    try {
+      for await (const chunk of this.#request('push', state, {}, body, signal)) text += chunk
+    } catch (error) {
+      const { code } = error as SyncError
+      if (code === 'UNAVAILABLE' || code === 'REQUEST_TOO_LARGE') this.#pushBytes = body.length / 2
+      if (code !== 'REQUEST_TOO_LARGE' || sent.length === 1) throw error
+      this.#pushBytesMax = this.#pushBytes
+      return await this.push(state, entries, signal)
+    } finally {
+      timer.cancel()
+    }
+    if (isQuick)
+      this.#pushBytes = Math.min(
+        Math.max(this.#pushBytes, 2 * (body.length + FRAME_BYTES * sent.length)),
+        this.#pushBytesMax,
+      )
     const last = parse<PushResponse>(text)?.last
     if (typeof last === 'number') return last
     throw this.#notTheHandler()
   }
 
   /**
-   * Yields the events after a cursor, or those of a snapshot. If the stream may not stay open, it
-   * ends when the device is current. Otherwise it ends only with an error.
+   * Passes the events after a cursor, or those of a snapshot, to `receive`, until the server ends the
+   * pull. Resolves with whether the next pull has to wait, because its connection is needed.
+   *
+   * A proxy may hold a response back until it ends. So a pull ends as soon as it has news, unless the
+   * one before has shown that events arrive earlier than such a pull can end.
    */
-  async *pull(
+  async pull(
     state: QueueState,
     after: string | undefined,
     signal: AbortSignal,
-  ): AsyncGenerator<ReceivedEvent, void> {
+    receive: (event: ReceivedEvent) => Promise<void> | undefined,
+  ): Promise<boolean> {
     const release = await this.#reserveStream()
+    const until = release ? this.#until : 'current'
+    let isEarly = until !== 'current'
+    const timer = this.#clock.setTimer(0.9 * POLL_MS, () => (isEarly = false))
+    let next: PullEnd | undefined
+    this.#until = 'current'
     try {
-      for await (const event of this.#readEvents(state, after, signal)) {
-        yield event
-        if (!release && 'current' in event) return
+      for await (const event of this.#readEvents(state, { after, until }, signal)) {
+        if ('current' in event) next ??= isEarly ? 'timeout' : 'news'
+        await receive(event)
       }
+      this.#until = next ?? 'current'
+      return !release && next !== undefined
     } finally {
+      timer.cancel()
       release?.()
     }
   }
 
+  /** Forgets what is known of the way to the server, because the network may be another. */
+  reset(): void {
+    this.#until = 'current'
+    this.#pushBytes = FIRST_PUSH_BYTES
+    this.#pushBytesMax = PUSH_BYTES_MAX
+  }
+
   async *#readEvents(
     state: QueueState,
-    after: string | undefined,
+    parameters: Parameters,
     signal: AbortSignal,
-  ): AsyncGenerator<ReceivedEvent, never> {
+  ): AsyncGenerator<ReceivedEvent, void> {
     let rest = ''
-    let hasEvents = false
-    for await (const chunk of this.#request('pull', state, { after }, signal)) {
+    let last: PullEvent | undefined
+    for await (const chunk of this.#request('pull', state, parameters, undefined, signal)) {
       const lines = chunk.split('\n')
       lines[0] = rest + lines[0]
       rest = lines.pop()!
@@ -96,28 +149,31 @@ export class ServerLink {
         if (!line.startsWith('data:')) continue
         const event = parse<PullEvent>(line.slice('data:'.length))
         if (!event) throw this.#notTheHandler()
-        hasEvents = true
-        yield { ...event, chars: line.length }
+        last = event
+        if (!('error' in event)) yield { ...event, chars: line.length }
       }
     }
     // Many servers answer an unknown path with their start page.
-    if (!hasEvents) throw this.#notTheHandler()
-    throw new SyncError('UNAVAILABLE', 'the server has closed the connection')
+    if (!last) throw this.#notTheHandler()
+    if ('error' in last) throw new SyncError(last.error.code, last.error.message)
+    if (!('end' in last)) throw new SyncError('UNAVAILABLE', 'the server has closed the connection')
   }
 
   /** Yields the text of a successful response as it arrives. */
   async *#request(
     path: string,
-    { device, user }: QueueState,
-    { after, body }: { after?: string | undefined; body?: string },
+    { device, user, database }: QueueState,
+    parameters: Parameters,
+    body: string | undefined,
     outer: AbortSignal,
   ): AsyncGenerator<string, void> {
     const { url, name, headers, fetch: send = fetch } = this.#options
     const query = new URLSearchParams({ protocol: PROTOCOL, name, device })
-    if (user !== undefined) query.set('user', user)
-    if (after !== undefined) query.set('after', after)
+    for (const [key, value] of Object.entries({ user, database, ...parameters }))
+      if (value !== undefined) query.set(key, value)
     const request = new AbortController()
-    const within = <T>(work: T | Promise<T>): Promise<T> => this.#within(work, outer)
+    const within = <T>(work: T | Promise<T>, sentChars = 0): Promise<T> =>
+      this.#within(work, SILENCE_MS + sentChars * MS_PER_SENT_CHAR, outer)
     let reader: ReadableStreamDefaultReader<Uint8Array> | undefined
     try {
       const own = await within(headers?.())
@@ -128,6 +184,7 @@ export class ServerLink {
             ? { headers: { ...own, accept: 'text/event-stream' } }
             : { headers: { ...own, 'content-type': 'application/json' }, method: 'POST', body }),
         }),
+        body?.length,
       )
       if (!response.ok) throw toError(url, response.status, await within(response.text()))
       reader = response.body!.getReader()
@@ -154,14 +211,14 @@ export class ServerLink {
   }
 
   /** Waits for `work`, but not beyond the time limit or the signal, which `work` may ignore. */
-  #within<T>(work: T | Promise<T>, signal: AbortSignal): Promise<T> {
+  #within<T>(work: T | Promise<T>, limitMs: number, signal: AbortSignal): Promise<T> {
     return new Promise((resolve, reject) => {
       const end = (): void => {
         timer.cancel()
         stop()
         reject(new Error('it does not answer'))
       }
-      const timer = this.#clock.setTimer(SILENCE_MS, end)
+      const timer = this.#clock.setTimer(limitMs, end)
       const stop = onAbort(signal, end)
       void Promise.resolve(work).then(resolve, reject).then(end)
       if (signal.aborted) end()
@@ -181,6 +238,9 @@ function parse<T>(text: string): T | undefined {
 function toError(url: string, status: number, text: string): SyncError {
   const error = parse<{ error?: SyncProblem }>(text)?.error
   if (typeof error?.code === 'string') return new SyncError(error.code, error.message)
-  const code = status === 401 ? 'AUTHENTICATION_FAILED' : 'UNAVAILABLE'
-  return new SyncError(code, `${url} has answered with status ${status}`)
+  const codes: Record<number, SyncErrorCode> = {
+    401: 'AUTHENTICATION_FAILED',
+    413: 'REQUEST_TOO_LARGE',
+  }
+  return new SyncError(codes[status] ?? 'UNAVAILABLE', `${url} has answered with status ${status}`)
 }

@@ -3,7 +3,7 @@
 
 import type { DeviceEvent } from '../api/device.ts'
 import { SyncError, type SyncProblem, toProblem } from '../api/sync-error.ts'
-import type { Batch } from '../protocol/messages.ts'
+import type { Batch, Welcome } from '../protocol/messages.ts'
 import type { DeviceStore } from './device-store.ts'
 import { isStorageFailure } from './local-copy.ts'
 import type { ReceivedEvent, ServerLink } from './server-link.ts'
@@ -21,12 +21,18 @@ export interface SessionContext {
 }
 
 const RETRY_MIN_MS = 250
-/** The pause between the pulls of a device that may not keep a stream open. */
-const POLL_MS = 2000
+/** The pause between the pulls of a device that may not keep a request open. */
+const PAUSE_MS = 2000
 /** Events are read while earlier ones are applied, up to this much, so that one rebase takes many. */
 const READ_AHEAD_CHARS = 1024 * 1024
 /** A commit is applied at once. If one has more changes than this, the device takes a snapshot. */
 const COMMIT_CHARS_MAX = 16 * 1024 * 1024
+/**
+ * A rebase makes all pending mutations run again. With more of them than this, the next one waits
+ * until it confirms a third of them, or for `REST_MS` for each, so the cost of a backlog is linear.
+ */
+const BACKLOG = 50
+const REST_MS = 5
 
 export class SyncSession {
   isOnline = false
@@ -37,11 +43,13 @@ export class SyncSession {
   readonly #context: SessionContext
   readonly #stopped = new AbortController()
   readonly #mayPush = new Wakeup()
-  /** The server has answered that it has handled the mutations up to this number. */
-  #pushed = -1
-  #pullFailures = 0
-  /** The batches of commits that have not been applied, because the last is incomplete. */
+  /** The server has answered that it has handled the mutations of a series up to `last`. */
+  #pushed: { readonly series: string; readonly last: number } | undefined
+  #storageFailures = 0
+  /** The batches that have not been applied. They outlast a pull, and the next continues after them. */
   #held: (Batch & ReceivedEvent)[] = []
+  /** Set while rebases wait because of a backlog. */
+  #rest: { cancel(): void } | undefined
 
   constructor(context: SessionContext) {
     this.#context = context
@@ -54,59 +62,77 @@ export class SyncSession {
     if (!this.pushError) this.#mayPush.wake()
   }
 
+  /** Sends all pending mutations again, because they have changed, or this may be another server. */
+  pushAgain(): void {
+    this.#pushed = undefined
+    this.#mayPush.wake()
+  }
+
   /** After this call, the session begins no further work on the store. */
   stop(): void {
     this.#stopped.abort()
+    this.#rest?.cancel()
+  }
+
+  get #cursor(): string | undefined {
+    const last = this.#held.at(-1)
+    return last?.cursor ?? last?.resume ?? this.#context.store.cursor
   }
 
   async #keepPulling(): Promise<void> {
-    const { signal } = this.#stopped
-    while (!signal.aborted) {
-      const error = await this.#follow().catch((cause: unknown) => cause)
-      await this.#withStore((store) => store.abandonSnapshot()).catch(() => undefined)
-      this.isOnline = false
-      this.pullError = toProblem(error, 'STORAGE_FAILED')
-      this.#context.emit('status')
-      await this.#pause(new Wakeup(), this.#backoffMs(this.#pullFailures++))
+    const { store } = this.#context
+    for (let failures = 0; !this.#stopped.signal.aborted;) {
+      const before = this.#cursor
+      try {
+        if (await this.#pull()) await this.#pause(new Wakeup(), PAUSE_MS)
+        failures = 0
+      } catch (error) {
+        const problem = toProblem(error, 'STORAGE_FAILED')
+        const hasAdvanced = problem.code === 'UNAVAILABLE' && this.#cursor !== before
+        if (hasAdvanced) failures = 0
+        // A download that goes on is no failure, so calls keep waiting for the first sync.
+        if (!hasAdvanced || !store.progress) {
+          this.isOnline = false
+          this.pullError = problem
+          this.#context.emit('status')
+        }
+        await this.#pause(new Wakeup(), this.#backoffMs(failures++))
+      }
     }
   }
 
-  /** Pulls until that fails, which it also does when the session stops. */
-  async #follow(): Promise<never> {
-    for (;;) {
-      await this.#pull()
-      await this.#pause(new Wakeup(), POLL_MS)
-    }
-  }
-
-  /** Reads one stream until it ends or fails. */
-  async #pull(): Promise<void> {
-    const { link } = this.#context
+  /** Reads one pull until it ends or fails. Resolves as `ServerLink.pull` does. */
+  async #pull(): Promise<boolean> {
     const ended = new AbortController()
     const end = (): void => ended.abort()
     void new Wakeup().wait(this.#stopped.signal, ended.signal).then(end)
     let inbox: ReceivedEvent[] = []
     let inboxChars = 0
     let applied = Promise.resolve()
-    const applyInbox = (store: DeviceStore): Promise<void> => {
+    const applyInbox = async (store: DeviceStore): Promise<void> => {
       const events = inbox
       inbox = []
       inboxChars = 0
-      return this.#receive(store, events)
-    }
-    this.#held = []
-    try {
-      const [state, after] = await this.#withStore(async (store) => {
+      try {
+        await this.#receive(store, events)
+      } catch (error) {
+        this.#held = []
         await store.abandonSnapshot()
-        return [store.queue.state, store.cursor] as const
+        throw error
+      }
+    }
+    try {
+      const state = await this.#withStore(async (store) => {
+        await store.checkFiles()
+        return store.queue.state
       })
-      for await (const event of link.pull(state, after, ended.signal)) {
+      return await this.#context.link.pull(state, this.#cursor, ended.signal, (event) => {
         if (inbox.push(event) === 1) {
           applied = applied.then(() => this.#withStore(applyInbox))
           applied.catch(end)
         }
-        if ((inboxChars += event.chars) > READ_AHEAD_CHARS) await applied
-      }
+        return (inboxChars += event.chars) > READ_AHEAD_CHARS ? applied : undefined
+      })
     } finally {
       end()
       await applied
@@ -115,51 +141,50 @@ export class SyncSession {
 
   async #receive(store: DeviceStore, events: readonly ReceivedEvent[]): Promise<void> {
     for (const event of events) {
-      if ('error' in event) {
-        await this.#rebase(store)
-        throw new SyncError(event.error.code, event.error.message)
-      }
       if ('user' in event) {
-        const { user, canWrite } = event
-        const { state } = store.queue
-        if (state.user !== user || state.canWrite !== canWrite)
-          await store.queue.update({ user, canWrite })
-        this.isOnline = true
-        this.pullError = undefined
-        this.#pushAgain()
+        await this.#welcome(store, event)
         continue
       }
       const [first] = event.changes
       if (first?.op === 'reset') {
         this.#held = []
         await store.beginSnapshot(first)
+        this.#context.emit('status')
       }
-      if (store.progress) await this.#continueSnapshot(store, event)
-      else this.#held.push(event)
+      if ((event.cursor ?? event.resume) !== undefined) this.#held.push(event)
+      if (store.progress && event.cursor !== undefined) await this.#continueSnapshot(store)
     }
-    await this.#rebase(store)
+    if (!store.progress) await this.#rebase(store)
+    else if (this.#held.length > 0) await this.#continueSnapshot(store)
     this.#context.emit('status')
   }
 
-  async #continueSnapshot(store: DeviceStore, batch: Batch): Promise<void> {
+  async #welcome({ queue }: DeviceStore, { user, database, canWrite }: Welcome): Promise<void> {
+    const { state } = queue
+    if (state.user !== user || state.database !== database || state.canWrite !== canWrite)
+      await queue.update({ user, database, canWrite })
+    if (!this.isOnline) this.pushAgain()
+    this.isOnline = true
+    this.pullError = undefined
+  }
+
+  async #continueSnapshot(store: DeviceStore): Promise<void> {
     try {
-      await store.continueSnapshot(batch, Date.now())
+      await store.continueSnapshot(this.#held.splice(0), Date.now())
     } finally {
       // The new copy may be in use although a later step has failed.
       if (!store.progress) this.#context.emit('data')
     }
-    this.#context.emit('status')
     if (store.progress) return
-    this.#pullFailures = 0
     this.syncedAt = store.syncedAt
     this.#context.emit('outcomes')
-    this.#pushAgain()
+    this.pushAgain()
   }
 
   /** Applies the complete commits that have arrived. */
   async #rebase(store: DeviceStore): Promise<void> {
     const end = this.#held.findLastIndex(({ cursor }) => cursor !== undefined) + 1
-    const batches = this.#held.splice(0, end)
+    const batches = this.#mayWait(store) ? [] : this.#held.splice(0, end)
     const last = batches.at(-1)
     if (last) {
       const syncedAt = last.current ? Date.now() : (this.syncedAt ?? store.syncedAt)
@@ -169,17 +194,41 @@ export class SyncSession {
         if (isNews && (await store.rebase(batches, syncedAt))) this.#context.emit('outcomes')
       } catch (error) {
         // A damaged file and a diverged copy both end with the next snapshot. A full disk does not.
-        if (!isStorageFailure(error) || this.#pullFailures > 2) store.requireSnapshot()
+        if (!isStorageFailure(error) || ++this.#storageFailures > 3) store.requireSnapshot()
         throw error
       } finally {
         if (hasChanges) this.#context.emit('data')
       }
       this.syncedAt = syncedAt
-      this.#pullFailures = 0
+      this.#storageFailures = 0
+      if (hasChanges) this.#afterChanges(store)
     }
-    if (this.#held.reduce((sum, { chars }) => sum + chars, 0) <= COMMIT_CHARS_MAX) return
+    if (charsOf(this.#held) <= COMMIT_CHARS_MAX) return
     store.requireSnapshot()
     throw new SyncError('UNAVAILABLE', 'a commit is too large to follow: fetching all rows again')
+  }
+
+  #mayWait(store: DeviceStore): boolean {
+    if (!this.#rest || !store.showsPending || charsOf(this.#held) > COMMIT_CHARS_MAX / 4)
+      return false
+    const confirming = this.#held.filter(({ changes }) =>
+      changes.some(({ op }) => op === 'handled'),
+    )
+    const { pending } = store.queue
+    // The next series is sent only when the one before it is confirmed.
+    const due = Math.min(
+      pending.length / 3,
+      pending.findLastIndex((it) => it.series === pending[0]!.series) + 1,
+    )
+    return confirming.length < due
+  }
+
+  #afterChanges({ queue: { pending } }: DeviceStore): void {
+    this.#rest?.cancel()
+    const isResting = pending.length > BACKLOG && !this.#stopped.signal.aborted
+    const end = (): void => (this.#rest = undefined)
+    this.#rest = isResting ? this.#context.clock.setTimer(REST_MS * pending.length, end) : undefined
+    if (pending[0]?.series !== this.#pushed?.series) this.push()
   }
 
   async #keepPushing(): Promise<void> {
@@ -187,19 +236,19 @@ export class SyncSession {
     const { signal } = this.#stopped
     for (let failures = 0; !signal.aborted;) {
       const { state, pending } = store.queue
-      const unsent = pending.filter(({ number }) => number > this.#pushed)
-      // A push without mutations makes a restored server report what it has lost.
-      const isDue = unsent.length > 0 || (store.lacksConfirmed && this.#pushed < state.confirmed)
-      if (!isDue) {
+      // The server keeps the order only within a series, so the next one waits for its outcomes.
+      const series = pending[0]?.series ?? ''
+      const last = this.#pushed?.series === series ? this.#pushed.last : 0
+      const unsent = pending.filter((it) => it.series === series && it.position > last)
+      if (unsent.length === 0) {
         this.#setPushError(undefined)
         // An answer confirms nothing: the server may be restored before the feed has the outcome.
-        const isWaiting = pending.length > 0 || store.lacksConfirmed
-        if (!isWaiting) await this.#mayPush.wait(signal)
-        else if (await this.#pause(this.#mayPush, retryMaxMs)) this.#pushed = -1
+        if (pending.length === 0) await this.#mayPush.wait(signal)
+        else if (await this.#pause(this.#mayPush, retryMaxMs)) this.#pushed = undefined
         continue
       }
       try {
-        this.#pushed = await link.push(state, unsent, signal)
+        this.#pushed = { series, last: await link.push(state, unsent, signal) }
         this.#setPushError(undefined)
         failures = 0
       } catch (error) {
@@ -207,12 +256,6 @@ export class SyncSession {
         await this.#pause(this.#mayPush, this.#backoffMs(failures++))
       }
     }
-  }
-
-  /** Sends all pending mutations again, because this may be another server, or a restored one. */
-  #pushAgain(): void {
-    this.#pushed = -1
-    this.#mayPush.wake()
   }
 
   #setPushError(error: SyncProblem | undefined): void {
@@ -245,4 +288,8 @@ export class SyncSession {
       return work(this.#context.store)
     })
   }
+}
+
+function charsOf(events: readonly ReceivedEvent[]): number {
+  return events.reduce((sum, { chars }) => sum + chars, 0)
 }

@@ -27,6 +27,8 @@ export async function openGuardedDevice(options: SyncOptions): Promise<Device> {
     outcomes: (ids) => device.outcomes(ids),
     query: (sql, params) => guard(() => device.query(sql, params)),
     mutate: (id, name, args) => guard(() => device.mutate(id, name, args)),
+    pending: () => guard(() => device.pending()),
+    discard: (id) => guard(() => device.discard(id)),
     rejections: () => guard(() => device.rejections()),
     dismiss: (id) => guard(() => device.dismiss(id)),
     clear: () => guard(() => device.clear()),

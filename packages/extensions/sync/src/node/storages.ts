@@ -1,5 +1,6 @@
 // The storages of Node. All devices of a thread share one instance of wa-sqlite.
 
+import { existsSync } from 'node:fs'
 import { readFile, realpath } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
@@ -28,8 +29,7 @@ const folders = new Map<string, string>()
  * Keeps each synced database in a folder of its name below `directory`, which is created if it is
  * missing. A mutation is on the disk when its call resolves. SQLite runs in the calling thread.
  *
- * Never copy such a folder to another device or restore it from a backup: it has the identity of
- * one device, whose mutations the server counts.
+ * Such a folder may be copied or restored from a backup while its device is closed.
  *
  * @example
  * const synced = await openSynced({ url, name: 'team-7', mutations, storage: file('data') })
@@ -63,6 +63,7 @@ export function file(directory: string): DeviceStorage {
           for (const suffix of ['', '-wal', '-journal']) removeFile(pathOf(it) + suffix)
           return Promise.resolve()
         },
+        areDeleted: () => Promise.resolve(!existsSync(pathOf('queue'))),
         close() {
           folders.delete(key)
           return unlock()

@@ -6,6 +6,9 @@ import { isBytes } from '../sqlite/sql-text.ts'
 import { ARGS_BYTES_MAX, type JsonValue } from './messages.ts'
 
 const DEPTH_MAX = 32
+/** A schema makes an error object for each value and each missing field, and cannot be interrupted. */
+const VALUES_MAX = 50_000
+const OBJECTS_MAX = 10_000
 const encoder = new TextEncoder()
 
 /** Decodes a value of a row, exactly as the server has stored it. */
@@ -24,20 +27,37 @@ export function toBoundValue(value: JsonValue): BoundValue {
  */
 export function encodeArgs(args: unknown): string {
   if (args === undefined) return ''
-  const text = JSON.stringify(toJson(args, 0))
+  return checkSize(toJson(args, 0))
+}
+
+/**
+ * Checks the limits of encoded arguments, and returns their text.
+ *
+ * @throws SyncError INVALID_ARGUMENT
+ */
+export function checkSize(json: unknown): string {
+  let [values, objects] = [0, 0]
+  const count = (it: unknown, depth: number): void => {
+    if (++values > VALUES_MAX) throw invalid(`have more than ${VALUES_MAX} values`)
+    if (it === null || typeof it !== 'object') return
+    if (++objects > OBJECTS_MAX) throw invalid(`have more than ${OBJECTS_MAX} objects and arrays`)
+    checkDepth(depth)
+    for (const each of Array.isArray(it) ? it : Object.values(it)) count(each, depth + 1)
+  }
+  count(json, 0)
+  const text = JSON.stringify(json) ?? ''
   if (byteLength(text) > ARGS_BYTES_MAX) throw invalid(`exceed ${ARGS_BYTES_MAX} bytes`)
   return text
 }
 
 /**
- * Decodes the parsed JSON of `encodeArgs`. It may come from anywhere.
+ * Decodes the parsed JSON of `encodeArgs`. It may come from anywhere, once it has passed `checkSize`.
  *
  * @throws SyncError INVALID_ARGUMENT
  */
-export function decodeArgs(json: unknown, depth: number = 0): unknown {
+export function decodeArgs(json: unknown): unknown {
   if (json === null || typeof json !== 'object') return json
-  checkDepth(depth)
-  if (Array.isArray(json)) return json.map((it) => decodeArgs(it, depth + 1))
+  if (Array.isArray(json)) return json.map(decodeArgs)
   const entries = entriesOf(json)
   const [tag, text] = entries.length === 1 ? entries[0]! : []
   if (typeof text === 'string') {
@@ -48,7 +68,7 @@ export function decodeArgs(json: unknown, depth: number = 0): unknown {
   return Object.fromEntries(
     entries.map(([key, value]) => {
       if (/^\$(?!\$)/.test(key)) throw invalid('have a value of an unknown type')
-      return [key.replace(/^\$/, ''), decodeArgs(value, depth + 1)]
+      return [key.replace(/^\$/, ''), decodeArgs(value)]
     }),
   )
 }

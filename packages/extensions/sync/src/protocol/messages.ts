@@ -2,17 +2,28 @@
 
 import type { SyncProblem } from '../api/sync-error.ts'
 
-/** Both requests name it in their parameter `protocol`. */
-export const PROTOCOL = '1'
+/** Both requests name it in their parameter `protocol`. The handler also serves devices with 1. */
+export const PROTOCOL = '2'
 
 export const PUSH_MUTATIONS_MAX = 100
 export const PUSH_BYTES_MAX: number = 1024 * 1024
 /** The size of the arguments of one mutation, as JSON. Several fit into a push. */
 export const ARGS_BYTES_MAX: number = 256 * 1024
-/** The handler sends an event at least this often, so that a device notices a dead connection. */
-export const HEARTBEAT_MS = 15_000
+/** A pull ends after this time, which is less than common proxies allow a request. */
+export const PULL_MS = 25_000
+/** A pull `until` news lasts at least this long, which limits the rate of a device's requests. */
+export const POLL_MS = 1000
 
+/** When a pull ends: once the device is current, once it has got changes, or only after `PULL_MS`. */
+export type PullEnd = 'current' | 'news' | 'timeout'
+
+/**
+ * A mutation is identified by its *series* and its number in that. A device draws a new random series
+ * whenever it is opened, so no copy of its files can give the same identity to another mutation.
+ * Protocol 1 has only the series '', which is left out.
+ */
 export interface PushRequest {
+  readonly series?: string | undefined
   /** The highest number whose outcome the device has ever had from the feed. */
   readonly confirmed: number
   /** Mutations with consecutive numbers. */
@@ -23,6 +34,8 @@ export interface PushedMutation {
   readonly number: number
   readonly name: string
   readonly args?: unknown
+  /** If set, the mutation is rejected with DISCARDED, unless it has been handled already. */
+  readonly discard?: true
 }
 
 export interface PushResponse {
@@ -32,9 +45,11 @@ export interface PushResponse {
 
 export type PullEvent = Welcome | Batch | { readonly error: SyncProblem }
 
-/** The first event of a stream. It is sent again when `canWrite` changes. */
+/** The first event of a pull. */
 export interface Welcome {
   readonly user: string
+  /** Identifies the database without naming it. */
+  readonly database: string
   readonly canWrite: boolean
 }
 
@@ -42,8 +57,12 @@ export interface Batch {
   readonly changes: readonly DeviceChange[]
   /** Set if the changes so far lead to a state that the server had. */
   readonly cursor?: string
+  /** Otherwise, a cursor within a snapshot or a commit, at which a later pull can continue. */
+  readonly resume?: string
   /** Set if the server knew of no later state. */
   readonly current?: true
+  /** Set in the last event of a pull. */
+  readonly end?: true
 }
 
 /** An SQL value. A number with no fraction is an INTEGER. Bytes are in hex. */
@@ -63,7 +82,7 @@ export type DeviceChange =
   | RejectedRange
   | { readonly op: 'alter'; readonly table: string; readonly sql: string }
   | { readonly op: 'clear'; readonly table: string }
-  | { readonly op: 'handled'; readonly last: number }
+  | { readonly op: 'handled'; readonly series?: string; readonly last: number }
 
 /** The first change of a snapshot, and of its batch. */
 export interface Reset {
@@ -95,6 +114,7 @@ export interface RowChanges {
 /** The mutations from `first` to `number` have no effect on the server. */
 export interface RejectedRange extends SyncProblem {
   readonly op: 'rejected'
+  readonly series?: string
   readonly first: number
   readonly number: number
 }

@@ -5,11 +5,12 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { getRequestListener, type HttpBindings } from '@hono/node-server'
 import type { Client, Database } from '@quorumlite/client'
 import { originOf } from '@quorumlite/client/internal'
-import { AbortScope, onAbort } from '@quorumlite/runtime'
+import { Budget, onAbort, type Timer } from '@quorumlite/runtime'
 import { foldName, QuorumliteError } from '@quorumlite/wire'
 import { SyncError, type SyncProblem } from '../api/sync-error.ts'
-import { PUSH_BYTES_MAX, type PushResponse, type Welcome } from '../protocol/messages.ts'
+import type { PushResponse, Welcome } from '../protocol/messages.ts'
 import { DeviceStream } from './device-stream.ts'
+import { Exchange, ReaderSlots } from './exchange.ts'
 import { handlePush, parsePush } from './handle-push.ts'
 import {
   type DeviceRequest,
@@ -19,9 +20,9 @@ import {
   respondEvents,
   signalOfHangUp,
 } from './http-messages.ts'
-import { checkHandlerOptions, type SyncAccess, type SyncHandlerOptions } from './options.ts'
+import { checkHandlerOptions, type SyncHandlerOptions } from './options.ts'
 import { SharedFeed } from './shared-feed.ts'
-import { UserQuota } from './user-quota.ts'
+import type { DeviceIdentity } from './sync-tables.ts'
 
 /** Answers the requests of devices. It keeps no state of its own, so any number can serve one cluster. */
 export interface SyncHandler extends AsyncDisposable {
@@ -42,8 +43,8 @@ export interface SyncHandler extends AsyncDisposable {
    */
   readonly listener: (request: IncomingMessage, response: ServerResponse) => void
   /**
-   * Ends all streams, refuses new requests, and waits for the pushes in progress. Call it before you
-   * close the server, which would wait for the streams. It leaves the client open.
+   * Ends all pulls, refuses new requests, and waits for the pushes in progress. Call it before you
+   * close the server, which would wait for the pulls. It leaves the client open.
    *
    * @example
    * process.once('SIGTERM', () => void handler.close())
@@ -51,13 +52,15 @@ export interface SyncHandler extends AsyncDisposable {
   close(): Promise<void>
 }
 
-/** A stream lasts for this long after its user has lost the right to it, plus at most a heartbeat. */
-const AUTHORIZATION_MS = 60_000
 const USER_CHARS_MAX = 256
-/** Parsed JSON can take thirty times the memory of its text, so a user's pushes are limited in sum. */
-const PUSH_CHARS_PER_USER_MAX = 4 * PUSH_BYTES_MAX
-/** A stream that takes a snapshot or catches up holds several MiB while its device does not read. */
-const READERS_PER_USER_MAX = 8
+/** For the bodies of pushes, and for the rows that pulls have read for themselves and not sent yet. */
+const LIMITS = { memoryBytesMax: 64 * 1024 * 1024, connectionsMax: Infinity }
+/** A shared feed outlasts its last pull by this time, because the device soon sends the next. */
+const LINGER_MS = 5000
+/** A push is answered after this time with what has been handled so far, so that it is never silent. */
+const PUSH_MS = 10_000
+const OTHER_DATABASE =
+  'this device has the data of another database: switch back, or open another `name` for each database'
 /** Errors of the driver that are not marked as retryable, and need no attention either. */
 const PASSING_CODES = /^(ABORTED|CLOSED|CURSOR_|OUTCOME_UNKNOWN|TRANSACTION_LOST|TIMELINE_CHANGED)/
 
@@ -101,76 +104,104 @@ export function createSyncHandler(
   }
 }
 
+interface FeedInUse {
+  readonly feed: SharedFeed
+  pulls: number
+  end?: Timer
+}
+
 class Handler {
   readonly #client: Pick<Client, 'database'>
   readonly #options: SyncHandlerOptions
   readonly #tables: ReadonlySet<string>
   readonly #cursorPrefix: string
   readonly #onError: (error: unknown) => void
-  readonly #feeds = new Map<string, SharedFeed>()
-  readonly #requests: UserQuota
-  readonly #pushChars = new UserQuota(PUSH_CHARS_PER_USER_MAX, 'large pushes in progress')
-  readonly #readers = new UserQuota(READERS_PER_USER_MAX, 'snapshots in progress')
+  readonly #feeds = new Map<string, FeedInUse>()
+  readonly #readers = new ReaderSlots()
   readonly #pushes = new Set<Promise<unknown>>()
   readonly #closed = new AbortController()
+  /** Made at the first request, when the clock of the databases is known. */
+  #budget: Budget | undefined
 
   constructor(client: Pick<Client, 'database'>, options: SyncHandlerOptions) {
     this.#client = client
     this.#options = options
     this.#tables = new Set(options.tables.map(foldName).toSorted())
-    const hash = createHash('sha256').update(JSON.stringify([...this.#tables]))
-    this.#cursorPrefix = `${hash.digest('hex').slice(0, 12)}.`
+    this.#cursorPrefix = `${digestOf(JSON.stringify([...this.#tables])).slice(0, 12)}.`
     this.#onError = options.onError ?? console.error
-    this.#requests = new UserQuota(options.requestsPerUserMax ?? 100, 'open requests')
   }
 
   async answer(request: Request, incoming: IncomingMessage | undefined): Promise<Response> {
+    let exchange: Exchange | undefined
     try {
       const parsed = parseRequest(request)
-      const authorize = (): Promise<SyncAccess> => this.#authorize(request, parsed, incoming)
-      const access = await authorize()
-      if (this.#closed.signal.aborted) throw new SyncError('UNAVAILABLE', 'the server is stopping')
-      if (parsed.kind === 'push') return await this.#push(request, parsed, access)
-      const signal = incoming ? signalOfHangUp(incoming) : request.signal
-      return this.#pull(signal, parsed, access, authorize)
+      const { database, welcome } = await this.#authorize(request, parsed, incoming)
+      if (this.#closed.signal.aborted) throw stopping()
+      const db = this.#client.database(database)
+      const hangUp = incoming ? signalOfHangUp(incoming) : request.signal
+      this.#budget ??= new Budget(LIMITS, originOf(db).clock)
+      exchange = new Exchange(this.#budget, welcome.user, incoming, hangUp)
+      if (exchange.requests > (this.#options.requestsPerUserMax ?? 100))
+        throw new SyncError('UNAVAILABLE', 'this user has too many open requests')
+      if (parsed.kind === 'pull') return this.#pull(exchange, db, parsed, welcome)
+      if (!welcome.canWrite) throw new SyncError('PERMISSION_DENIED', 'this user may only read')
+      using _ = exchange
+      const body = await readBody(request, exchange)
+      return await this.#push(exchange, db, { user: welcome.user, device: parsed.device }, body)
     } catch (error) {
+      exchange?.ended.abort()
       return respondError(this.#describe(error))
     }
   }
 
   async close(): Promise<void> {
     this.#closed.abort()
+    for (const { feed, end } of this.#feeds.values()) {
+      end?.cancel()
+      feed.fail(stopping())
+    }
     await Promise.allSettled(this.#pushes)
   }
 
   async #authorize(
     request: Request,
-    { name, user }: DeviceRequest,
+    { name, user, database }: DeviceRequest,
     incoming: IncomingMessage | undefined,
-  ): Promise<SyncAccess> {
+  ): Promise<{ database: string; welcome: Welcome }> {
     const access = await this.#options.authorize(request, { name, incoming })
     if (!access) throw new SyncError('AUTHENTICATION_FAILED', 'the server has refused the login')
     if (typeof access.database !== 'string' || !isUser(access.user))
       throw new TypeError('authorize has to return { database, user, canWrite }, with two strings')
-    // Otherwise the queue of one user would run with the name of the next who logs in.
-    if (user !== undefined && user !== access.user)
+    const welcome = {
+      user: access.user,
+      database: digestOf(access.tenant ?? access.database).slice(0, 32),
+      canWrite: access.canWrite === true,
+    }
+    // Otherwise a queue would run with the name of the next user, or in the next tenant's database.
+    if (user !== undefined && user !== welcome.user)
       throw new SyncError('WRONG_USER', 'this device has the data of another user: clear it first')
-    return access
+    if (database !== undefined && database !== welcome.database)
+      throw new SyncError('WRONG_DATABASE', OTHER_DATABASE)
+    return { database: access.database, welcome }
   }
 
-  async #push(request: Request, { device }: DeviceRequest, access: SyncAccess): Promise<Response> {
-    const { database, user, canWrite } = access
-    if (canWrite !== true) throw new SyncError('PERMISSION_DENIED', 'this user may only read')
-    using _request = this.#requests.take(user, 1)
-    const body = await readBody(request)
-    using _chars = this.#pushChars.take(user, body.length)
+  async #push(
+    exchange: Exchange,
+    db: Database,
+    { user, device }: DeviceIdentity,
+    body: string,
+  ): Promise<Response> {
     const push = parsePush(body)
+    const { clock } = originOf(db)
+    const endMs = clock.nowMs() + PUSH_MS
     const context = {
-      db: this.#client.database(database),
-      identity: { user, device },
+      db,
+      identity: { user, device: push.series ? `${device}.${push.series}` : device },
       mutations: this.#options.mutations,
       tables: this.#tables,
       onError: this.#onError,
+      pace: exchange.pace,
+      mayGoOn: () => clock.nowMs() < endMs && !exchange.ended.signal.aborted,
     }
     const pushing = handlePush(context, push)
     this.#pushes.add(pushing)
@@ -178,65 +209,35 @@ class Handler {
     return Response.json({ last } satisfies PushResponse)
   }
 
-  #pull(
-    signal: AbortSignal,
-    { device, after }: DeviceRequest,
-    access: SyncAccess,
-    authorize: () => Promise<SyncAccess>,
-  ): Response {
-    const db = this.#client.database(access.database)
-    const { clock } = originOf(db)
-    const counted = this.#requests.take(access.user, 1)
-    const feed = this.#joinFeed(db)
-    const ended = new AbortScope(this.#closed.signal, signal)
-    onAbort(ended.signal, () => {
-      counted[Symbol.dispose]()
-      this.#leaveFeed(feed)
-    })
-    const identity = { user: access.user, device }
-    const stream = new DeviceStream(feed, {
-      identity,
+  #pull(exchange: Exchange, db: Database, request: DeviceRequest, welcome: Welcome): Response {
+    const stream = new DeviceStream(this.#joinFeed(db, exchange.ended.signal), exchange, {
+      ...request,
+      welcome,
       prefix: this.#cursorPrefix,
       readers: this.#readers,
-      signal: ended.signal,
     })
-    const describe = (error: unknown): SyncProblem => this.#describe(error)
-
-    async function* events(): AsyncGenerator<string, void> {
-      try {
-        let authorizedAtMs = clock.nowMs()
-        let welcome: string | undefined
-        let current = access
-        for await (const batch of stream.read(after)) {
-          if (clock.nowMs() - authorizedAtMs >= AUTHORIZATION_MS) {
-            current = await authorize()
-            authorizedAtMs = clock.nowMs()
-            if (current.user !== access.user || current.database !== access.database)
-              throw new SyncError('UNAVAILABLE', 'the login has changed')
-          }
-          const rights: Welcome = { user: current.user, canWrite: current.canWrite === true }
-          if (welcome !== JSON.stringify(rights)) yield (welcome = JSON.stringify(rights))
-          yield batch
-        }
-      } catch (error) {
-        ended.abort()
-        yield JSON.stringify({ error: describe(error) })
-      }
-    }
-    return respondEvents(events(), ended.abort)
+    return respondEvents(stream.read(this.#describe.bind(this)), exchange.ended.abort)
   }
 
-  #joinFeed(db: Database): SharedFeed {
-    let feed = this.#feeds.get(db.name)
-    if (!feed || feed.failure) this.#feeds.set(db.name, (feed = new SharedFeed(db, this.#tables)))
-    feed.users++
-    return feed
-  }
-
-  #leaveFeed(feed: SharedFeed): void {
-    if (--feed.users > 0) return
-    feed.close()
-    if (this.#feeds.get(feed.db.name) === feed) this.#feeds.delete(feed.db.name)
+  /** Returns the feed of a database, and keeps it open until `signal` aborts. */
+  #joinFeed(db: Database, signal: AbortSignal): SharedFeed {
+    const known = this.#feeds.get(db.name)
+    known?.end?.cancel()
+    const entry: FeedInUse =
+      known && !known.feed.failure
+        ? known
+        : { feed: new SharedFeed(db, this.#tables, this.#budget!, this.#onError), pulls: 0 }
+    this.#feeds.set(db.name, entry)
+    entry.pulls++
+    onAbort(signal, () => {
+      if (--entry.pulls > 0 || this.#feeds.get(db.name) !== entry) return
+      if (entry.feed.failure) return void this.#feeds.delete(db.name)
+      entry.end = originOf(db).clock.setTimer(LINGER_MS, () => {
+        entry.feed.fail(stopping())
+        this.#feeds.delete(db.name)
+      })
+    })
+    return entry.feed
   }
 
   /** Returns what the device is told of an error. That is never a text of the cluster or the service. */
@@ -248,6 +249,14 @@ class Handler {
     const detail = error instanceof QuorumliteError ? ` (${error.code})` : ''
     return { code: 'UNAVAILABLE', message: `the server cannot sync at the moment${detail}` }
   }
+}
+
+function stopping(): SyncError {
+  return new SyncError('UNAVAILABLE', 'the server is stopping')
+}
+
+function digestOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex')
 }
 
 /** A lone surrogate would be stored as U+FFFD, so two users could share their devices. */

@@ -1,159 +1,194 @@
-// The batches of one pull. A device begins with a snapshot or at its cursor, reads the feed by itself
-// until it has caught up, and then follows the feed that all devices of its database share.
+// The events of one pull. A device begins with a snapshot or at its cursor, reads the feed by itself
+// until it has caught up, and then follows the feed that all devices of its database share. Each batch
+// has a cursor, so a pull can end or break anywhere, and the next one continues there.
 
 import { originOf } from '@quorumlite/client/internal'
 import { changes } from '@quorumlite/feed'
-import { type Clock, onAbort } from '@quorumlite/runtime'
-import { type ErrorCode, QuorumliteError, throwIfAborted } from '@quorumlite/wire'
-import { HEARTBEAT_MS } from '../protocol/messages.ts'
+import { AbortScope, type Clock, onAbort, sleep } from '@quorumlite/runtime'
+import { type ErrorCode, QuorumliteError } from '@quorumlite/wire'
+import { SyncError, type SyncProblem } from '../api/sync-error.ts'
+import { type Batch, POLL_MS, PULL_MS, type Welcome } from '../protocol/messages.ts'
 import { type EncodedBatch, keyOf } from './encode-batch.ts'
+import type { Exchange, ReaderSlots } from './exchange.ts'
+import type { DeviceRequest } from './http-messages.ts'
 import { READER_OPTIONS, type SharedFeed } from './shared-feed.ts'
 import type { DeviceIdentity } from './sync-tables.ts'
-import type { UserQuota } from './user-quota.ts'
 
 /** After these errors, only a snapshot helps. INVALID_ARGUMENT is that of a text that is no cursor. */
 const ENDED_CURSOR: ReadonlySet<ErrorCode> = new Set(['CURSOR_INVALID', 'INVALID_ARGUMENT'])
-/** How long a stream that is ahead of the shared feed waits for it, before it reads again itself. */
+/** How long a pull that is ahead of the shared feed waits for it, before it reads again itself. */
 const AHEAD_MS = 1000
-const TURN_POLL_MS = 100
+/** After this time, a pull that reads by itself leaves its slot to one that waits. */
+const SLOT_MS = 250
+/** A cursor of the feed. `_` begins the progress of a snapshot, and `~` marks an incomplete state. */
+const CURSOR = /^([\da-f]+-[\w-]+)(~?)$/
 
-export interface StreamOptions {
-  readonly identity: DeviceIdentity
+export interface StreamOptions extends Pick<DeviceRequest, 'device' | 'after' | 'until'> {
+  readonly welcome: Welcome
   /** Begins the cursors of devices, so that they end when the synced tables change. */
   readonly prefix: string
-  /** Limits the streams of a user that read the database by themselves. */
-  readonly readers: UserQuota
-  readonly signal: AbortSignal
+  readonly readers: ReaderSlots
 }
+
+/** The JSON of an event in parts, so that the changes for all devices are not copied for each. */
+type Event = readonly string[]
 
 export class DeviceStream {
   readonly #feed: SharedFeed
+  readonly #exchange: Exchange
+  readonly #options: StreamOptions
+  readonly #identity: DeviceIdentity
   readonly #clock: Clock
-  readonly #key: string
-  readonly #user: string
-  readonly #readers: UserQuota
-  readonly #prefix: string
-  readonly #signal: AbortSignal
+  readonly #startMs: number
+  /** Aborted when the pull has to send its last event. */
+  readonly #over: AbortScope
   /** The cursor of the feed after the last batch. Undefined if a snapshot is needed. */
   #cursor: string | undefined
-  #isConsistent = true
+  #isConsistent: boolean
   /** Whether the device holds a part of a commit, which it applies when it gets a cursor. */
-  #owesCursor = false
-  #sentAtMs: number
+  #owesCursor: boolean
+  #hasBegun = false
+  #hasNews = false
+  #isAnnounced = false
 
-  constructor(feed: SharedFeed, { identity, prefix, readers, signal }: StreamOptions) {
+  constructor(feed: SharedFeed, exchange: Exchange, options: StreamOptions) {
+    const { after, prefix, welcome, device } = options
     this.#feed = feed
+    this.#exchange = exchange
+    this.#options = options
+    this.#identity = { user: welcome.user, device }
     this.#clock = originOf(feed.db).clock
-    this.#key = keyOf(identity)
-    this.#user = identity.user
-    this.#readers = readers
-    this.#prefix = prefix
-    this.#signal = signal
-    this.#sentAtMs = this.#clock.nowMs()
+    this.#startMs = this.#clock.nowMs()
+    this.#over = new AbortScope(exchange.ended.signal).abortAfter(this.#clock, PULL_MS)
+    const match = after?.startsWith(prefix) ? CURSOR.exec(after.slice(prefix.length)) : null
+    this.#cursor = match?.[1]
+    this.#isConsistent = match?.[2] === ''
+    this.#owesCursor = !this.#isConsistent
   }
 
-  /** Yields the JSON of each `Batch`. It ends only with an error. */
-  async *read(after: string | undefined): AsyncGenerator<string, never> {
-    const feed = this.#feed
-    const cursor = after?.startsWith(this.#prefix) ? after.slice(this.#prefix.length) : ''
-    if (/^[\da-f-]+$/.test(cursor)) this.#cursor = cursor
-    // The shared feed starts first, so that it has every batch after the one at which a reader ends.
-    while (feed.head === undefined) await this.#wait(Infinity)
-    for (let isAnnounced = false; ;) {
-      this.#throwIfEnded()
-      const next = this.#cursor === undefined ? undefined : feed.after(this.#cursor)
-      if (this.#cursor === undefined) yield* this.#inTurn(this.#snapshot())
-      else if (next) {
-        const text = this.#take(next, next.cursor === feed.head)
-        if (text) yield text
-      } else if (this.#cursor !== feed.head) {
-        yield* this.#inTurn(this.#catchUp(this.#cursor))
-        if (this.#isOutsideSharedFeed()) await this.#wait(AHEAD_MS)
-      } else if (!isAnnounced || this.#untilHeartbeatMs() <= 0) {
-        isAnnounced = true
-        yield this.#toJson('', true)
-      } else await this.#wait(this.#untilHeartbeatMs())
-    }
-  }
-
-  async *#inTurn(reader: AsyncGenerator<string, void>): AsyncGenerator<string, void> {
-    while (!this.#readers.hasRoom(this.#user, 1)) await this.#wait(TURN_POLL_MS)
-    this.#throwIfEnded()
-    using turn = this.#readers.take(this.#user, 1)
-    // Nobody may ask an ended stream for its next batch, which would leave this function suspended.
-    using _listener = onAbort(this.#signal, () => turn[Symbol.dispose]())
-    yield* reader
-  }
-
-  async *#snapshot(): AsyncGenerator<string, void> {
-    const { db, encoder } = this.#feed
-    await this.#feed.prepare()
-    const options = { ...READER_OPTIONS, reloadRows: true, copies: encoder.isNeeded }
-    for await (const batch of changes(db, {
-      ...options,
-      after: 'snapshot',
-      signal: this.#signal,
-    })) {
-      const text = this.#take(await encoder.encode(batch, true), false)
-      if (text) yield text
-      if (this.#cursor === undefined || batch.consistent) return
-    }
-  }
-
-  async *#catchUp(after: string): AsyncGenerator<string, void> {
-    const { db, encoder } = this.#feed
+  /** Yields the welcome, batches, and finally a batch with `end` or an error. */
+  async *read(describe: (error: unknown) => SyncProblem): AsyncGenerator<Event, void> {
+    const welcome = [[JSON.stringify(this.#options.welcome)]]
     try {
-      const options = { ...READER_OPTIONS, after, follow: false, signal: this.#signal }
-      for await (const batch of changes(db, options)) {
-        const text = this.#take(
-          await encoder.encode(batch, false),
-          batch.cursor === this.#feed.head,
-        )
-        if (text) yield text
-        if (!this.#isOutsideSharedFeed()) return
+      for await (const event of this.#batches()) {
+        // A device takes the welcome as the sign that it is online, so that waits for the feed.
+        yield* welcome.splice(0)
+        yield event
       }
+      if (!this.#hasBegun)
+        throw new SyncError('UNAVAILABLE', 'the server is busy, or has no cluster')
+      yield* welcome
+      yield this.#toEvent('', [], true)
     } catch (error) {
-      if (!(error instanceof QuorumliteError && ENDED_CURSOR.has(error.code))) throw error
-      this.#cursor = undefined
+      this.#over.abort()
+      yield [JSON.stringify({ error: describe(error) })]
+    }
+  }
+
+  async *#batches(): AsyncGenerator<Event, void> {
+    const feed = this.#feed
+    const { signal } = this.#over
+    for (;;) {
+      await this.#exchange.pace()
+      if (feed.failure) throw feed.failure.error
+      if (signal.aborted) return
+      const next = this.#cursor === undefined ? undefined : feed.after(this.#cursor)
+      // The shared feed starts first, so that it has every batch after the one at which a reader ends.
+      if (feed.head === undefined) await feed.news.wait(Infinity, signal)
+      else if (next) yield* this.#take(next)
+      else if (this.#cursor !== feed.head) yield* this.#readAlone()
+      else if (!this.#isAnnounced && this.#isConsistent) yield this.#toEvent('', [])
+      else await feed.news.wait(Infinity, signal)
+    }
+  }
+
+  /** Reads a snapshot, or changes that the shared feed lacks, for as long as this pull has a slot. */
+  async *#readAlone(): AsyncGenerator<Event, void> {
+    const feed = this.#feed
+    const { holding, pace } = this.#exchange
+    const { readers } = this.#options
+    using slot = new AbortScope(this.#over.signal)
+    const { signal } = slot
+    await readers.take(this.#exchange, signal)
+    if (signal.aborted || !this.#isOutsideSharedFeed()) return
+    let watching: Promise<void> | undefined
+    // This runs beside the loop, which is suspended for as long as the device does not read.
+    const watch = async (): Promise<void> => {
+      do await sleep(this.#clock, SLOT_MS, signal)
+      while (!signal.aborted && !readers.isContended)
+      slot.abort()
+    }
+    try {
+      if (this.#cursor === undefined) await feed.prepare()
+      for await (const batch of changes(feed.db, {
+        ...READER_OPTIONS,
+        after: this.#cursor ?? 'snapshot',
+        follow: false,
+        reloadRows: true,
+        exactlyOnce: true,
+        selection: feed.encoder.select(this.#identity),
+        signal,
+      })) {
+        const encoded = await feed.encoder.encode(batch, this.#cursor?.includes('_') ?? true)
+        watching ??= watch()
+        holding.count(encoded.shared.length)
+        yield* this.#take(encoded)
+        holding.release(encoded.shared.length)
+        if (this.#cursor === undefined || !this.#isOutsideSharedFeed()) return
+        await pace()
+      }
+      slot.abort()
+      if (this.#isOutsideSharedFeed()) await feed.news.wait(AHEAD_MS, this.#over.signal)
+    } catch (error) {
+      if (!(error instanceof QuorumliteError)) throw error
+      if (ENDED_CURSOR.has(error.code) && this.#cursor !== undefined) this.#cursor = undefined
+      else if (!signal.aborted) throw error
     }
   }
 
   #isOutsideSharedFeed(): boolean {
     const cursor = this.#cursor
-    return cursor !== undefined && cursor !== this.#feed.head && !this.#feed.after(cursor)
+    return cursor === undefined || (cursor !== this.#feed.head && !this.#feed.after(cursor))
   }
 
-  /** Moves past a batch, and returns its JSON unless the device need not hear of it. */
-  #take(batch: EncodedBatch, isCurrent: boolean): string | undefined {
+  /** Moves past a batch, and returns its event unless the device need not hear of it. */
+  #take(batch: EncodedBatch): Event[] {
     this.#cursor = batch.needsSnapshot ? undefined : batch.cursor
-    if (batch.needsSnapshot) return undefined
+    if (batch.needsSnapshot) return []
+    this.#hasBegun = true
     this.#isConsistent = batch.consistent
-    const own = batch.own.get(this.#key)?.map((it) => JSON.stringify(it)) ?? []
-    const text = (batch.shared ? [batch.shared, ...own] : own).join()
-    const isDue = (this.#owesCursor && batch.consistent) || this.#untilHeartbeatMs() <= 0
-    return text || isDue ? this.#toJson(text, isCurrent) : undefined
+    const own = batch.own.get(keyOf(this.#identity))?.map((it) => JSON.stringify(it)) ?? []
+    const hasChanges = batch.shared !== '' || own.length > 0
+    if (!hasChanges && !(this.#owesCursor && batch.consistent)) return []
+    this.#hasNews = true
+    this.#isAnnounced = false
+    return [this.#toEvent(batch.shared, own)]
   }
 
-  /** A cursor within a snapshot is never sent, because it has names and keys of other tables. */
-  #toJson(text: string, isCurrent: boolean): string {
-    this.#sentAtMs = this.#clock.nowMs()
+  #toEvent(shared: string, own: readonly string[], isLast = false): Event {
+    const cursor = this.#cursor === undefined ? undefined : this.#options.prefix + this.#cursor
+    const isCurrent = this.#isConsistent && this.#cursor === this.#feed.head
+    const rest: Omit<Batch, 'changes'> = {
+      ...(cursor && (this.#isConsistent ? { cursor } : { resume: `${cursor}~` })),
+      ...(isCurrent && { current: true }),
+      ...(isLast && { end: true }),
+    }
     this.#owesCursor = !this.#isConsistent
-    if (!this.#isConsistent) return `{"changes":[${text}]}`
-    const current = isCurrent ? ',"current":true' : ''
-    return `{"changes":[${text}],"cursor":"${this.#prefix}${this.#cursor}"${current}}`
+    if (isCurrent) this.#onCurrent()
+    const comma = shared && own.length > 0 ? ',' : ''
+    return ['{"changes":[', shared, `${comma}${own.join()}],${JSON.stringify(rest).slice(1)}`]
   }
 
-  #untilHeartbeatMs(): number {
-    return this.#sentAtMs + HEARTBEAT_MS - this.#clock.nowMs()
-  }
-
-  async #wait(timeoutMs: number): Promise<void> {
-    this.#throwIfEnded()
-    await this.#feed.news.wait(timeoutMs, this.#signal)
-  }
-
-  #throwIfEnded(): void {
-    throwIfAborted(this.#signal)
-    if (this.#feed.failure) throw this.#feed.failure.error
+  #onCurrent(): void {
+    const over = this.#over
+    const { until } = this.#options
+    this.#hasBegun = this.#isAnnounced = true
+    if (until === 'current') over.abort()
+    if (until !== 'news' || !this.#hasNews) return
+    const timer = this.#clock.setTimer(
+      Math.max(0, this.#startMs + POLL_MS - this.#clock.nowMs()),
+      over.abort,
+    )
+    onAbort(over.signal, () => timer.cancel())
   }
 }

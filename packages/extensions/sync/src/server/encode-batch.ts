@@ -5,6 +5,7 @@ import type { Database, Row } from '@quorumlite/client'
 import {
   type Change,
   type ChangeBatch,
+  type ChangeSelection,
   InvalidText,
   readSchemaObjects,
   type ResetChange,
@@ -16,8 +17,14 @@ import {
 import { foldName, quoteName, type SqlValue, toHex } from '@quorumlite/wire'
 import { SyncError, type SyncErrorCode } from '../api/sync-error.ts'
 import type { DeviceChange, JsonValue, RowChanges } from '../protocol/messages.ts'
-import { DEVICE_TABLE, type DeviceIdentity, REJECTED_TABLE } from './sync-tables.ts'
-import { alteredTable, type IsSynced, visibleObjects, withoutHiddenKeys } from './visible-schema.ts'
+import { DEVICE_TABLE, type DeviceIdentity, REJECTED_TABLE, rowsOfDevice } from './sync-tables.ts'
+import {
+  alteredTable,
+  type IsSynced,
+  lackingFunction,
+  toDeviceDefinition,
+  visibleObjects,
+} from './visible-schema.ts'
 
 export interface EncodedBatch {
   /** The cursor of the feed after this batch. */
@@ -31,26 +38,47 @@ export interface EncodedBatch {
   readonly own: ReadonlyMap<string, readonly DeviceChange[]>
 }
 
+/** A batch ends after about this much JSON, so that a link which breaks often still carries some. */
+const BATCH_CHARS = 4096
+
+/** The same for all series of a device. */
 export function keyOf({ user, device }: DeviceIdentity): string {
-  return `${device} ${user}`
+  return `${device.split('.')[0]} ${user}`
 }
 
 /** Encodes the batches of one database, which have to be lossless. */
 export class BatchEncoder {
   readonly #db: Database
   readonly #tables: ReadonlySet<string>
+  readonly #onError: (error: unknown) => void
   readonly #isSynced: IsSynced = (table) =>
     this.#tables.has(table) || this.#tables.has(foldName(table))
 
   /** @param tables the synced tables, in lower case */
-  constructor(db: Database, tables: ReadonlySet<string>) {
+  constructor(db: Database, tables: ReadonlySet<string>, onError: (error: unknown) => void) {
+    this.#onError = onError
     this.#db = db
     this.#tables = tables
   }
 
   /** Whether devices need the changes of this table. */
-  readonly isNeeded: IsSynced = (table) =>
+  readonly #isNeeded: IsSynced = (table) =>
     this.#isSynced(table) || table === DEVICE_TABLE || table === REJECTED_TABLE
+
+  /** Returns the part of the feed that devices need. A snapshot copies only the outcomes of `reader`. */
+  select(reader: DeviceIdentity | undefined): ChangeSelection {
+    return {
+      has: this.#isNeeded,
+      copies: (table) => (reader && !this.#isSynced(table) ? rowsOfDevice(reader) : undefined),
+      limitBatch() {
+        let chars = 0
+        return (change) => {
+          const isFirst = chars === 0
+          return (chars += estimateChars(change)) <= BATCH_CHARS || isFirst
+        }
+      },
+    }
+  }
 
   async encode(batch: ChangeBatch, isSnapshot: boolean): Promise<EncodedBatch> {
     const { cursor, consistent, changes } = batch
@@ -75,11 +103,11 @@ export class BatchEncoder {
 
   /** A snapshot has a reload for each table. Later ones go to a new file too, which bounds memory. */
   #breaksCopy(change: Change, isSnapshot: boolean): boolean {
-    if (change.op === 'reload') return !isSnapshot && this.isNeeded(change.table)
+    if (change.op === 'reload') return !isSnapshot && this.#isNeeded(change.table)
     if (change.op !== 'schema') return false
     return change.tables.some(
       ({ before, after }) =>
-        [before, after].some((it) => it && this.isNeeded(it.name)) &&
+        [before, after].some((it) => it && this.#isNeeded(it.name)) &&
         (before?.name !== after?.name || change.sql === ''),
     )
   }
@@ -87,12 +115,16 @@ export class BatchEncoder {
   async #encodeReset({ tables, schema }: ResetChange): Promise<DeviceChange[]> {
     const names = new Set(tables.map(({ name }) => name).filter(this.#isSynced))
     const definitions = schema.filter(({ type, name }) => type === 'table' && names.has(name))
-    const unsafe = definitions.find(({ sql }) => sql === '')
-    if (unsafe)
-      throw new SyncError(
-        'UPGRADE_REQUIRED',
-        `the definition of table '${unsafe.name}' is not safe to run`,
-      )
+    const statements = definitions.map(({ name, sql }) => {
+      const statement = toDeviceDefinition(sql, this.#isSynced)
+      const lacking = lackingFunction(statement)
+      if (sql !== '' && !lacking) return statement
+      const problem = lacking ? `calls ${lacking}(), which devices lack` : 'is not safe to run'
+      const message = `table '${name}' cannot be synced, because its definition ${problem}`
+      const error = new SyncError('UPGRADE_REQUIRED', message)
+      this.#onError(error)
+      throw error
+    })
     const counts = await Promise.all(
       [...names].map((it) =>
         this.#db.query<{ n: number }>(`select count(*) as n from ${quoteName(it)}`),
@@ -100,7 +132,7 @@ export class BatchEncoder {
     )
     const reset = {
       op: 'reset',
-      tables: definitions.map(({ sql }) => withoutHiddenKeys(sql, this.#isSynced)),
+      tables: statements,
       totalRows: counts.reduce((sum, [row]) => sum + Number(row!.n), 0),
     } as const
     return [reset, visibleObjects(schema, this.#isSynced)]
@@ -109,19 +141,39 @@ export class BatchEncoder {
   #encodeAlter({ sql }: SchemaChange): DeviceChange[] {
     const table = alteredTable(sql)
     if (table === undefined || !this.#isSynced(table)) return []
-    return [{ op: 'alter', table, sql: withoutHiddenKeys(sql, this.#isSynced) }]
+    return [{ op: 'alter', table, sql: toDeviceDefinition(sql, this.#isSynced) }]
   }
+}
+
+function estimateChars(change: Change): number {
+  let chars = 16
+  for (const value of 'after' in change ? Object.values(change.after ?? {}) : [])
+    chars +=
+      typeof value === 'string'
+        ? value.length
+        : ArrayBuffer.isView(value)
+          ? 2 * value.byteLength
+          : 8
+  return chars
 }
 
 function addOutcome(own: Map<string, DeviceChange[]>, change: Change): void {
   if (change.op !== 'insert' && change.op !== 'update') return
   const { table, before, after } = change
+  const [, series = ''] = (after['device'] as string).split('.')
   let outcome: DeviceChange
   if (table === DEVICE_TABLE && before?.['last'] !== after['last'])
-    outcome = { op: 'handled', last: Number(after['last']) }
+    outcome = { op: 'handled', series, last: Number(after['last']) }
   else if (table === REJECTED_TABLE) {
     const { first, number, code, message } = after as Row & { code: SyncErrorCode; message: string }
-    outcome = { op: 'rejected', first: Number(first), number: Number(number), code, message }
+    outcome = {
+      op: 'rejected',
+      series,
+      first: Number(first),
+      number: Number(number),
+      code,
+      message,
+    }
   } else return
   const key = keyOf(after as Row & DeviceIdentity)
   if (!own.get(key)?.push(outcome)) own.set(key, [outcome])

@@ -5,14 +5,10 @@ import type { Database, Transaction } from '@quorumlite/client'
 import { type ErrorCode, foldName, QuorumliteError } from '@quorumlite/wire'
 import { bindMutation, hasMutation, type Mutations } from '../api/mutations.ts'
 import { SyncError, type SyncErrorCode, type SyncProblem } from '../api/sync-error.ts'
-import { byteLength, decodeArgs } from '../protocol/json-values.ts'
-import {
-  ARGS_BYTES_MAX,
-  PUSH_MUTATIONS_MAX,
-  type PushedMutation,
-  type PushRequest,
-} from '../protocol/messages.ts'
+import { checkSize, decodeArgs } from '../protocol/json-values.ts'
+import { PUSH_MUTATIONS_MAX, type PushedMutation, type PushRequest } from '../protocol/messages.ts'
 import { runMutation } from '../sqlite/run-mutation.ts'
+import type { Pace } from './exchange.ts'
 import {
   admitDevice,
   CLAIM_SQL,
@@ -30,10 +26,17 @@ export interface PushContext {
   /** The synced tables, in lower case. */
   readonly tables: ReadonlySet<string>
   readonly onError: (error: unknown) => void
+  readonly pace: Pace
+  /** Whether the push may begin a further mutation. */
+  readonly mayGoOn: () => boolean
 }
 
-/** A mutation that has thrown this often is rejected, so that it does not block its queue. */
-const FAILURES_MAX = 5
+/**
+ * A mutation that has thrown this often is rejected, so that it does not block its queue for ever. A
+ * device with the default pauses has then tried for 15 hours, in which the service could be mended.
+ */
+const FAILURES_MAX = 5000
+const DISCARDED: SyncProblem = { code: 'DISCARDED', message: 'the device has discarded it' }
 
 /**
  * The errors of the driver that a mutation causes itself. All others are those of the cluster, and
@@ -61,7 +64,9 @@ export function parsePush(text: string): PushRequest {
   } catch {
     throw new SyncError('MALFORMED', 'the body is not JSON')
   }
-  const { confirmed, mutations } = request ?? {}
+  const { series = '', confirmed, mutations } = request ?? {}
+  if (typeof series !== 'string' || !/^[\w-]{0,64}$/.test(series))
+    throw new SyncError('MALFORMED', '`series` has up to 64 letters, digits, `_` and `-`')
   if (!isCount(confirmed) || !Array.isArray(mutations))
     throw new SyncError('MALFORMED', 'a push needs `confirmed` and `mutations`')
   if (mutations.length > PUSH_MUTATIONS_MAX)
@@ -70,7 +75,7 @@ export function parsePush(text: string): PushRequest {
   const first = list[0]?.number
   const isValid = (it: (typeof list)[number], i: number): it is PushedMutation =>
     isCount(first) && first > confirmed && it?.number === first + i && typeof it.name === 'string'
-  if (list.every(isValid)) return { confirmed, mutations: list }
+  if (list.every(isValid)) return { series, confirmed, mutations: list }
   throw new SyncError(
     'MALFORMED',
     'mutations need names, and consecutive numbers after `confirmed`',
@@ -81,7 +86,7 @@ export function parsePush(text: string): PushRequest {
  * Handles the mutations that are next for this device, and resolves with the number of the last
  * handled one. After an error, the device repeats the push.
  *
- * @throws SyncError UPGRADE_REQUIRED for an unknown name, UNAVAILABLE if a mutation has thrown
+ * @throws SyncError UPGRADE_REQUIRED for an unknown name, MUTATION_FAILED if a mutation has thrown
  * @throws QuorumliteError if the cluster fails
  */
 export async function handlePush(context: PushContext, request: PushRequest): Promise<number> {
@@ -99,20 +104,18 @@ export async function handlePush(context: PushContext, request: PushRequest): Pr
   for (const mutation of mutations) {
     if (mutation.number !== last + 1) continue
     // If the number is taken, another request with the same mutations is under way.
-    const isHandled = await handleMutation(context, mutation, confirmed)
+    const isHandled = await handleMutation(context, mutation)
     last = isHandled ? mutation.number : ((await readLast(db, identity)) ?? 0)
+    if (!context.mayGoOn()) break
   }
   return last
 }
 
 /** Applies or rejects a mutation. Resolves with false if its number is not the next one. */
-async function handleMutation(
-  context: PushContext,
-  mutation: PushedMutation,
-  confirmed: number,
-): Promise<boolean> {
+async function handleMutation(context: PushContext, mutation: PushedMutation): Promise<boolean> {
   const { db, identity, mutations, tables, onError } = context
-  const { number, name } = mutation
+  const { number, name, discard } = mutation
+  if (discard) return recordRejection(db, identity, number, DISCARDED)
   if (!hasMutation(mutations, name)) {
     const message = `the server does not know the mutation ${JSON.stringify(name.slice(0, 100))}`
     throw new SyncError('UPGRADE_REQUIRED', message)
@@ -126,30 +129,33 @@ async function handleMutation(
       onError(new Error(`the mutation '${name}' has thrown`, { cause }))
       const message = `the mutation '${name}' has failed on the server`
       if ((await countFailure(db, identity, number)) < FAILURES_MAX)
-        throw new SyncError('UNAVAILABLE', `${message}, and will be repeated`)
+        throw new SyncError('MUTATION_FAILED', `${message}, and will be repeated`)
       problem = { code: 'MUTATION_FAILED', message }
     }
-    return recordRejection(db, identity, { number, confirmed }, problem)
+    return recordRejection(db, identity, number, problem)
   }
 }
 
 async function applyMutation(
-  { db, identity: { user, device }, mutations }: PushContext,
+  { db, identity: { user, device }, mutations, pace }: PushContext,
   { number, name, args }: PushedMutation,
 ): Promise<boolean> {
   // A transaction may run several times, and each run gets arguments that no other has changed.
   const bind = (): ReturnType<typeof bindMutation> =>
     bindMutation(mutations, name, decodeArgs(args), { user, side: 'server' })
+  await pace()
+  checkSize(args)
   let first: Awaited<ReturnType<typeof bind>> | undefined = await bind()
-  if (byteLength(JSON.stringify(args) ?? '') > ARGS_BYTES_MAX)
-    throw new SyncError('INVALID_ARGUMENT', `the arguments exceed ${ARGS_BYTES_MAX} bytes`)
   const work = async (tx: Transaction): Promise<boolean> => {
     const { changes } = await tx.execute(CLAIM_SQL, { user, device, number })
     if (changes === 0) return false
     const run = first ?? (await bind())
     first = undefined
     await runMutation(run, {
-      run: (sql, params) => tx.execute(sql, params),
+      async run(sql, params) {
+        await pace()
+        return tx.execute(sql, params)
+      },
       // Code that catches all errors must not turn an outage into a rejection.
       isFatal: isFaultOfCluster,
     })

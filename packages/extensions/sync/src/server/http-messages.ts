@@ -1,16 +1,20 @@
 // Reads the requests of devices, and makes the responses.
 
 import type { IncomingMessage } from 'node:http'
+import { onAbort } from '@quorumlite/runtime'
 import { SyncError, type SyncErrorCode, type SyncProblem } from '../api/sync-error.ts'
-import { PROTOCOL, PUSH_BYTES_MAX } from '../protocol/messages.ts'
+import { PROTOCOL, type PullEnd, PUSH_BYTES_MAX } from '../protocol/messages.ts'
+import type { Exchange } from './exchange.ts'
 
 export interface DeviceRequest {
   readonly kind: 'push' | 'pull'
   readonly name: string
   readonly device: string
-  /** The user to whom the device belongs, if it has synced before. */
+  /** The user and the database to which the device belongs, if it has synced before. */
   readonly user: string | undefined
+  readonly database: string | undefined
   readonly after: string | undefined
+  readonly until: PullEnd | undefined
 }
 
 const STATUS: Partial<Record<SyncErrorCode, number>> = {
@@ -18,6 +22,7 @@ const STATUS: Partial<Record<SyncErrorCode, number>> = {
   AUTHENTICATION_FAILED: 401,
   PERMISSION_DENIED: 403,
   WRONG_USER: 403,
+  WRONG_DATABASE: 403,
   UPGRADE_REQUIRED: 409,
   REQUEST_TOO_LARGE: 413,
 }
@@ -30,6 +35,12 @@ const STREAM_HEADERS = {
 }
 
 const NO_BODY = 'the body cannot be read: mount the handler before any body parser'
+
+/** The memory of a parsed value of JSON, and of a chunk of a body, besides their bytes. */
+const VALUE_BYTES = 64
+const CHUNK_BYTES = 256
+/** A large event is sent in chunks of this many characters, so that a slow device holds only one. */
+const CHUNK_CHARS = 64 * 1024
 
 const encoder = new TextEncoder()
 
@@ -44,7 +55,7 @@ export function parseRequest({ url, method, headers }: Request): DeviceRequest {
   if (!pathname.endsWith(`/${kind}`) || (method !== 'POST' && method !== 'GET'))
     throw new SyncError('MALFORMED', 'the requests are POST /push and GET /pull')
   const get = (key: string): string | undefined => searchParams.get(key) ?? undefined
-  if (get('protocol') !== PROTOCOL)
+  if (get('protocol') !== PROTOCOL && get('protocol') !== '1')
     throw new SyncError('UPGRADE_REQUIRED', `this server speaks protocol ${PROTOCOL}`)
   const [name, device] = [get('name'), get('device')]
   if (!name || !device || !/^[\w-]{1,64}$/.test(device))
@@ -52,26 +63,48 @@ export function parseRequest({ url, method, headers }: Request): DeviceRequest {
   // A page of another site can send cookies with this type only if CORS allows it.
   if (kind === 'push' && !/^application\/json\s*(;|$)/i.test(headers.get('content-type') ?? ''))
     throw new SyncError('MALFORMED', 'a push needs the type application/json')
-  return { kind, name, device, user: get('user'), after: get('after') }
+  const until = get('until') as PullEnd | undefined
+  return {
+    kind,
+    name,
+    device,
+    until,
+    user: get('user'),
+    database: get('database'),
+    after: get('after'),
+  }
 }
 
-/** @throws SyncError REQUEST_TOO_LARGE, MALFORMED */
-export async function readBody(request: Request): Promise<string> {
+/**
+ * Reads the body of a push, and counts the memory that it takes when it is parsed.
+ *
+ * @throws SyncError REQUEST_TOO_LARGE, MALFORMED, UNAVAILABLE
+ */
+export async function readBody(request: Request, exchange: Exchange): Promise<string> {
   const chunks: Uint8Array[] = []
-  let bytes = 0
+  let [bytes, values] = [0, 0]
+  using _ = onAbort(exchange.ended.signal, () => (chunks.length = 0))
   try {
     // Cancelling the body would close the connection before the response.
     const body = request.body?.values({ preventCancel: true }) ?? []
     for await (const chunk of body as AsyncIterable<Uint8Array>) {
       if ((bytes += chunk.length) > PUSH_BYTES_MAX) break
+      await exchange.pace()
+      exchange.hold(chunk.length + CHUNK_BYTES)
       chunks.push(chunk)
+      // Each value but the first follows a comma or a bracket.
+      for (const byte of chunk) if (byte === 0x2c || byte === 0x5b || byte === 0x7b) values++
     }
   } catch (cause) {
-    throw new SyncError('MALFORMED', NO_BODY, { cause })
+    throw cause instanceof SyncError ? cause : new SyncError('MALFORMED', NO_BODY, { cause })
   }
   if (bytes === 0) throw new SyncError('MALFORMED', NO_BODY)
-  if (bytes <= PUSH_BYTES_MAX) return Buffer.concat(chunks).toString()
-  throw new SyncError('REQUEST_TOO_LARGE', `a push has at most ${PUSH_BYTES_MAX} bytes`)
+  if (bytes > PUSH_BYTES_MAX)
+    throw new SyncError('REQUEST_TOO_LARGE', `a push has at most ${PUSH_BYTES_MAX} bytes`)
+  exchange.isWaiting = false
+  await exchange.pace()
+  exchange.hold(bytes + values * VALUE_BYTES)
+  return Buffer.concat(chunks).toString()
 }
 
 /**
@@ -94,21 +127,42 @@ export function respondError(error: SyncProblem): Response {
   return Response.json({ error }, { status: STATUS[error.code] ?? 503, headers })
 }
 
-/** Sends each text as a server-sent event, as fast as the device reads. */
-export function respondEvents(events: AsyncIterator<string, void>, cancel: () => void): Response {
+/** Sends server-sent events, each given in parts, as fast as the device reads. */
+export function respondEvents(
+  events: AsyncIterable<readonly string[]>,
+  onEnd: () => void,
+): Response {
+  const chunks = toChunks(events)
   let isCancelled = false
   const body = new ReadableStream<Uint8Array>({
     async pull(controller) {
-      const { done, value } = await events.next()
+      const { done, value } = await chunks.next()
       if (isCancelled) return
-      if (done) controller.close()
-      else controller.enqueue(encoder.encode(`data: ${value}\n\n`))
+      if (!done) return controller.enqueue(encoder.encode(value))
+      controller.close()
+      onEnd()
     },
     async cancel() {
       isCancelled = true
-      cancel()
-      await events.return?.()
+      onEnd()
+      await chunks.return()
     },
   })
   return new Response(body, { headers: STREAM_HEADERS })
+}
+
+async function* toChunks(events: AsyncIterable<readonly string[]>): AsyncGenerator<string, void> {
+  for await (const parts of events) {
+    let text = 'data: '
+    for (let part of parts) {
+      for (; part.length > CHUNK_CHARS; text = '') {
+        // A chunk must not end within a pair of surrogates.
+        const end = CHUNK_CHARS + Number(part.codePointAt(CHUNK_CHARS - 1)! > 0xffff)
+        yield text + part.slice(0, end)
+        part = part.slice(end)
+      }
+      text += part
+    }
+    yield `${text}\n\n`
+  }
 }

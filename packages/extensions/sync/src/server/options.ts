@@ -6,6 +6,11 @@ import type { Mutations } from '../api/mutations.ts'
 export interface SyncAccess {
   /** The database that the device syncs with. The user may read all rows of its `tables`. */
   readonly database: string
+  /**
+   * Identifies the data for devices, which refuse to sync with other data. Set it to the former name
+   * if a tenant gets a database with a new one. Default: `database`.
+   */
+  readonly tenant?: string | undefined
   /** The lasting id of the user, of at most 256 characters. Mutations get it. */
   readonly user: string
   /** Whether the user may push mutations. */
@@ -25,7 +30,7 @@ export interface SyncHandlerOptions {
   readonly tables: readonly string[]
   /**
    * The service's own login. It returns undefined or null to refuse a request. It is called for each
-   * request, and again with the same request for each minute of a stream.
+   * request. A pull lasts for at most 25 s, so a login that has ended soon has no effect.
    */
   readonly authorize: (
     request: Request,
@@ -36,7 +41,7 @@ export interface SyncHandlerOptions {
    * the cluster are not among them. Default: `console.error`.
    */
   readonly onError?: ((error: unknown) => void) | undefined
-  /** How many requests and streams one user may have open on this handler. Default: 100. */
+  /** How many requests one user may have open on this handler. Default: 100. */
   readonly requestsPerUserMax?: number | undefined
 }
 

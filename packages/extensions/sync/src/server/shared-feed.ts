@@ -4,14 +4,15 @@
 import type { Database } from '@quorumlite/client'
 import { originOf } from '@quorumlite/client/internal'
 import { changes, type ChangesOptions } from '@quorumlite/feed'
-import { type Timer, Wakeup } from '@quorumlite/runtime'
+import { type Budget, type Timer, Wakeup } from '@quorumlite/runtime'
 import { BatchEncoder, type EncodedBatch } from './encode-batch.ts'
+import { type Pace, paceOf } from './exchange.ts'
 import { prepareDatabase } from './sync-tables.ts'
 
 /** A device that lags by more reads the feed by itself until it has caught up. */
 const KEPT_BATCHES = 1024
 const KEPT_CHARS = 4 * 1024 * 1024
-/** After an outage of this length, streams end, so that devices do not take themselves for current. */
+/** After an outage of this length, pulls fail, so that devices do not take themselves for current. */
 const OUTAGE_MS = 30_000
 /** A feed of selected tables does not report a new one, so a synced table that is missing is polled. */
 const PREPARE_AGAIN_MS = 5000
@@ -28,8 +29,6 @@ export class SharedFeed {
   readonly encoder: BatchEncoder
   /** Woken when there is a batch for devices, and when the feed has started or failed. */
   readonly news: Wakeup
-  /** The number of streams that use this feed. */
-  users = 0
   /** The cursor after the newest batch. Undefined until the feed has started. */
   head: string | undefined
   failure: { readonly error: unknown } | undefined
@@ -40,12 +39,20 @@ export class SharedFeed {
   #keptChars = 0
   #nextPreparation: Timer | undefined
 
-  constructor(db: Database, tables: ReadonlySet<string>) {
+  constructor(
+    db: Database,
+    tables: ReadonlySet<string>,
+    budget: Budget,
+    onError: (error: unknown) => void,
+  ) {
     this.db = db
     this.#tables = tables
-    this.encoder = new BatchEncoder(db, tables)
+    this.encoder = new BatchEncoder(db, tables, onError)
     this.news = new Wakeup(originOf(db).clock)
-    this.#read().catch((error: unknown) => this.#fail(error))
+    const holding = budget.open(`database ${db.name}`, { networks: [] })
+    void this.#read(paceOf(budget, holding))
+      .catch((error: unknown) => this.fail(error))
+      .finally(() => holding.close())
   }
 
   /** Returns the batch that follows a cursor, if it is kept. */
@@ -58,33 +65,32 @@ export class SharedFeed {
     this.#nextPreparation?.cancel()
     if (isComplete || this.#closed.signal.aborted) return
     this.#nextPreparation = originOf(this.db).clock.setTimer(PREPARE_AGAIN_MS, () => {
-      this.prepare().catch((error: unknown) => this.#fail(error))
+      this.prepare().catch((error: unknown) => this.fail(error))
     })
   }
 
-  close(): void {
+  /** Ends the feed, and its pulls with this error. */
+  fail(error: unknown): void {
+    this.failure ??= { error }
     this.#closed.abort()
     this.#nextPreparation?.cancel()
-  }
-
-  #fail(error: unknown): void {
-    this.failure ??= { error }
-    this.close()
     this.news.wake()
   }
 
-  async #read(): Promise<void> {
+  async #read(pace: Pace): Promise<void> {
     await this.prepare()
     let silentBatches = 0
     for await (const batch of changes(this.db, {
       ...READER_OPTIONS,
+      selection: this.encoder.select(undefined),
       signal: this.#closed.signal,
     })) {
+      await pace()
       const encoded = await this.encoder.encode(batch, false)
       const before = this.head
       this.head = batch.cursor
       if (before !== undefined) this.#keep(before, encoded)
-      // Commits to other tables wake the streams only so often that none falls behind what is kept.
+      // Commits to other tables wake the pulls only so often that none falls behind what is kept.
       const { shared, own, needsSnapshot, consistent } = encoded
       const isSilent = before !== undefined && shared === '' && own.size === 0 && !needsSnapshot
       if (isSilent && ++silentBatches < KEPT_BATCHES / 2) continue

@@ -4,12 +4,15 @@
 import type { Database } from '@quorumlite/client'
 import { changeSettings, enableChanges } from '@quorumlite/feed'
 import { foldName } from '@quorumlite/wire'
-import type { SyncProblem } from '../api/sync-error.ts'
+import { LOST, type SyncProblem } from '../api/sync-error.ts'
 
 export const DEVICE_TABLE = 'sync_device'
 export const REJECTED_TABLE = 'sync_rejected'
 
-/** A device id counts only together with its user, so nobody can act as the device of another. */
+/**
+ * A device id counts only together with its user, so nobody can act as the device of another. In the
+ * tables, each series of a device's mutations has its own row, whose `device` ends in `.` and the series.
+ */
 export interface DeviceIdentity {
   readonly user: string
   readonly device: string
@@ -29,6 +32,11 @@ const SCHEMA = [
 const OWN = 'user = :user and device = :device'
 const AT_NUMBER = `${OWN} and last = :number - 1`
 const MESSAGE_CHARS_MAX = 1000
+
+/** Returns the condition for the rows of all series of a device. `/` is the character after `.`. */
+export function rowsOfDevice({ user, device }: DeviceIdentity): { sql: string; params: string[] } {
+  return { sql: 'user = ? and device between ? and ?', params: [user, device, `${device}/`] }
+}
 
 /** Takes the next number of a device, and changes nothing if that is another one. */
 export const CLAIM_SQL: string = `update ${DEVICE_TABLE} set last = :number, failures = 0 where ${AT_NUMBER}`
@@ -86,31 +94,25 @@ export async function admitDevice(
       params: { user, device },
     },
     {
-      sql: `replace into ${REJECTED_TABLE} select user, device, :confirmed, last + 1, 'MUTATION_LOST',
-          'the server was restored to an earlier state, and lacks ' || (:confirmed - last) || ' of the mutations of this device'
+      sql: `replace into ${REJECTED_TABLE} select user, device, :confirmed, last + 1, 'MUTATION_LOST', :message
         from ${DEVICE_TABLE} where ${isBehind}`,
-      params,
+      params: { ...params, message: LOST.message },
     },
     { sql: `update ${DEVICE_TABLE} set last = :confirmed, failures = 0 where ${isBehind}`, params },
   ])
 }
 
 /**
- * Rejects the mutation `number` if it is the next one, and resolves with whether it was. It also
- * deletes the rejections that the device has got, so a device leaves only its latest ones behind.
+ * Rejects the mutation `number` if it is the next one, and resolves with whether it was. The row is
+ * never deleted, because a backup of the device that still has the mutation may ask at any time.
  */
 export async function recordRejection(
   db: Database,
   { user, device }: DeviceIdentity,
-  { number, confirmed }: { number: number; confirmed: number },
+  number: number,
   { code, message }: SyncProblem,
 ): Promise<boolean> {
-  const [, , claim] = await db.batch([
-    // The row at `confirmed` stays, because it may report a loss that the device has not seen yet.
-    {
-      sql: `delete from ${REJECTED_TABLE} where ${OWN} and number < :confirmed`,
-      params: { user, device, confirmed },
-    },
+  const [, claim] = await db.batch([
     {
       sql: `replace into ${REJECTED_TABLE} select user, device, :number, :number, :code, :message
         from ${DEVICE_TABLE} where ${AT_NUMBER}`,

@@ -18,6 +18,10 @@ const AFTER_FROM = new Set(
   'where group order limit window union except intersect select values with set ;'.split(' '),
 )
 
+/** The functions of the server that the SQLite of devices lacks. */
+const LACKING =
+  /^(regexp|vector(32|64|16|b16|8|1bit|_\w+)?|jsonb\w*|json_pretty|unistr\w*|if|sqlite_offset|soundex)$/
+
 /** Returns the indexes and the triggers of the synced tables. A trigger that needs another is left out. */
 export function visibleObjects(schema: readonly SchemaObject[], isSynced: IsSynced): SchemaObjects {
   const objects = schema.filter(({ table, sql }) => isSynced(table) && sql !== '')
@@ -26,8 +30,45 @@ export function visibleObjects(schema: readonly SchemaObject[], isSynced: IsSync
     indexes: objects.filter(({ type }) => type === 'index').map(({ name, sql }) => ({ name, sql })),
     triggers: objects
       .filter(({ type, sql }) => type === 'trigger' && tablesInTrigger(sql).every(isSynced))
-      .map(({ sql }) => sql),
+      .map(({ sql }) => sql)
+      .filter((sql) => !lackingFunction(sql)),
   }
+}
+
+/** Returns a CREATE TABLE or an ALTER TABLE without the constraints that only the server can check. */
+export function toDeviceDefinition(sql: string, isSynced: IsSynced): string {
+  return withoutLackingChecks(withoutHiddenKeys(sql, isSynced))
+}
+
+/** Returns the first function that an SQL text calls, and that devices lack. */
+export function lackingFunction(sql: string): string | undefined {
+  const words = codeOf(sql).map(wordOf)
+  // These words also precede a parenthesis where they name a table or the type of a column.
+  const isCall = (i: number): boolean =>
+    words[i + 1] === '(' &&
+    !/^(table|into|references)$/.test(words[i - 1]!) &&
+    !/^\d/.test(words[i + 2]!)
+  // REGEXP is an operator where it follows an operand, and a column where it begins an expression.
+  const isOperator = (i: number): boolean => words[i] === 'regexp' && !/^[(,.]$/.test(words[i - 1]!)
+  return words.find((word, i) => LACKING.test(word) && (isCall(i) || isOperator(i)))
+}
+
+function withoutLackingChecks(sql: string): string {
+  let [result, copied, depth] = ['', 0, 0]
+  let check: { readonly start: number; readonly depth: number } | undefined
+  for (const token of codeOf(sql)) {
+    const word = wordOf(token)
+    if (word === 'check') check = { start: token.start, depth }
+    if (word === '(') depth++
+    if (word !== ')' || --depth !== check?.depth) continue
+    const text = sql.slice(check.start, token.start + 1)
+    if (lackingFunction(text)) {
+      result += `${sql.slice(copied, check.start)}check (1)`
+      copied = token.start + 1
+    }
+    check = undefined
+  }
+  return result + sql.slice(copied)
 }
 
 /**

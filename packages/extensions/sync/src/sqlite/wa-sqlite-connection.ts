@@ -6,7 +6,7 @@
 import type { SqlValue } from '../api/mutations.ts'
 import type { BoundValue, SqliteConnection, StatementResult } from '../api/storage.ts'
 import { SyncError, type SyncErrorCode } from '../api/sync-error.ts'
-import { addMathFunctions, type FunctionModule } from './math-functions.ts'
+import { addFunctions, type FunctionModule } from './added-functions.ts'
 import { firstKeyword } from './sql-text.ts'
 
 type Call = (...args: number[]) => number
@@ -80,7 +80,7 @@ export async function connectWaSqlite(
   const open = module.cwrap('sqlite3_open_v2', 'number', types, { async: true })
   let code = await open(name, out, OPEN_FLAGS, vfsName)
   const db = module.getValue(out, '*')
-  if (code === OK) code = addMathFunctions(module, db)
+  if (code === OK) code = addFunctions(module, db)
   const connection = new WaSqliteConnection(module, db, out)
   if (code !== OK) {
     await connection.close()

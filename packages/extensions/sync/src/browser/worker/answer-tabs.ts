@@ -8,7 +8,7 @@ import {
   type OwnerState,
   type ToOwner,
 } from '../messages.ts'
-import { type Channel, platform } from '../platform.ts'
+import { type Channel, holdersOf, platform } from '../platform.ts'
 
 /** The owner does not learn that a tab has closed, so it keeps channels only for the latest tabs. */
 const ANSWER_CHANNELS_MAX = 64
@@ -53,12 +53,18 @@ export function answerTabs(device: Device, database: string, owner: string): () 
     if (!stopped) channelOf(tab).postMessage({ id, ...result, ...currentState() })
   }
 
+  /** A worker that was frozen may get a tab's hello before it learns that another has taken over. */
+  async function greet(): Promise<void> {
+    const [holder, self] = await holdersOf(names.ownerLock, names.workerLock(owner))
+    if (holder === self && !stopped) notices.postMessage(currentState())
+  }
+
   const unsubscribe = device.subscribe((event) => notices.postMessage({ event, ...currentState() }))
   calls.addEventListener('message', ({ data }) => {
-    if (data.kind === 'hello') notices.postMessage(currentState())
+    if (data.kind === 'hello') void greet()
     else if (data.owner === owner) void answer(data.tab, data)
   })
-  notices.postMessage(currentState())
+  void greet()
   return () => {
     stopped = true
     unsubscribe()

@@ -14,6 +14,12 @@ export interface BrowserStorage {
    * @internal
    */
   load(): Promise<DeviceStorage>
+  /**
+   * Whether the files can be opened while a frozen worker has them, which then can no longer write.
+   *
+   * @internal
+   */
+  readonly allowsTakeover?: boolean
 }
 
 export interface BrowserModule extends WaSqliteModule {

@@ -16,6 +16,8 @@ import { resultCodeOf } from './browser-storage.ts'
 
 /** The object store of all pages. A key is `[file, page number]`, and the first page has number 0. */
 const STORE = 'pages'
+/** The key of the random id of the VFS that has opened the database last. No other one may write. */
+const OWNER = 'owner'
 /** SQLite's default. It writes a database only in whole pages. */
 const PAGE_BYTES = 4096
 
@@ -37,19 +39,29 @@ const Vfs = Base as unknown as new () => {
 /** It has database files only, so journals and temporary files have to be in memory. It takes no locks. */
 export class IndexedDbVfs extends Vfs {
   readonly name = 'indexed-db'
+  isDeleted = false
   readonly #database: IdbDatabase
+  readonly #id = crypto.getRandomValues(new Uint8Array(16))
   readonly #files = new Map<number, OpenFile>()
   #reader: IdbStore | undefined
 
   static async open(name: string): Promise<IndexedDbVfs> {
     const request = platform.indexedDB.open(name, 1)
     request.onupgradeneeded = () => request.result.createObjectStore(STORE)
-    return new IndexedDbVfs(await resultOf(request))
+    const vfs = new IndexedDbVfs(await resultOf(request))
+    await vfs.#commit(async (store) => store.put(vfs.#id, OWNER))
+    return vfs
   }
 
   private constructor(database: IdbDatabase) {
     super()
     this.#database = database
+    // The browser closes a database that the user clears, and asks for that if a script deletes it.
+    // oxlint-disable-next-line unicorn/prefer-add-event-listener
+    database.onclose = database.onversionchange = () => {
+      this.isDeleted = true
+      database.close()
+    }
   }
 
   remove(name: string): Promise<void> {
@@ -157,17 +169,23 @@ export class IndexedDbVfs extends Vfs {
   }
 
   #write(change: (store: IdbStore) => void): Promise<void> {
+    return this.#commit(async (store) => {
+      const owner = await resultOf(store.get(OWNER))
+      if (owner?.join() !== this.#id.join()) throw new Error('another tab has taken the files over')
+      change(store)
+    })
+  }
+
+  #commit(change: (store: IdbStore) => Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
       // By default, Chromium reports a commit before it is on the disk.
       const transaction = this.#database.transaction(STORE, 'readwrite', { durability: 'strict' })
       transaction.oncomplete = () => resolve()
       transaction.onabort = () => reject(transaction.error)
-      try {
-        change(transaction.objectStore(STORE))
-      } catch (error) {
-        transaction.abort()
-        throw error
-      }
+      change(transaction.objectStore(STORE)).catch((error: Error) => {
+        reject(error)
+        if (!transaction.error) transaction.abort()
+      })
     })
   }
 }

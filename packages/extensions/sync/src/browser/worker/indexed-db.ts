@@ -25,6 +25,7 @@ import { IndexedDbVfs } from './indexed-db-vfs.ts'
  */
 export function indexedDb(): BrowserStorage {
   return {
+    allowsTakeover: true,
     async load() {
       if (!platform.indexedDB) throw new SyncError('UNSUPPORTED', 'this browser has no IndexedDB')
       const module = (await createModule()) as BrowserModule
@@ -39,6 +40,7 @@ async function openFiles(module: BrowserModule, database: string): Promise<Devic
   return {
     connect: (file) => connectWith(module, file, vfs.name, 'pragma journal_mode = memory'),
     remove: (file) => vfs.remove(file),
+    areDeleted: () => Promise.resolve(vfs.isDeleted),
     close: () => Promise.resolve(vfs.close()),
   }
 }

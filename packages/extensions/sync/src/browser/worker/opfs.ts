@@ -72,6 +72,11 @@ async function openFiles(
       // SQLite ignores a journal whose database is empty, so the database goes first.
       for (const path of [file, `${file}-journal`]) vfs.xDelete(path, 1)
     },
+    areDeleted: () =>
+      root.getDirectoryHandle(directory).then(
+        () => false,
+        (error: Error) => error.name === 'NotFoundError',
+      ),
     close: () => vfs.close(),
   }
 }

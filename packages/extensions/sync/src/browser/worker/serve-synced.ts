@@ -11,7 +11,7 @@ import { streamSlotsOf } from './stream-slots.ts'
 /** The options that are code, or belong to it. The page gives `url`, `name` and `headers`. */
 export interface WorkerSyncOptions extends Pick<
   SyncOptions,
-  'mutations' | 'fetch' | 'localSchema' | 'retryMaxMs'
+  'mutations' | 'fetch' | 'localSchema' | 'generatedKeys' | 'retryMaxMs'
 > {
   readonly storage: BrowserStorage
 }
@@ -30,6 +30,7 @@ export function serveSynced(options: WorkerSyncOptions): void {
     throw new SyncError('UNSUPPORTED', 'serveSynced must run in the worker that openSynced starts')
   const page = globalThis as unknown as Channel<ToPage, ToWorker>
   const awaitedHeaders = new Map<number, (answer: HeadersAnswer) => void>()
+  const waiting = new AbortController()
   let lastHeadersId = 0
   let owned: { readonly device: Device; readonly stopAnswering: () => void } | undefined
 
@@ -43,16 +44,31 @@ export function serveSynced(options: WorkerSyncOptions): void {
   }
 
   async function start(id: string, url: string, name: string): Promise<void> {
-    const { mutations, storage: browserStorage, fetch, localSchema, retryMaxMs, ...rest } = options
+    const {
+      mutations,
+      storage: browserStorage,
+      fetch,
+      localSchema,
+      generatedKeys,
+      retryMaxMs,
+      ...rest
+    } = options
     refuseUnknownOptions(rest)
     if (typeof browserStorage?.load !== 'function')
       throw new SyncError('INVALID_ARGUMENT', '`storage` must be opfs() or indexedDb()')
     const names = namesOf(name)
     const [storage] = await Promise.all([browserStorage.load(), holdLock(names.workerLock(id))])
     page.postMessage({ kind: 'ready' })
-    await holdLock(names.ownerLock)
+    // A worker whose lock is stolen ends, and its page starts a new one.
+    const end = (): void => page.close()
+    await holdLock(names.ownerLock, { signal: waiting.signal }, end).catch((error: unknown) => {
+      if (!waiting.signal.aborted) throw error
+      return holdLock(names.ownerLock, { steal: true }, end)
+    })
+    page.postMessage({ kind: 'owning' })
+    await holdLock(names.watched, { steal: true })
     const device = await openDevice(
-      { url, name, mutations, storage, headers, fetch, localSchema, retryMaxMs },
+      { url, name, mutations, storage, headers, fetch, localSchema, generatedKeys, retryMaxMs },
       deviceClock,
       streamSlotsOf(url),
     )
@@ -71,6 +87,7 @@ export function serveSynced(options: WorkerSyncOptions): void {
   page.addEventListener('message', ({ data }) => {
     if (data.kind === 'headers') awaitedHeaders.get(data.id)?.(data)
     else if (data.kind === 'close') void close()
+    else if (data.kind === 'take over' && options.storage.allowsTakeover) waiting.abort()
     else if (data.kind === 'start') {
       start(data.id, data.url, data.name).catch((error: unknown) => {
         page.postMessage({ kind: 'failed', problem: toProblem(error, 'WORKER_FAILED') })

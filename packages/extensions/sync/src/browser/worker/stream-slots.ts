@@ -1,12 +1,12 @@
 // A browser opens at most six HTTP/1.1 connections to a host, for all its tabs together. If each of
-// six databases kept a stream open, their pushes and the application's own requests would never start.
+// six databases kept a pull open, their pushes and the application's own requests would never start.
 
 import type { ReserveStream } from '../../device/server-link.ts'
 import { platform } from '../platform.ts'
 
 const STREAMS_MAX = 4
 
-/** Lets only a few databases keep a stream to the host of `url`. Each holds a Web Lock meanwhile. */
+/** Lets only a few databases keep a pull open to the host of `url`. Each holds a Web Lock meanwhile. */
 export function streamSlotsOf(url: string): ReserveStream {
   const { origin } = new URL(url)
   return async () => {

@@ -1,5 +1,5 @@
-// SQLite's built-in math functions, which the server has and the build of wa-sqlite lacks:
-// https://sqlite.org/lang_mathfunc.html
+// Functions that the server has, and the build of wa-sqlite lacks: those for UUIDs, and SQLite's
+// built-in math functions (https://sqlite.org/lang_mathfunc.html).
 //
 // wa-sqlite offers other functions under some of these names. They are not used, because their
 // results differ from the server's, and because a schema cannot call them.
@@ -17,6 +17,7 @@ export interface FunctionModule extends Record<
     userData: number,
     run: (context: number, values: Uint32Array) => void,
   ): number
+  ccall(name: 'sqlite3_result_text', result: null, types: string[], args: unknown[]): void
   getTempRet0(): number
   UTF8ToString(pointer: number): string
 }
@@ -24,10 +25,17 @@ export interface FunctionModule extends Record<
 /** Each parameter of the function is an argument in SQL. A result of NaN becomes NULL. */
 type MathFunction = (...args: number[]) => number
 
+/** The server generates other UUIDs than a device. Those of a device have this mark, so they can be told. */
+const UUID_MARK = '-bead-0ff11e'
+export const PROVISIONAL_UUID: RegExp = new RegExp(`${UUID_MARK}[\\da-f]{6}`)
+
 const OK = 0
+/** Makes SQLite copy a result. */
+const TRANSIENT = -1
 const [INTEGER, FLOAT, TEXT] = [1, 2, 3]
 /** SQLITE_UTF8, SQLITE_DETERMINISTIC and SQLITE_INNOCUOUS. */
 const FLAGS = 0x1 | 0x800 | 0x200000
+const NOT_DETERMINISTIC = FLAGS & ~0x800
 const INTEGER_TEXT = /^[\t-\r ]*[+-]?\d+[\t-\r ]*$/
 const REAL_TEXT = /^[\t-\r ]*[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?[\t-\r ]*$/i
 
@@ -69,7 +77,17 @@ const FUNCTIONS: readonly (readonly [name: string, MathFunction])[] = [
 ]
 
 /** Adds the functions to the connection `db`. Returns SQLite's result code. */
-export function addMathFunctions(module: FunctionModule, db: number): number {
+export function addFunctions(module: FunctionModule, db: number): number {
+  let count = 0
+  for (const version of '47') {
+    const code = module.createFunction(db, `uuid${version}`, 0, NOT_DETERMINISTIC, 0, (context) => {
+      const [time, tail] = [toHex(Date.now(), 12), toHex(count++, 6)]
+      const uuid = `${time.slice(0, 8)}-${time.slice(8)}-${version}000${UUID_MARK}${tail}`
+      const types = ['number', 'string', 'number', 'number']
+      module.ccall('sqlite3_result_text', null, types, [context, uuid, -1, TRANSIENT])
+    })
+    if (code !== OK) return code
+  }
   for (const [name, compute] of FUNCTIONS) {
     const run = (context: number, values: Uint32Array): void => {
       const args = Array.from(values, (value) => readNumber(module, value))
@@ -105,6 +123,10 @@ function readNumber(module: FunctionModule, value: number): bigint | number | un
   if (INTEGER_TEXT.test(text) && BigInt.asIntN(64, BigInt(text)) === BigInt(text))
     return BigInt(text)
   return REAL_TEXT.test(text) ? Number(text) : undefined
+}
+
+function toHex(value: number, digits: number): string {
+  return value.toString(16).padStart(digits, '0').slice(-digits)
 }
 
 /** In C, 1 and -1 to an infinite power are 1. In JavaScript they are NaN. */

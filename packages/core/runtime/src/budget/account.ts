@@ -1,6 +1,6 @@
-// The accounts of a gateway's budget form a tree:
+// The accounts of a budget form a tree:
 //
-// gateway -> a principal, or all strangers -> an address -> a holding
+// server -> a principal, or all strangers -> an address -> a holding
 //
 // Strangers are the clients that have not shown a valid token. The account of a principal, or of
 // all strangers, is called a party. A holding is one thing that a client makes the gateway keep: a

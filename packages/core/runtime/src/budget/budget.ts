@@ -1,15 +1,13 @@
-// The budget of a gateway, which divides memory, connections and thread time among its clients.
-// account.ts describes the tree of accounts.
+// The budget of a gateway or a sync handler, which divides memory, connections and thread time among
+// its clients. account.ts describes the tree of accounts.
 //
 // An account may use whatever is free, so many clients behind one address meet no limit of their
 // own. When a resource runs out, a holding of the account that uses the most of it is evicted. That
 // holding is found level by level: first the principal or the strangers, then the address, then the
 // holding.
 
-import { systemClock } from '@quorumlite/runtime'
-import type { GatewayLimits } from '../options.ts'
+import { type Clock, systemClock } from '../clock.ts'
 import { Account, type Holder } from './account.ts'
-import type { ClientAddress } from './client-address.ts'
 import { Turns } from './thread-turns.ts'
 
 /**
@@ -32,14 +30,25 @@ const STRANGERS_PART_WHEN_FULL = 1 / 8
 
 type Resource = 'bytes' | 'connections'
 
+export interface BudgetLimits {
+  readonly memoryBytesMax: number
+  readonly connectionsMax: number
+}
+
+/** The names of the accounts between a principal and a holding, the widest first. */
+interface ClientAddress {
+  readonly networks: readonly string[]
+}
+
 export class Budget {
-  readonly turns: Turns = new Turns(({ path }) => path[0] === this.#strangers)
+  readonly turns: Turns
   /** The most memory that one principal can hold. */
   readonly principalBytesMax: number
   readonly #root: Account
   readonly #connectionsMax: number
 
-  constructor({ memoryBytesMax, connectionsMax }: GatewayLimits) {
+  constructor({ memoryBytesMax, connectionsMax }: BudgetLimits, clock: Clock = systemClock) {
+    this.turns = new Turns(({ path }) => path[0] === this.#strangers, clock)
     this.#root = new Account('', memoryBytesMax)
     this.#connectionsMax = connectionsMax
     this.principalBytesMax = memoryBytesMax * PRINCIPAL_PART

@@ -1,4 +1,4 @@
-// Divides the time of the gateway's thread among its clients.
+// Divides the time of a server's thread among its clients.
 //
 // Code that works for a client calls `isDue` between its steps, and awaits `turn` if that returns
 // true. The time from one such call until the next one, or until no microtask is left, is charged
@@ -6,7 +6,7 @@
 // work to do.
 
 import { nextTick } from 'node:process'
-import { queueMicrotask, systemClock, type Timer } from '@quorumlite/runtime'
+import { type Clock, queueMicrotask, type Timer } from '../clock.ts'
 import type { Account } from './account.ts'
 import { FairQueue, QUANTUM_MS } from './fair-queue.ts'
 
@@ -36,6 +36,7 @@ interface Waiter {
 
 export class Turns {
   readonly #isStranger: (account: Account) => boolean
+  readonly #clock: Clock
   readonly #queue = new FairQueue<Waiter>(true)
   /** The account for which the thread works now. */
   #current: Account | undefined
@@ -49,13 +50,14 @@ export class Turns {
   #isTickAwaited = false
   #wakeUp: Timer | undefined
 
-  constructor(isStranger: (account: Account) => boolean) {
+  constructor(isStranger: (account: Account) => boolean, clock: Clock) {
+    this.#clock = clock
     this.#isStranger = isStranger
   }
 
   /** Whether work for this account has to wait for its `turn` before it goes on. */
   isDue(account: Account): boolean {
-    const nowMs = systemClock.nowMs()
+    const nowMs = this.#clock.nowMs()
     const party = account.path[0]!
     if (this.#current?.path[0] === party && nowMs - this.#startMs < QUANTUM_MS) {
       this.#current = account
@@ -98,7 +100,7 @@ export class Turns {
 
   readonly #onEnd = (): void => {
     this.#isEndAwaited = false
-    this.#settle(systemClock.nowMs())
+    this.#settle(this.#clock.nowMs())
     if (this.#isServing) this.#serveNext()
   }
 
@@ -120,12 +122,12 @@ export class Turns {
   #awaitTick(): void {
     if (this.#isTickAwaited) return
     this.#isTickAwaited = true
-    systemClock.setImmediate(this.#onTick)
+    this.#clock.setImmediate(this.#onTick)
   }
 
   readonly #onTick = (): void => {
     this.#isTickAwaited = false
-    const nowMs = systemClock.nowMs()
+    const nowMs = this.#clock.nowMs()
     const isAccepting = this.#hasAccepted && nowMs - this.#sliceStartMs < 2 * this.#spentMs
     this.#hasAccepted = false
     if (isAccepting) this.#awaitTick()
@@ -136,7 +138,7 @@ export class Turns {
   #serveNext(): void {
     this.#isServing = false
     if (this.#queue.size === 0 || this.#spentMs >= SLICE_MS) return
-    const nowMs = systemClock.nowMs()
+    const nowMs = this.#clock.nowMs()
     let restEndMs = Infinity
     const waiter = this.#queue.take(({ restsUntilMs }) => {
       restEndMs = Math.min(restEndMs, restsUntilMs)
@@ -144,7 +146,7 @@ export class Turns {
     })
     this.#wakeUp?.cancel()
     if (!waiter) {
-      this.#wakeUp = systemClock.setTimer(restEndMs - nowMs, () => this.#awaitTick())
+      this.#wakeUp = this.#clock.setTimer(restEndMs - nowMs, () => this.#awaitTick())
       return
     }
     this.#isServing = true
