@@ -6,11 +6,12 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { type Browser, firefox } from 'playwright-core'
+import type { Browser } from 'playwright-core'
 import { freeAddresses } from 'quorumlite'
 import { afterAll, expect, test } from 'vitest'
 import { ROOT } from '../architecture/sources.ts'
 import { CHROMIUM, ConsoleTab, launchChromium } from '../browser/console-tab.ts'
+import { launchPlainBrowser, type PlainTab } from '../browser/plain-browser.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'quorumlite-offline-'))
 
@@ -77,26 +78,29 @@ test.runIf(CHROMIUM && FIREFOX && existsSync(NGINX_CONFIG)).for([
 ])('Chromium and Firefox sync behind nginx with %s', async ([, setting]) => {
   await using service = await startService()
   await using proxy = await startNginx(service.url, setting!)
-  await using first = await launchChromium()
-  await using second = await firefox.launch({ channel: 'moz-firefox', executablePath: FIREFOX })
-  const [ann, bob] = [await first.newPage(), await second.newPage()]
-  await ann.goto(`${proxy.url}/?user=Ann`)
-  await bob.goto(`${proxy.url}/?user=Bob`)
-  const seat = (page: typeof ann, name: string) => page.getByRole('button', { name })
-  await bob.getByText('100 credits').waitFor()
-  await bob.getByRole('switch').check()
-  await seat(bob, 'B4, free').click()
-  await seat(bob, 'B5, free').click()
-  await bob.getByText('Offline, 2 changes waiting').waitFor()
-  await bob.reload()
-  await seat(ann, 'B4, free').click()
-  await seat(ann, 'B4, yours').waitFor()
-  await bob.getByRole('switch').uncheck()
-  await bob.getByText('Ann booked it first.').waitFor()
-  await seat(ann, 'B5, taken by Bob').waitFor()
-  await seat(ann, 'B4, yours').click()
-  await seat(bob, 'B4, free').waitFor()
-  for (const page of [ann, bob]) await page.getByText('Online, all saved').waitFor()
+  await using first = await launchPlainBrowser(CHROMIUM!)
+  await using second = await launchPlainBrowser(FIREFOX)
+  const ann = await first.open(`${proxy.url}/?user=Ann`)
+  const bob = await second.open(`${proxy.url}/?user=Bob`)
+  const see = (tab: PlainTab, text: string) =>
+    tab.until(`document.body.innerText.includes('${text}')`)
+  const seeLabel = (tab: PlainTab, label: string) =>
+    tab.until(`document.querySelector('[aria-label="${label}"]')`)
+  const click = (tab: PlainTab, id: string) =>
+    tab.evaluate(`document.getElementById('${id}').click()`)
+  for (const tab of [ann, bob]) await seeLabel(tab, 'B5, free')
+  for (const id of ['airplane', 'B4', 'B5']) await click(bob, id)
+  await see(bob, 'Offline, 2 changes waiting')
+  await bob.evaluate("document.body.innerText = ''; location.reload()")
+  await see(bob, 'Offline, 2 changes waiting')
+  await click(ann, 'B4')
+  await seeLabel(ann, 'B4, yours')
+  await click(bob, 'airplane')
+  await see(bob, 'Ann booked it first.')
+  await seeLabel(ann, 'B5, taken by Bob')
+  await click(ann, 'B4')
+  await seeLabel(bob, 'B4, free')
+  for (const tab of [ann, bob]) await see(tab, 'Online, all saved')
 })
 
 /** Runs nginx with the configuration of Debian, except for its paths and its sites. */

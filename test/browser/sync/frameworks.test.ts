@@ -1,21 +1,28 @@
 // The components of docs/guides/offline.md, with React, Vue and Svelte in Chromium.
 
+import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createSyncHandler } from '@quorumlite/sync/server'
 import { open } from 'quorumlite'
-import { compile } from 'svelte/compiler'
-import { build, type Plugin, preview } from 'vite'
+import { type Plugin, preview } from 'vite'
 import { expect, onTestFinished, test } from 'vitest'
-import { compileScript, parse } from 'vue/compiler-sfc'
 import { ROOT } from '../../architecture/sources.ts'
 import { fencesOf } from '../../docs/markdown.ts'
 import { CHROMIUM, ConsoleTab, launchChromium } from '../console-tab.ts'
 
 const FILES = {
-  'index.html': `<link rel="icon" href="data:,"><p id="react"></p><p id="vue"></p><p id="svelte"></p>
+  'index.html': `<link rel="icon" href="data:,"><div id="react"></div><div id="vue"></div><div id="svelte"></div>
     <script type="module" src="main.js"></script>`,
+  'vite.config.mjs': `import { compile } from 'svelte/compiler'
+    import { compileScript, parse } from 'vue/compiler-sfc'
+    function transform(code, id) {
+      if (id.endsWith('.svelte')) return compile(code, {}).js.code
+      if (id.endsWith('.vue')) return compileScript(parse(code).descriptor, { id, inlineTemplate: true }).content
+    }
+    const define = { __VUE_OPTIONS_API__: false, __VUE_PROD_DEVTOOLS__: false, __VUE_PROD_HYDRATION_MISMATCH_DETAILS__: false }
+    export default { define, logLevel: 'error', plugins: [{ name: 'components', transform }] }`,
   'db.js': `import { openSynced } from '@quorumlite/sync/browser'
     const worker = () => new Worker(new URL('./worker.js', import.meta.url), { type: 'module' })
     export const db = await openSynced({ url: '/sync', name: 'theatre', worker })`,
@@ -40,15 +47,6 @@ const FILES = {
     show('ann')`,
 }
 
-const compilers: Plugin = {
-  name: 'components',
-  transform(code, id) {
-    if (id.endsWith('.svelte')) return compile(code, {}).js.code
-    const options = { id, inlineTemplate: true }
-    return id.endsWith('.vue') ? compileScript(parse(code).descriptor, options).content : null
-  },
-}
-
 test.runIf(CHROMIUM)('each component follows its rows and its property', async () => {
   const root = mkdtempSync(join(tmpdir(), 'quorumlite-frameworks-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
@@ -56,7 +54,7 @@ test.runIf(CHROMIUM)('each component follows its rows and its property', async (
   for (const [name, code] of Object.entries(FILES)) writeFileSync(join(root, name), code)
   for (const { info, code } of fencesOf('docs/guides/offline.md'))
     if (info === 'component') writeFileSync(join(root, /Seats\.\w+/.exec(code)![0]), code)
-  await build({ root, logLevel: 'error', plugins: [compilers] })
+  execFileSync(process.execPath, ['node_modules/vite/bin/vite.js', 'build'], { cwd: root })
 
   await using node = await open({ dataDir: join(root, 'node'), bootstrap: true, threads: 'inline' })
   await node.db.execute("create table booking (seat, owner); insert into booking values (1, 'ann')")
@@ -69,7 +67,12 @@ test.runIf(CHROMIUM)('each component follows its rows and its property', async (
     name: 'sync',
     configurePreviewServer: (it) => void it.middlewares.use('/sync', handler.listener),
   }
-  const server = await preview({ root, plugins: [sync], preview: { host: '127.0.0.1', port: 0 } })
+  const server = await preview({
+    root,
+    configFile: false,
+    plugins: [sync],
+    preview: { host: '127.0.0.1', port: 0 },
+  })
   onTestFinished(() => server.close())
   await using browser = await launchChromium()
   await using tab = await ConsoleTab.open(browser, server.resolvedUrls!.local[0]!)

@@ -8,6 +8,7 @@ import { type BrowserContext, chromium } from 'playwright-core'
 import { type Database, open, type Quorumlite } from 'quorumlite'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { CHROMIUM } from '../console-tab.ts'
+import { launchPlainBrowser } from '../plain-browser.ts'
 import { SCHEMA, SyncSite } from './sync-site.ts'
 import { type StopPoint, SUMMARY, SyncTab, toLines } from './sync-tab.ts'
 
@@ -153,16 +154,27 @@ describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
       await expectConverged(second, [...lines, 'total 4', 'waiting server 1'])
     })
 
-    test('a tab that the browser freezes hands over, and goes on later', async () => {
-      const [first, second] = [await openTab(), await openTab()]
-      await first.add({ label: 'first' })
-      const devTools = await browser.newCDPSession(first.page)
-      await devTools.send('Emulation.setFocusEmulationEnabled', { enabled: false })
-      await devTools.send('Page.setWebLifecycleState', { state: 'frozen' })
-      await second.add({ label: 'second' })
-      await devTools.send('Page.setWebLifecycleState', { state: 'active' })
-      await expectConverged(first, ['first server 1', 'second server 1', 'total 2'])
-      await expect.poll(() => first.handle.evaluate((it) => it.workersStarted())).toBe(2)
+    test('a tab that the browser freezes hands over, and goes on later', NIGHTLY, async () => {
+      await using plain = await launchPlainBrowser(CHROMIUM!)
+      const [first, second] = [await plain.open(site.url), await plain.open(site.url)]
+      for (const tab of [first, second]) {
+        await tab.until('openTab')
+        await tab.evaluate(
+          `openTab(${JSON.stringify({ name: server.name, storage })}).then((it) => (tab = it))`,
+        )
+      }
+      await second.evaluate('tab.db.onStatus(({ error }) => (globalThis.seen ??= error?.code))')
+      await first.evaluate("tab.db.mutate.add({ label: 'first' })")
+      await first.send('Page.setWebLifecycleState', { state: 'frozen' })
+      await second.evaluate("tab.db.mutate.add({ label: 'second' }).then((it) => it.settled)")
+      expect(await second.evaluate('seen')).toBeUndefined()
+      await first.send('Page.setWebLifecycleState', { state: 'active' })
+      await first.evaluate("tab.db.mutate.add({ label: 'third' }).then((it) => it.settled)")
+      await first.until('tab.workersStarted() === 2')
+      expect(toLines(await server.query(SUMMARY))).toEqual([
+        ...['first', 'second', 'third'].map((it) => `${it} server 1`),
+        'total 3',
+      ])
     })
 
     test(

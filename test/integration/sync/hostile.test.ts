@@ -236,6 +236,22 @@ describe('a user', () => {
       expect((await service.send('ann', 'pull')).status).toBe(200)
     }))
 
+  test('gets a request back that has not been read for a minute', () =>
+    run(async (context) => {
+      await using service = await SyncService.start(context, { ...THEATRE, requestsPerUserMax: 2 })
+      await Promise.all([service.send('ann', 'pull'), service.send('ann', 'pull')])
+      await sleep(service.clock, 61_000)
+      await readToPresent(service.send('ann', 'pull'))
+      expect((await service.send('ann', 'pull')).status).toBe(200)
+    }))
+
+  test('with a device of release 0.4.0 gets no outcomes of its upgraded copy', () =>
+    run(async (context) => {
+      await using service = await SyncService.start(context, THEATRE)
+      await service.send('ann', 'push', { ...pushOf('book', { seat: 1 }), series: 'a' })
+      expect(await readToPresent(service.send('ann', 'pull'))).not.toContain('handled')
+    }))
+
   test('who does not read many snapshots delays no other device for long', () =>
     run(async (context) => {
       await using service = await SyncService.start(context, THEATRE)

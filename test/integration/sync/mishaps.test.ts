@@ -213,7 +213,7 @@ describe('twelve photos arrive', () => {
         queued.push(await ann.mutate.sql(['insert into note values (?)', new Uint8Array(45_000)]))
       expect(await outcomesOf(queued)).toEqual(queued.map(() => APPLIED))
       expect([...errors]).toEqual([undefined])
-    }, 300_000),
+    }),
   )
 })
 

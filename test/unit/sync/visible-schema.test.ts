@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
 import {
   alteredTable,
+  lackingFunction,
+  toDeviceDefinition,
   visibleObjects,
   withoutHiddenKeys,
 } from '../../../packages/extensions/sync/src/server/visible-schema.ts'
@@ -75,4 +77,23 @@ test('the table of an ALTER TABLE is found however it is written', () => {
     '',
   ]
   expect(statements.map(alteredTable)).toEqual(['a', 'a', undefined, undefined])
+})
+
+test.each([
+  [
+    "create table t (a check (a regexp 'x') not null, check (a > 1))",
+    'create table t (a check (1) not null, check (a > 1))',
+  ],
+  [
+    'create table t (a, constraint c check (if(1 = a, 2, 3)))',
+    'create table t (a, constraint c check (1))',
+  ],
+  [
+    'create table regexp (regexp vector(3), constraint regexp check (1 and regexp not null))',
+    undefined,
+  ],
+])('only checks that call a function which devices lack are left out: %s', (sql, expected) => {
+  const definition = toDeviceDefinition(sql, () => true)
+  expect(definition).toBe(expected ?? sql)
+  expect(lackingFunction(definition)).toBeUndefined()
 })

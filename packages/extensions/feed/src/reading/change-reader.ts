@@ -4,7 +4,7 @@
 
 import assert from 'node:assert'
 import type { Transaction } from '@quorumlite/client'
-import type { LogPosition } from '@quorumlite/wire'
+import { type LogPosition, QuorumliteError } from '@quorumlite/wire'
 import { decodeChanges, iterateChanges } from '../capture/decode-changes.ts'
 import type { Change, ChangeBatch, Cursor } from '../change-types.ts'
 import { CommitWaiter } from './commit-waiter.ts'
@@ -107,6 +107,14 @@ export class ChangeReader implements Disposable {
     if (options.after === 'now' || options.after === 'snapshot') return
     const parts = decodeCursor(options.after)
     this.#feedPosition = parts.feedPosition
+    // The progress follows the tables that it names, which would tell whether they exist.
+    const { waiting, partial } = parts.progress
+    if (
+      [...waiting, partial?.table].some(
+        (it) => it !== undefined && options.selection?.has(it) === false,
+      )
+    )
+      throw new QuorumliteError('INVALID_ARGUMENT', 'the cursor is one of other tables')
     this.#progress = parts.progress
     this.#restartsTable = !options.exactlyOnce
   }

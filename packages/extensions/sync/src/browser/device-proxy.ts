@@ -1,7 +1,6 @@
 import type { Device, DeviceEvent } from '../api/device.ts'
-import type { Row, SqlParameters } from '../api/mutations.ts'
 import { messageOf, SyncError, toProblem } from '../api/sync-error.ts'
-import type { Outcome, PendingMutation, Rejection, SyncStatus } from '../api/synced-database.ts'
+import type { SyncStatus } from '../api/synced-database.ts'
 import {
   type Answer,
   type Call,
@@ -79,7 +78,7 @@ export class DeviceProxy implements Device {
       platform.addEventListener(type, () => this.reconnect(), { signal })
     // A frozen worker would keep the files from all other tabs. Chromium announces a freeze.
     platform.document.addEventListener('freeze', () => this.#worker.suspend(), { signal })
-    watchOwner(options.name, this.#worker, (isSilent) => this.#onWatch(isSilent), signal)
+    watchOwner(options.name, this.#worker, (owner) => this.#onWatch(owner), signal)
   }
 
   get status(): SyncStatus {
@@ -91,9 +90,13 @@ export class DeviceProxy implements Device {
     return () => this.#listeners.delete(listener)
   }
 
-  query(sql: string, params: SqlParameters): Promise<Row[]> {
-    return this.#call('query', sql, params)
-  }
+  readonly query: Device['query'] = (...args) => this.#call('query', ...args)
+  readonly outcomes: Device['outcomes'] = (ids) => this.#call('outcomes', ids)
+  readonly pending: Device['pending'] = () => this.#call('pending')
+  readonly discard: Device['discard'] = (id) => this.#call('discard', id)
+  readonly rejections: Device['rejections'] = () => this.#call('rejections')
+  readonly dismiss: Device['dismiss'] = (id) => this.#call('dismiss', id)
+  readonly clear: Device['clear'] = () => this.#call('clear')
 
   mutate(id: string, name: string, args: unknown): Promise<void> {
     const answered = this.#call<void>('mutate', id, name, args)
@@ -101,33 +104,9 @@ export class DeviceProxy implements Device {
     return answered.finally(() => this.#mutating.delete(answered))
   }
 
-  outcomes(ids: readonly string[]): Promise<(Outcome | 'pending' | 'unknown')[]> {
-    return this.#call('outcomes', ids)
-  }
-
-  pending(): Promise<PendingMutation[]> {
-    return this.#call('pending')
-  }
-
-  discard(id: string): Promise<void> {
-    return this.#call('discard', id)
-  }
-
-  rejections(): Promise<Rejection[]> {
-    return this.#call('rejections')
-  }
-
-  dismiss(id: string): Promise<void> {
-    return this.#call('dismiss', id)
-  }
-
   reconnect(): void {
     // The call fails only if this proxy has ended, and then there is nothing to connect.
     this.#call('reconnect').catch(() => {})
-  }
-
-  clear(): Promise<void> {
-    return this.#call('clear')
   }
 
   async close(): Promise<void> {
@@ -151,8 +130,11 @@ export class DeviceProxy implements Device {
     this.#toOwner.postMessage({ kind: 'call', owner: this.#state.owner, tab: this.#tab, ...call })
   }
 
-  #onWatch(isSilent: boolean): void {
+  #onWatch(owner: string | undefined): void {
+    const isSilent = owner === undefined
     if (isSilent) this.#worker.takeOver()
+    // A page that was stopped may have missed the greeting of a new owner.
+    else if (owner !== this.#state?.owner) this.#toOwner.postMessage({ kind: 'hello' })
     if (isSilent === (this.#whileFrozen !== undefined)) return
     this.#whileFrozen = isSilent
       ? { ...this.#status, online: false, error: OWNER_IS_FROZEN }

@@ -25,8 +25,8 @@ export interface TabWorkerOptions extends Pick<SyncOptions, 'url' | 'name' | 'he
 export class TabWorker {
   /** Resolves when the first worker has loaded SQLite, and rejects if it fails before that. */
   readonly ready: Promise<void>
-  /** Whether the current worker has the files. */
-  isOwner = false
+  /** The id of the current worker, if that has the files. */
+  ownerId: string | undefined
   readonly #options: TabWorkerOptions
   #onFailure!: (error: SyncError) => void
   #current: WorkerHandle | undefined
@@ -66,8 +66,7 @@ export class TabWorker {
   #start(onReady: () => void): void {
     const { url, name } = this.#options
     const id = crypto.randomUUID()
-    this.#gone = undefined
-    this.isOwner = false
+    this.#gone = this.ownerId = undefined
     try {
       this.#current = this.#options.worker()
     } catch (cause) {
@@ -90,7 +89,7 @@ export class TabWorker {
           })
           return onReady()
         case 'owning':
-          return void (this.isOwner = true)
+          return void (this.ownerId = id)
         case 'headers':
           return void this.#sendHeaders(port, data.id)
         case 'failed':

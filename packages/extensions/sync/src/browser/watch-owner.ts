@@ -9,26 +9,31 @@ const ASK_MS = 1000
 /** Questions are counted, and not the time, because this page may have been frozen itself. */
 const UNANSWERED_MAX = 5
 
-/** Calls `report` again and again with whether the owner's page is silent, until `signal` aborts. */
+/**
+ * Calls `report` again and again until `signal` aborts: with the id of the owner if its page answers,
+ * and with undefined if that is silent.
+ */
 export function watchOwner(
   database: string,
-  worker: Pick<TabWorker, 'isOwner'>,
-  report: (isSilent: boolean) => void,
+  worker: Pick<TabWorker, 'ownerId'>,
+  report: (owner: string | undefined) => void,
   signal: AbortSignal,
 ): void {
   const { watched } = namesOf(database)
-  const channel = new platform.BroadcastChannel<'ping' | 'pong', 'ping' | 'pong'>(watched)
-  let unanswered = 0
+  // A question is null, and its answer the id of the owner.
+  const channel = new platform.BroadcastChannel<string | null, string | null>(watched)
+  let [asked, unanswered]: [string | undefined, number] = [undefined, 0]
   channel.addEventListener('message', ({ data }) => {
-    if (data === 'ping') return void (worker.isOwner && channel.postMessage('pong'))
+    if (data === null) return void (worker.ownerId && channel.postMessage(worker.ownerId))
     unanswered = 0
-    report(false)
+    report(data)
   })
   const ask = async (): Promise<void> => {
-    const [holder] = worker.isOwner ? [] : await holdersOf(watched)
-    if (!holder || signal.aborted) return void (unanswered = 0)
-    channel.postMessage('ping')
-    if (++unanswered > UNANSWERED_MAX) report(true)
+    const [holder] = worker.ownerId ? [] : await holdersOf(watched)
+    if (holder !== asked) [asked, unanswered] = [holder, 0]
+    if (!holder || signal.aborted) return
+    channel.postMessage(null)
+    if (++unanswered > UNANSWERED_MAX) report(undefined)
   }
   const timer = setInterval(() => void ask(), ASK_MS)
   signal.addEventListener('abort', () => {

@@ -204,10 +204,11 @@ export class DeviceStore {
     if (!this.#copy) return false
     const { queue } = this
     const { state } = this.#copy
+    if (state.confirmed > queue.state.confirmed) return false
     // A copy from an earlier backup than its queue lacks mutations that the server has not lost.
     const isComplete = state.isComplete && state.confirmed >= queue.state.confirmed
     const hasNews = await queue.settle({ ...state, isComplete })
-    this.#copy.forgetOutcomes(Math.max(queue.state.confirmed, state.confirmed), queue.pending)
+    this.#copy.forgetOutcomes(queue.state.confirmed, queue.pending)
     return hasNews
   }
 

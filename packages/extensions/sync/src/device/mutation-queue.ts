@@ -2,7 +2,7 @@
 // Unlike the copy, it has what cannot be fetched again.
 
 import type { SqliteConnection } from '../api/storage.ts'
-import { LOST, SyncError, type SyncErrorCode } from '../api/sync-error.ts'
+import { LOST, SyncError, type SyncErrorCode, type SyncProblem } from '../api/sync-error.ts'
 import type { Outcome, Rejection } from '../api/synced-database.ts'
 import { byteLength, decodeArgs } from '../protocol/json-values.ts'
 import type { RejectedRange } from '../protocol/messages.ts'
@@ -198,19 +198,9 @@ export class MutationQueue {
   async rejections(): Promise<Rejection[]> {
     const sql =
       'select id, name, args, code, message from mutation where undismissed order by number'
-    const rows = (await this.#file.run(sql)).rows as [
-      string,
-      string,
-      string,
-      SyncErrorCode,
-      string,
-    ][]
-    return rows.map(([id, name, args, code, message]) => ({
-      id,
-      name,
-      args: parseArgs(args),
-      error: { code, message },
-    }))
+    type Stored = SyncProblem & Pick<QueueEntry, 'id' | 'name' | 'args'>
+    const rows = toRows(await this.#file.run(sql)) as unknown as Stored[]
+    return rows.map(({ id, name, args, ...error }) => ({ id, name, args: parseArgs(args), error }))
   }
 
   async dismiss(id: string): Promise<void> {

@@ -38,8 +38,7 @@ export async function openDevice(
   const files = await withCode('STORAGE_FAILED', options.storage.open(options.name))
   try {
     const store = await withCode('STORAGE_FAILED', DeviceStore.open(files, options))
-    const link = new ServerLink(options, clock, reserveStream)
-    return new LocalDevice(options, clock, link, files, store)
+    return new LocalDevice(options, clock, reserveStream, files, store)
   } catch (error) {
     await files.close()
     throw error
@@ -49,7 +48,7 @@ export async function openDevice(
 class LocalDevice implements Device {
   readonly #options: SyncOptions
   readonly #clock: DeviceClock
-  readonly #link: ServerLink
+  readonly #reserveStream: ReserveStream
   readonly #files: DeviceFiles
   readonly #listeners = new Set<(event: DeviceEvent) => void>()
   readonly #statusChange = new Wakeup()
@@ -63,13 +62,13 @@ class LocalDevice implements Device {
   constructor(
     options: SyncOptions,
     clock: DeviceClock,
-    link: ServerLink,
+    reserveStream: ReserveStream,
     files: DeviceFiles,
     store: DeviceStore,
   ) {
     this.#options = options
     this.#clock = clock
-    this.#link = link
+    this.#reserveStream = reserveStream
     this.#files = files
     this.#store = store
     this.#session = this.#startSession(store)
@@ -137,7 +136,6 @@ class LocalDevice implements Device {
     if (this.#closing || !this.#store) return
     const { syncedAt } = this.#session
     this.#session.stop()
-    this.#link.reset()
     this.#session = this.#startSession(this.#store)
     this.#session.syncedAt = syncedAt
     this.#emit('status')
@@ -182,7 +180,7 @@ class LocalDevice implements Device {
   #startSession(store: DeviceStore): SyncSession {
     return new SyncSession({
       store,
-      link: this.#link,
+      link: new ServerLink(this.#options, this.#clock, this.#reserveStream),
       clock: this.#clock,
       retryMaxMs: this.#options.retryMaxMs ?? RETRY_MAX_MS,
       exclusively: (work) => this.#exclusively(work),

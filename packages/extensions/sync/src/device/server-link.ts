@@ -127,13 +127,6 @@ export class ServerLink {
     }
   }
 
-  /** Forgets what is known of the way to the server, because the network may be another. */
-  reset(): void {
-    this.#until = 'current'
-    this.#pushBytes = FIRST_PUSH_BYTES
-    this.#pushBytesMax = PUSH_BYTES_MAX
-  }
-
   async *#readEvents(
     state: QueueState,
     parameters: Parameters,

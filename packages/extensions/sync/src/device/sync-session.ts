@@ -50,6 +50,8 @@ export class SyncSession {
   #held: (Batch & ReceivedEvent)[] = []
   /** Set while rebases wait because of a backlog. */
   #rest: { cancel(): void } | undefined
+  /** Passes an event to the current pull. */
+  #accept: ((event: ReceivedEvent) => Promise<void> | undefined) | undefined
 
   constructor(context: SessionContext) {
     this.#context = context
@@ -126,14 +128,16 @@ export class SyncSession {
         await store.checkFiles()
         return store.queue.state
       })
-      return await this.#context.link.pull(state, this.#cursor, ended.signal, (event) => {
+      this.#accept = (event) => {
         if (inbox.push(event) === 1) {
           applied = applied.then(() => this.#withStore(applyInbox))
           applied.catch(end)
         }
         return (inboxChars += event.chars) > READ_AHEAD_CHARS ? applied : undefined
-      })
+      }
+      return await this.#context.link.pull(state, this.#cursor, ended.signal, this.#accept)
     } finally {
+      this.#accept = undefined
       end()
       await applied
     }
@@ -226,7 +230,10 @@ export class SyncSession {
   #afterChanges({ queue: { pending } }: DeviceStore): void {
     this.#rest?.cancel()
     const isResting = pending.length > BACKLOG && !this.#stopped.signal.aborted
-    const end = (): void => (this.#rest = undefined)
+    const end = (): void => {
+      this.#rest = undefined
+      void this.#accept?.({ changes: [], chars: 0 })
+    }
     this.#rest = isResting ? this.#context.clock.setTimer(REST_MS * pending.length, end) : undefined
     if (pending[0]?.series !== this.#pushed?.series) this.push()
   }

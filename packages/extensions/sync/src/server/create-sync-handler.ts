@@ -119,7 +119,7 @@ class Handler {
   readonly #feeds = new Map<string, FeedInUse>()
   readonly #readers = new ReaderSlots()
   readonly #pushes = new Set<Promise<unknown>>()
-  readonly #closed = new AbortController()
+  #isClosed = false
   /** Made at the first request, when the clock of the databases is known. */
   #budget: Budget | undefined
 
@@ -136,7 +136,7 @@ class Handler {
     try {
       const parsed = parseRequest(request)
       const { database, welcome } = await this.#authorize(request, parsed, incoming)
-      if (this.#closed.signal.aborted) throw stopping()
+      if (this.#isClosed) throw stopping()
       const db = this.#client.database(database)
       const hangUp = incoming ? signalOfHangUp(incoming) : request.signal
       this.#budget ??= new Budget(LIMITS, originOf(db).clock)
@@ -155,7 +155,7 @@ class Handler {
   }
 
   async close(): Promise<void> {
-    this.#closed.abort()
+    this.#isClosed = true
     for (const { feed, end } of this.#feeds.values()) {
       end?.cancel()
       feed.fail(stopping())
@@ -216,7 +216,7 @@ class Handler {
       prefix: this.#cursorPrefix,
       readers: this.#readers,
     })
-    return respondEvents(stream.read(this.#describe.bind(this)), exchange.ended.abort)
+    return respondEvents(stream.read(this.#describe.bind(this)), exchange, originOf(db).clock)
   }
 
   /** Returns the feed of a database, and keeps it open until `signal` aborts. */

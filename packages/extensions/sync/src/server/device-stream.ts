@@ -20,10 +20,15 @@ const ENDED_CURSOR: ReadonlySet<ErrorCode> = new Set(['CURSOR_INVALID', 'INVALID
 const AHEAD_MS = 1000
 /** After this time, a pull that reads by itself leaves its slot to one that waits. */
 const SLOT_MS = 250
+/** It keeps the slot for up to this long if it has got nothing yet. */
+const FIRST_BATCH_MS = 3000
 /** A cursor of the feed. `_` begins the progress of a snapshot, and `~` marks an incomplete state. */
 const CURSOR = /^([\da-f]+-[\w-]+)(~?)$/
 
-export interface StreamOptions extends Pick<DeviceRequest, 'device' | 'after' | 'until'> {
+export interface StreamOptions extends Pick<
+  DeviceRequest,
+  'device' | 'after' | 'until' | 'knowsSeries'
+> {
   readonly welcome: Welcome
   /** Begins the cursors of devices, so that they end when the synced tables change. */
   readonly prefix: string
@@ -111,13 +116,14 @@ export class DeviceStream {
     const { signal } = slot
     await readers.take(this.#exchange, signal)
     if (signal.aborted || !this.#isOutsideSharedFeed()) return
-    let watching: Promise<void> | undefined
+    let keptMs = 0
     // This runs beside the loop, which is suspended for as long as the device does not read.
     const watch = async (): Promise<void> => {
       do await sleep(this.#clock, SLOT_MS, signal)
-      while (!signal.aborted && !readers.isContended)
+      while (!signal.aborted && ((keptMs += SLOT_MS) < FIRST_BATCH_MS || !readers.isContended))
       slot.abort()
     }
+    void watch()
     try {
       if (this.#cursor === undefined) await feed.prepare()
       for await (const batch of changes(feed.db, {
@@ -129,12 +135,16 @@ export class DeviceStream {
         selection: feed.encoder.select(this.#identity),
         signal,
       })) {
-        const encoded = await feed.encoder.encode(batch, this.#cursor?.includes('_') ?? true)
-        watching ??= watch()
+        const encoded = await feed.encoder.encode(
+          batch,
+          this.#cursor?.includes('_') ?? true,
+          signal,
+        )
+        keptMs = FIRST_BATCH_MS
         holding.count(encoded.shared.length)
         yield* this.#take(encoded)
         holding.release(encoded.shared.length)
-        if (this.#cursor === undefined || !this.#isOutsideSharedFeed()) return
+        if (feed.failure || this.#cursor === undefined || !this.#isOutsideSharedFeed()) return
         await pace()
       }
       slot.abort()
@@ -157,7 +167,10 @@ export class DeviceStream {
     if (batch.needsSnapshot) return []
     this.#hasBegun = true
     this.#isConsistent = batch.consistent
-    const own = batch.own.get(keyOf(this.#identity))?.map((it) => JSON.stringify(it)) ?? []
+    // An old device would take the outcomes of its upgraded copy for its own.
+    const own = (batch.own.get(keyOf(this.#identity)) ?? [])
+      .filter(({ series }) => this.#options.knowsSeries || !series)
+      .map((it) => JSON.stringify(it))
     const hasChanges = batch.shared !== '' || own.length > 0
     if (!hasChanges && !(this.#owesCursor && batch.consistent)) return []
     this.#hasNews = true

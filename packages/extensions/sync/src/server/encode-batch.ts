@@ -26,6 +26,8 @@ import {
   visibleObjects,
 } from './visible-schema.ts'
 
+type Outcome = Extract<DeviceChange, { op: 'handled' | 'rejected' }>
+
 export interface EncodedBatch {
   /** The cursor of the feed after this batch. */
   readonly cursor: string
@@ -35,7 +37,7 @@ export interface EncodedBatch {
   /** The changes for all devices, as JSON that is separated by commas. */
   readonly shared: string
   /** The changes for single devices, by `keyOf`. */
-  readonly own: ReadonlyMap<string, readonly DeviceChange[]>
+  readonly own: ReadonlyMap<string, readonly Outcome[]>
 }
 
 /** A batch ends after about this much JSON, so that a link which breaks often still carries some. */
@@ -80,9 +82,13 @@ export class BatchEncoder {
     }
   }
 
-  async encode(batch: ChangeBatch, isSnapshot: boolean): Promise<EncodedBatch> {
+  async encode(
+    batch: ChangeBatch,
+    isSnapshot: boolean,
+    signal: AbortSignal,
+  ): Promise<EncodedBatch> {
     const { cursor, consistent, changes } = batch
-    const own = new Map<string, DeviceChange[]>()
+    const own = new Map<string, Outcome[]>()
     if (changes.some((it) => this.#breaksCopy(it, isSnapshot)))
       return { cursor, consistent, needsSnapshot: true, shared: '', own }
     const shared: DeviceChange[] = []
@@ -91,7 +97,7 @@ export class BatchEncoder {
     if (changes.some(({ op }) => op === 'schema'))
       shared.push(visibleObjects(await readSchemaObjects(this.#db), this.#isSynced))
     for (const change of changes) {
-      if (change.op === 'reset') shared.push(...(await this.#encodeReset(change)))
+      if (change.op === 'reset') shared.push(...(await this.#encodeReset(change, signal)))
       else if (change.op === 'schema') shared.push(...this.#encodeAlter(change))
       else if (!this.#isSynced(change.table)) addOutcome(own, change)
       else if (change.op === 'reload') shared.push({ op: 'clear', table: change.table })
@@ -112,7 +118,10 @@ export class BatchEncoder {
     )
   }
 
-  async #encodeReset({ tables, schema }: ResetChange): Promise<DeviceChange[]> {
+  async #encodeReset(
+    { tables, schema }: ResetChange,
+    signal: AbortSignal,
+  ): Promise<DeviceChange[]> {
     const names = new Set(tables.map(({ name }) => name).filter(this.#isSynced))
     const definitions = schema.filter(({ type, name }) => type === 'table' && names.has(name))
     const statements = definitions.map(({ name, sql }) => {
@@ -127,7 +136,7 @@ export class BatchEncoder {
     })
     const counts = await Promise.all(
       [...names].map((it) =>
-        this.#db.query<{ n: number }>(`select count(*) as n from ${quoteName(it)}`),
+        this.#db.query<{ n: number }>(`select count(*) as n from ${quoteName(it)}`, [], { signal }),
       ),
     )
     const reset = {
@@ -157,11 +166,11 @@ function estimateChars(change: Change): number {
   return chars
 }
 
-function addOutcome(own: Map<string, DeviceChange[]>, change: Change): void {
+function addOutcome(own: Map<string, Outcome[]>, change: Change): void {
   if (change.op !== 'insert' && change.op !== 'update') return
   const { table, before, after } = change
   const [, series = ''] = (after['device'] as string).split('.')
-  let outcome: DeviceChange
+  let outcome: Outcome
   if (table === DEVICE_TABLE && before?.['last'] !== after['last'])
     outcome = { op: 'handled', series, last: Number(after['last']) }
   else if (table === REJECTED_TABLE) {

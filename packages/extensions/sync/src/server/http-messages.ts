@@ -1,7 +1,7 @@
 // Reads the requests of devices, and makes the responses.
 
 import type { IncomingMessage } from 'node:http'
-import { onAbort } from '@quorumlite/runtime'
+import { type Clock, onAbort, type Timer } from '@quorumlite/runtime'
 import { SyncError, type SyncErrorCode, type SyncProblem } from '../api/sync-error.ts'
 import { PROTOCOL, type PullEnd, PUSH_BYTES_MAX } from '../protocol/messages.ts'
 import type { Exchange } from './exchange.ts'
@@ -15,6 +15,8 @@ export interface DeviceRequest {
   readonly database: string | undefined
   readonly after: string | undefined
   readonly until: PullEnd | undefined
+  /** False for a device of release 0.4.0. */
+  readonly knowsSeries: boolean
 }
 
 const STATUS: Partial<Record<SyncErrorCode, number>> = {
@@ -41,6 +43,8 @@ const VALUE_BYTES = 64
 const CHUNK_BYTES = 256
 /** A large event is sent in chunks of this many characters, so that a slow device holds only one. */
 const CHUNK_CHARS = 64 * 1024
+/** The connection of a device that has read nothing for this long is closed. */
+const UNREAD_MS = 60_000
 
 const encoder = new TextEncoder()
 
@@ -69,6 +73,7 @@ export function parseRequest({ url, method, headers }: Request): DeviceRequest {
     name,
     device,
     until,
+    knowsSeries: get('protocol') === PROTOCOL,
     user: get('user'),
     database: get('database'),
     after: get('after'),
@@ -130,21 +135,27 @@ export function respondError(error: SyncProblem): Response {
 /** Sends server-sent events, each given in parts, as fast as the device reads. */
 export function respondEvents(
   events: AsyncIterable<readonly string[]>,
-  onEnd: () => void,
+  exchange: Exchange,
+  clock: Clock,
 ): Response {
   const chunks = toChunks(events)
+  const { signal, abort } = exchange.ended
+  let unread: Timer | undefined
+  onAbort(signal, () => unread?.cancel())
   let isCancelled = false
   const body = new ReadableStream<Uint8Array>({
     async pull(controller) {
       const { done, value } = await chunks.next()
       if (isCancelled) return
+      unread?.cancel()
+      if (!signal.aborted) unread = clock.setTimer(UNREAD_MS, () => exchange.giveWay())
       if (!done) return controller.enqueue(encoder.encode(value))
       controller.close()
-      onEnd()
+      abort()
     },
     async cancel() {
       isCancelled = true
-      onEnd()
+      abort()
       await chunks.return()
     },
   })

@@ -86,7 +86,7 @@ export class SharedFeed {
       signal: this.#closed.signal,
     })) {
       await pace()
-      const encoded = await this.encoder.encode(batch, false)
+      const encoded = await this.encoder.encode(batch, false, this.#closed.signal)
       const before = this.head
       this.head = batch.cursor
       if (before !== undefined) this.#keep(before, encoded)

@@ -18,6 +18,8 @@ const AFTER_FROM = new Set(
   'where group order limit window union except intersect select values with set ;'.split(' '),
 )
 
+const BEFORE_NAME =
+  /^([^\w)]|constraint|column|add|to|of|set|and|or|when|then|else|where|on|select)$/
 /** The functions of the server that the SQLite of devices lacks. */
 const LACKING =
   /^(regexp|vector(32|64|16|b16|8|1bit|_\w+)?|jsonb\w*|json_pretty|unistr\w*|if|sqlite_offset|soundex)$/
@@ -43,14 +45,12 @@ export function toDeviceDefinition(sql: string, isSynced: IsSynced): string {
 /** Returns the first function that an SQL text calls, and that devices lack. */
 export function lackingFunction(sql: string): string | undefined {
   const words = codeOf(sql).map(wordOf)
-  // These words also precede a parenthesis where they name a table or the type of a column.
-  const isCall = (i: number): boolean =>
-    words[i + 1] === '(' &&
-    !/^(table|into|references)$/.test(words[i - 1]!) &&
-    !/^\d/.test(words[i + 2]!)
-  // REGEXP is an operator where it follows an operand, and a column where it begins an expression.
-  const isOperator = (i: number): boolean => words[i] === 'regexp' && !/^[(,.]$/.test(words[i - 1]!)
-  return words.find((word, i) => LACKING.test(word) && (isCall(i) || isOperator(i)))
+  return words.find((word, i) => {
+    if (!LACKING.test(word) || /^(table|into|references)$/.test(words[i - 1]!)) return false
+    // REGEXP is an operator where it follows an operand. `vector(3)` is the type of a column.
+    if (words[i + 1] !== '(') return word === 'regexp' && !BEFORE_NAME.test(words[i - 1]!)
+    return word !== 'vector' || !/^\d/.test(words[i + 2]!)
+  })
 }
 
 function withoutLackingChecks(sql: string): string {
