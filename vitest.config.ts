@@ -90,7 +90,7 @@ const NIGHTLY_TESTS = [
   'test/unit/storage/{damage,write-numbers}.test.ts',
   'test/unit/transport/libp2p/floods.test.ts',
   'test/unit/wire/malformed.test.ts',
-  'test/upgrades/{archive,mixed-cluster}.test.ts',
+  'test/upgrades/{archive,fleet-and-devices,mixed-cluster}.test.ts',
 ]
 
 /** Every other test file is in the project `slow`, or in `slow-isolated` if it cannot share a process. */

@@ -63,7 +63,7 @@ export const SYNC_ATTACKS: readonly SyncAttack[] = [
   {
     name: 'pushes of 50 users with as many mistakes as the limits allow',
     run(target) {
-      const bodies = [ordersOf(30, 9999, '{}'), ordersOf(10, 49_999, '0')]
+      const bodies = [ordersOf(4, 9999, '{}'), ordersOf(10, 49_999, '0')]
       let count = 0
       return target.flood(50, () => toRequest(`eve-${count++ % 50}`, '', bodies[count % 2]))
     },

@@ -64,6 +64,10 @@ describe('a push', () => {
           '413 REQUEST_TOO_LARGE',
           [
             pushOf('book', 'x'.repeat(2 ** 20)),
+            pushOf(
+              'book',
+              Array.from({ length: 50_000 }, () => []),
+            ),
             {
               confirmed: 0,
               mutations: Array.from({ length: 101 }, (_, i) => ({ ...book, number: i + 1 })),
@@ -120,7 +124,7 @@ describe('a push', () => {
         ['book', `{"seat":1,"pad":"${'x'.repeat(300_000)}"}`],
         ['book', `{"seat":1,"pad":[${'{},'.repeat(10_000)}{}]}`],
         ['book', `{"seat":1,"pad":[${'0,'.repeat(50_000)}0]}`],
-        ['book', '['.repeat(100_000) + ']'.repeat(100_000)],
+        ['book', '['.repeat(30_000) + ']'.repeat(30_000)],
       ]
       const all = [...bad, ['checked', '{"seat":"7"}']].map(
         ([name, args], i) => `{"number":${i + 1},"name":"${name}","args":${args}}`,
@@ -277,7 +281,7 @@ describe('a user', () => {
       )
       const mutations = defineMutations({ wait: mutation(schema, () => Promise.resolve()) })
       await using service = await SyncService.start(context, { ...THEATRE, mutations })
-      // Parsed, this takes 20 MB.
+      // Parsed, this takes 10 MB.
       const body = { ...pushOf('wait', null), padding: Array.from({ length: 300_000 }, () => 0) }
       const push = (user: string, device: number): Promise<string> =>
         outcomeOf(service.send(user, `push?protocol=1&name=test&device=${device}`, body))

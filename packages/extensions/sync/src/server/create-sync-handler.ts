@@ -54,7 +54,7 @@ export interface SyncHandler extends AsyncDisposable {
 
 const USER_CHARS_MAX = 256
 /** For the bodies of pushes, and for the rows that pulls have read for themselves and not sent yet. */
-const LIMITS = { memoryBytesMax: 64 * 1024 * 1024, connectionsMax: Infinity }
+const LIMITS = { memoryBytesMax: 32 * 1024 * 1024, connectionsMax: Infinity }
 /** A shared feed outlasts its last pull by this time, because the device soon sends the next. */
 const LINGER_MS = 5000
 /** A push is answered after this time with what has been handled so far, so that it is never silent. */

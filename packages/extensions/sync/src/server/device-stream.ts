@@ -20,6 +20,8 @@ const ENDED_CURSOR: ReadonlySet<ErrorCode> = new Set(['CURSOR_INVALID', 'INVALID
 const AHEAD_MS = 1000
 /** After this time, a pull that reads by itself leaves its slot to one that waits. */
 const SLOT_MS = 250
+/** The rows of one read are decoded in one step, and are read again if the pull has to leave its slot. */
+const SNAPSHOT_ROWS = 2048
 /** It keeps the slot for up to this long if it has got nothing yet. */
 const FIRST_BATCH_MS = 3000
 /** A cursor of the feed. `_` begins the progress of a snapshot, and `~` marks an incomplete state. */
@@ -114,7 +116,7 @@ export class DeviceStream {
     const { readers } = this.#options
     using slot = new AbortScope(this.#over.signal)
     const { signal } = slot
-    await readers.take(this.#exchange, signal)
+    await readers.take(feed.holding, holding, signal)
     if (signal.aborted || !this.#isOutsideSharedFeed()) return
     let keptMs = 0
     // This runs beside the loop, which is suspended for as long as the device does not read.
@@ -132,9 +134,11 @@ export class DeviceStream {
         follow: false,
         reloadRows: true,
         exactlyOnce: true,
+        snapshotRows: SNAPSHOT_ROWS,
         selection: feed.encoder.select(this.#identity),
         signal,
       })) {
+        await pace()
         const encoded = await feed.encoder.encode(
           batch,
           this.#cursor?.includes('_') ?? true,

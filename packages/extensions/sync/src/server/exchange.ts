@@ -22,7 +22,7 @@ export class Exchange implements Disposable {
   readonly ended: AbortScope
   /** Whether the request can go on only when its device sends or reads. */
   isWaiting = true
-  readonly #incoming: IncomingMessage | undefined
+  readonly incoming: IncomingMessage | undefined
 
   constructor(
     budget: Budget,
@@ -30,7 +30,7 @@ export class Exchange implements Disposable {
     incoming: IncomingMessage | undefined,
     hangUp: AbortSignal,
   ) {
-    this.#incoming = incoming
+    this.incoming = incoming
     this.holding = budget.open(`user ${user}`, { networks: [''] }, this)
     this.holding.add(0, 1)
     this.pace = paceOf(budget, this.holding)
@@ -50,7 +50,7 @@ export class Exchange implements Disposable {
   }
 
   giveWay(): void {
-    if (this.isWaiting) this.#incoming?.socket.destroy()
+    if (this.isWaiting) this.incoming?.socket.destroy()
     this.ended.abort()
   }
 
@@ -59,7 +59,7 @@ export class Exchange implements Disposable {
   }
 }
 
-/** Lets a few pulls at a time read the database by themselves. Users take turns. */
+/** Lets a few pulls at a time read the database by themselves. Databases take turns, and so do their users. */
 export class ReaderSlots {
   readonly #waiting = new FairQueue<() => void>(false)
   #free = READERS_MAX
@@ -69,7 +69,8 @@ export class ReaderSlots {
   }
 
   /** Resolves when the pull has a slot, which it keeps until `signal` aborts, or when that happens. */
-  take({ holding: { path } }: Exchange, signal: AbortSignal): Promise<void> {
+  take(database: Holding, user: Holding, signal: AbortSignal): Promise<void> {
+    const path = [database.path[0]!, user.path[0]!]
     return new Promise((resolve) => {
       let isGranted = false
       const grant = (): void => {

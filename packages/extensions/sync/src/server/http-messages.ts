@@ -38,9 +38,10 @@ const STREAM_HEADERS = {
 
 const NO_BODY = 'the body cannot be read: mount the handler before any body parser'
 
-/** The memory of a parsed value of JSON, and of a chunk of a body, besides their bytes. */
-const VALUE_BYTES = 64
-const CHUNK_BYTES = 256
+const PUSH_OBJECTS_MAX = 50_000
+/** The memory of a value and of an object while they are checked, and of a chunk besides its bytes. */
+const [VALUE_BYTES, OBJECT_BYTES, CHUNK_BYTES] = [32, 256, 256]
+const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = Buffer.from('"\\,[{')
 /** A large event is sent in chunks of this many characters, so that a slow device holds only one. */
 const CHUNK_CHARS = 64 * 1024
 /** The connection of a device that has read nothing for this long is closed. */
@@ -86,30 +87,50 @@ export function parseRequest({ url, method, headers }: Request): DeviceRequest {
  * @throws SyncError REQUEST_TOO_LARGE, MALFORMED, UNAVAILABLE
  */
 export async function readBody(request: Request, exchange: Exchange): Promise<string> {
+  const { incoming } = exchange
   const chunks: Uint8Array[] = []
-  let [bytes, values] = [0, 0]
+  let bytes = 0
   using _ = onAbort(exchange.ended.signal, () => (chunks.length = 0))
   try {
-    // Cancelling the body would close the connection before the response.
-    const body = request.body?.values({ preventCancel: true }) ?? []
+    // Cancelling the body would close the connection before the response. The stream that Node makes
+    // for `request` reads ahead without a limit.
+    const body = incoming?.readable
+      ? incoming.iterator({ destroyOnReturn: false })
+      : (request.body?.values({ preventCancel: true }) ?? [])
     for await (const chunk of body as AsyncIterable<Uint8Array>) {
       if ((bytes += chunk.length) > PUSH_BYTES_MAX) break
       await exchange.pace()
       exchange.hold(chunk.length + CHUNK_BYTES)
       chunks.push(chunk)
-      // Each value but the first follows a comma or a bracket.
-      for (const byte of chunk) if (byte === 0x2c || byte === 0x5b || byte === 0x7b) values++
     }
   } catch (cause) {
     throw cause instanceof SyncError ? cause : new SyncError('MALFORMED', NO_BODY, { cause })
   }
   if (bytes === 0) throw new SyncError('MALFORMED', NO_BODY)
-  if (bytes > PUSH_BYTES_MAX)
-    throw new SyncError('REQUEST_TOO_LARGE', `a push has at most ${PUSH_BYTES_MAX} bytes`)
   exchange.isWaiting = false
   await exchange.pace()
-  exchange.hold(bytes + values * VALUE_BYTES)
-  return Buffer.concat(chunks).toString()
+  const body = Buffer.concat(chunks.splice(0))
+  const { commas, objects } = countValues(body)
+  if (bytes > PUSH_BYTES_MAX || objects > PUSH_OBJECTS_MAX)
+    throw new SyncError(
+      'REQUEST_TOO_LARGE',
+      `a push has at most ${PUSH_BYTES_MAX} bytes, and ${PUSH_OBJECTS_MAX} objects and arrays`,
+    )
+  exchange.hold(bytes + commas * VALUE_BYTES + objects * OBJECT_BYTES)
+  return body.toString()
+}
+
+/** Estimates what parsing would make of a JSON text, which cannot be interrupted. */
+function countValues(json: Uint8Array): { commas: number; objects: number } {
+  let [commas, objects, isInString] = [0, 0, false]
+  for (let i = 0; i < json.length; i++) {
+    const byte = json[i]
+    if (byte === QUOTE) isInString = !isInString
+    else if (isInString) i += Number(byte === BACKSLASH)
+    else if (byte === COMMA) commas++
+    else if (byte === BRACKET || byte === BRACE) objects++
+  }
+  return { commas, objects }
 }
 
 /**

@@ -4,7 +4,7 @@
 import type { Database } from '@quorumlite/client'
 import { originOf } from '@quorumlite/client/internal'
 import { changes, type ChangesOptions } from '@quorumlite/feed'
-import { type Budget, type Timer, Wakeup } from '@quorumlite/runtime'
+import { type Budget, type Holding, type Timer, Wakeup } from '@quorumlite/runtime'
 import { BatchEncoder, type EncodedBatch } from './encode-batch.ts'
 import { type Pace, paceOf } from './exchange.ts'
 import { prepareDatabase } from './sync-tables.ts'
@@ -27,6 +27,7 @@ export const READER_OPTIONS: ChangesOptions = {
 export class SharedFeed {
   readonly db: Database
   readonly encoder: BatchEncoder
+  readonly holding: Holding
   /** Woken when there is a batch for devices, and when the feed has started or failed. */
   readonly news: Wakeup
   /** The cursor after the newest batch. Undefined until the feed has started. */
@@ -49,10 +50,10 @@ export class SharedFeed {
     this.#tables = tables
     this.encoder = new BatchEncoder(db, tables, onError)
     this.news = new Wakeup(originOf(db).clock)
-    const holding = budget.open(`database ${db.name}`, { networks: [] })
-    void this.#read(paceOf(budget, holding))
+    this.holding = budget.open(`database ${db.name}`, { networks: [] })
+    void this.#read(paceOf(budget, this.holding))
       .catch((error: unknown) => this.fail(error))
-      .finally(() => holding.close())
+      .finally(() => this.holding.close())
   }
 
   /** Returns the batch that follows a cursor, if it is kept. */

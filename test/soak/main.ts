@@ -1,0 +1,189 @@
+// npm run soak: see README.md.
+
+import { randomInt } from 'node:crypto'
+import { setMaxListeners } from 'node:events'
+import { cpSync, mkdirSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
+import { join, resolve } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
+import { ProcessCluster } from '@quorumlite/bench/dist/cluster/process-cluster.js'
+import { removeLeftoversAtExit } from '@quorumlite/bench/dist/leftovers.js'
+import { createProgressLine } from '@quorumlite/bench/dist/progress.js'
+import { verifyDirectory } from '@quorumlite/node'
+import { openArchive } from 'quorumlite/archive'
+import { SeededRandom } from '../sim/random.ts'
+import { Deployment } from './deployment.ts'
+import { Journal } from './journal.ts'
+import { writeReport } from './report.ts'
+import { compareLevels, FIGURES, GROWTH_MAX, type Sample, takeSample } from './samples.ts'
+import type { ServiceSettings } from './service-process.ts'
+import { Workload } from './workload.ts'
+
+const HELP = `Usage: npm run soak -- [OPTION...]
+
+Runs a service on three processes of this machine, with all features at once, and checks every result.
+It needs about one core, 2 GB of memory, and 2 GB in the temporary directory. Ctrl-C ends it early.
+
+  --minutes N        how long it runs (default: 120)
+  --steady           no faults. From 40 minutes on, the run fails if memory, disk, descriptors or
+                     latency grow by more than ${100 * GROWTH_MAX} % between its second and its last quarter
+  --fault-every N    the mean number of seconds between two faults (default: 45)
+  --rate N           write transactions per second; the other loads follow (default: 130)
+  --seed N           repeats the choice of faults and requests, but not their timing
+  --out DIR          where the report and the logs go (default: build/soak-SEED)
+  --plant BUG        tests the soak itself with 'leak' or 'lost-write'
+
+The exit code is 0 if the run passes, 1 if it fails, and 2 for a wrong option.`
+
+/** Before this, the histories that the service keeps have not filled by the second quarter. */
+const LEVEL_MINUTES_MIN = 40
+const SAMPLES_MAX = 240
+
+const options = readOptions()
+const { minutes, steady, seed } = options
+const directory = resolve(
+  process.env['INIT_CWD'] ?? '.',
+  options.out ?? join('build', `soak-${seed}`),
+)
+mkdirSync(directory, { recursive: true })
+const journal = new Journal(directory)
+const samples: Sample[] = []
+const progress = createProgressLine(process.stdout)
+const over = new AbortController()
+setMaxListeners(0)
+const setting = `\`npm run soak -- --minutes ${minutes} --rate ${options.rate} ${steady ? '--steady' : `--fault-every ${options.faultEvery}`} --seed ${seed}\`, with Node ${process.versions.node} on ${availableParallelism()} cores`
+
+removeLeftoversAtExit()
+// The first Ctrl-C ends the load, and still checks and reports.
+const [exitAtOnce] = process.listeners('SIGINT')
+process.removeAllListeners('SIGINT').once('SIGINT', () => {
+  process.once('SIGINT', exitAtOnce!)
+  console.log('\nChecking what has run so far. Press Ctrl-C again to quit.')
+  over.abort()
+})
+console.log(`${setting}\nThe report and the logs are in ${directory}`)
+journal.note(setting)
+const cluster = await ProcessCluster.prepare(3)
+const deployment = new Deployment(cluster, journal, options.plant)
+await run().catch((error: unknown) =>
+  journal.violate(error instanceof Error ? error.stack! : JSON.stringify(error)),
+)
+over.abort()
+const hasPassed = journal.violations.length === 0
+await Promise.allSettled(deployment.instances.map(async (it) => it.end('SIGKILL')))
+if (!hasPassed)
+  cpSync(cluster.directory, join(directory, 'data'), {
+    recursive: true,
+    filter: (it) => !it.endsWith('.sock'),
+  })
+writeReport(journal, samples, hasPassed ? 'passed' : 'FAILED', setting)
+progress.clear()
+for (const text of journal.violations.slice(0, 5)) console.log(text)
+console.log(
+  `${hasPassed ? 'Passed' : 'FAILED'}: ${describeProgress()}. See ${join(directory, 'report.md')}`,
+)
+process.exit(hasPassed ? 0 : 1)
+
+async function run(): Promise<void> {
+  await deployment.found()
+  const client = await cluster.connect({ addresses: deployment.addresses, timeoutMs: 120_000 })
+  const workload = new Workload(deployment, client, journal, seed)
+  await workload.createTables()
+  for (const instance of deployment.instances) await instance.begin()
+  setTimeout(() => over.abort(), minutes * 60_000)
+  const loadOver = new AbortController()
+  const faults = injectFaults().then(() => loadOver.abort())
+  await Promise.all([workload.run(options.rate, loadOver.signal), faults, watch()])
+  await client.close()
+  await journal.during('the end', () =>
+    Promise.all(deployment.instances.map((it) => it.end('SIGTERM'))),
+  )
+  journal.faults.pop()
+  for (const { dataDir, name } of deployment.instances) {
+    const { sound, findings } = await verifyDirectory(dataDir)
+    if (!sound) journal.violate(`the directory of ${name} is damaged: ${JSON.stringify(findings)}`)
+  }
+  await (await openArchive(deployment.archiveUrl)).verify()
+  if (!steady || (samples.at(-1)?.minute ?? 0) < LEVEL_MINUTES_MIN - 1) return
+  for (const { figure, line, early, late, hasGrown } of compareLevels(samples))
+    if (hasGrown)
+      journal.violate(
+        `${FIGURES[figure]}: ${line} has grown from ${early.toFixed(1)} to ${late.toFixed(1)}`,
+      )
+}
+
+async function injectFaults(): Promise<void> {
+  const random = new SeededRandom(seed)
+  const nextMs = (): number => (steady ? 60_000 : options.faultEvery * (500 + random.below(1000)))
+  while (await goesOnAfter(nextMs())) if (!steady) await deployment.strike(random)
+}
+
+async function watch(): Promise<void> {
+  const sampleMs = Math.max(10_000, (minutes * 60_000) / SAMPLES_MAX)
+  const timer = setInterval(() => {
+    if (journal.violations.length > 0) over.abort()
+    else if (process.stdout.isTTY) progress.show(describeProgress())
+  }, 1000)
+  while (await goesOnAfter(sampleMs)) {
+    samples.push(await takeSample(deployment, journal))
+    progress.show(describeProgress())
+    writeReport(journal, samples, 'running', setting)
+  }
+  clearInterval(timer)
+}
+
+function goesOnAfter(durationMs: number): Promise<boolean> {
+  return pause(durationMs, true, over).catch(() => false)
+}
+
+function describeProgress(): string {
+  const { writes = 0, restores = 0 } = journal.counts
+  const minute = ((performance.now() - journal.startMs) / 60_000).toFixed(1)
+  return `${minute} of ${minutes} minutes, ${writes.toLocaleString('en')} writes, ${journal.faults.length} faults, ${restores} restores`
+}
+
+function readOptions() {
+  const text = { type: 'string' } as const
+  const flag = { type: 'boolean' } as const
+  try {
+    const { values } = parseArgs({
+      options: {
+        minutes: text,
+        steady: flag,
+        'fault-every': text,
+        rate: text,
+        seed: text,
+        out: text,
+        plant: text,
+        help: flag,
+      },
+    })
+    if (values.help) {
+      console.log(HELP)
+      process.exit(0)
+    }
+    const positive = (
+      name: 'minutes' | 'fault-every' | 'rate' | 'seed',
+      otherwise: number,
+    ): number => {
+      const value = Number(values[name] ?? otherwise)
+      if (!(value > 0 && value < 2 ** 31)) throw new Error(`--${name} needs a positive number`)
+      return value
+    }
+    if (!['leak', 'lost-write', undefined].includes(values.plant))
+      throw new Error("--plant needs 'leak' or 'lost-write'")
+    return {
+      minutes: positive('minutes', 120),
+      faultEvery: positive('fault-every', 45),
+      rate: positive('rate', 130),
+      seed: positive('seed', randomInt(1, 2 ** 30)),
+      steady: values.steady === true,
+      out: values.out,
+      plant: values.plant as ServiceSettings['plant'],
+    }
+  } catch (error) {
+    console.error(`${(error as Error).message}\n\n${HELP}`)
+    process.exit(2)
+  }
+}
