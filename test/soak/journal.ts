@@ -4,7 +4,7 @@ import type { Problem } from './service-process.ts'
 
 /** What a caller may be told while processes fail. KILLED and the last two come from the soak. */
 const EXPECTED_IN_FAULTS =
-  /^(ABORTED|CLOSED|NO_LEADER|NOT_EXECUTED|OUTCOME_UNKNOWN|TIMEOUT|TRANSACTION_LOST|TRANSACTION_TIMEOUT|UNAVAILABLE|DELIVERY_DELAYED|LEASE_LOST|KILLED|NETWORK)$/
+  /^(ABORTED|ARCHIVE_INCOMPLETE|CLOSED|NO_LEADER|NOT_EXECUTED|OUTCOME_UNKNOWN|TIMEOUT|TRANSACTION_LOST|TRANSACTION_TIMEOUT|UNAVAILABLE|DELIVERY_DELAYED|LEASE_LOST|KILLED|NETWORK)$/
 /** After these errors, a write may have been committed. */
 const LEAVES_OPEN = /^(OUTCOME_UNKNOWN|KILLED|NETWORK)$/
 /** Calls that began during a fault may still fail for this long after it. */

@@ -29,7 +29,7 @@ async function upgrade(cluster: ProcessCluster, i: number): Promise<void> {
 
 async function expectRaisedVersion(client: Client): Promise<void> {
   await expect
-    .poll(async () => (await clusterOf(client).status()).clusterVersion?.current)
+    .poll(async () => (await clusterOf(client).status()).clusterVersion)
     .toBe(CLUSTER_VERSION)
 }
 

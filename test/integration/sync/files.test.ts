@@ -240,3 +240,19 @@ test('a body without an end is refused after the limit', async () => {
   expect(await response.json()).toMatchObject({ error: { code: 'REQUEST_TOO_LARGE' } })
   stop.abort()
 })
+
+test('a closed handler ends the connections of devices, so that its server can close', async () => {
+  const handler = createSyncHandler(ql.client, {
+    mutations,
+    tables: ['counter'],
+    authorize: () => ({ database: 'main', user: 'ann', canWrite: true }),
+  })
+  await using closing = createServer(handler.listener).listen(0, '127.0.0.1')
+  await once(closing, 'listening')
+  await handler.close()
+  const { port } = closing.address() as AddressInfo
+  const { status, headers } = await fetch(
+    `http://127.0.0.1:${port}/pull?protocol=2&name=a&device=b`,
+  )
+  expect([status, headers.get('connection')]).toEqual([503, 'close'])
+})

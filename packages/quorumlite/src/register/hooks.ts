@@ -38,7 +38,7 @@ export function installHooks(application: Application): void {
   })
   after(Server.prototype, 'listen', (server) => {
     const onListening = (): void => application.onListening((server as Server).address())
-    ;(server as Server).once('listening', onListening)
+    ;(server as Server).prependOnceListener('listening', onListening)
   })
   if (process.send) after(process, 'send', (_, [it]) => it === 'ready' && application.endBoot())
   const builtIn = withoutWarning(() => process.getBuiltinModule('node:sqlite') as unknown)

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util'
 import { generateSecret } from '@quorumlite/transport'
 import { connect } from '@quorumlite/client'
 import { administer } from '@quorumlite/client/internal'
@@ -69,6 +70,17 @@ describe('connecting', () => {
     const { message } = error as Error
     expect(message).toMatch(/\/memory\/peer-1: .*connection was refused/)
     expect(message).toMatch(/\/memory\/peer-2: .*no response in time/)
+  })
+
+  it('does not blame an address that has left for the silence of the leader', async () => {
+    const connecting = cluster.connecting({ addresses: ['/memory/peer-9', '/memory/peer-4'] })
+    await cluster.clock.advance(2000)
+    await cluster.startNode(4)
+    const client = await cluster.settle(connecting)
+    cluster.node(1).script = ({ body }) => body.kind === 'openSession'
+    const error = await cluster.failure(client.execute('insert', [], { timeoutMs: 500 }))
+    expect(error).toMatchObject({ code: 'NOT_EXECUTED' })
+    expect(inspect(error)).not.toContain('peer-9')
   })
 
   it('waits for a node that is starting', async () => {

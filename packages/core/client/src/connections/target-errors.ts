@@ -67,9 +67,12 @@ export class TargetErrors {
    */
   get summary(): QuorumliteError | undefined {
     const lines: string[] = []
-    for (const { name, addresses } of this.#topology.targets()) {
+    const { leader, voters } = this.#topology
+    const hasLeader = leader !== undefined && !this.has(leader)
+    for (const { name, nodeId = 0, addresses } of this.#topology.targets()) {
       const error = this.#errors.get(name)
-      if (!error) continue
+      // While the leader answers, only a voter can delay it. Others may have left in a deployment.
+      if (!error || (hasLeader && !voters.includes(nodeId))) continue
       const where = addresses.includes(name) ? name : `${name} (${addresses.join(', ')})`
       lines.push(`${where}: ${error.message}`)
     }

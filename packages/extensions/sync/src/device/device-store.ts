@@ -115,7 +115,7 @@ export class DeviceStore {
     if (this.queue.state.canWrite === false)
       throw new SyncError('PERMISSION_DENIED', 'this user may only read')
     if (PROVISIONAL_UUID.test(args)) {
-      const message = `the arguments have a UUID that the device has generated for a pending mutation, and the server generates another. Pass new ids as arguments, or wait until that mutation is settled`
+      const message = `the arguments have a UUID that the device has generated for a pending mutation, and the server generates another. Pass new ids as arguments, or read the id again after that mutation is settled`
       throw new SyncError('INVALID_ARGUMENT', message)
     }
     await this.checkFiles()

@@ -150,7 +150,11 @@ class Handler {
       return await this.#push(exchange, db, { user: welcome.user, device: parsed.device }, body)
     } catch (error) {
       exchange?.ended.abort()
-      return respondError(this.#describe(error))
+      const response = respondError(this.#describe(error))
+      // A device that kept asking over its connection would keep the server from closing.
+      if (this.#isClosed && incoming?.httpVersionMajor === 1)
+        response.headers.set('connection', 'close')
+      return response
     }
   }
 

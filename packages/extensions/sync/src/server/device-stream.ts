@@ -20,10 +20,10 @@ const ENDED_CURSOR: ReadonlySet<ErrorCode> = new Set(['CURSOR_INVALID', 'INVALID
 const AHEAD_MS = 1000
 /** After this time, a pull that reads by itself leaves its slot to one that waits. */
 const SLOT_MS = 250
+/** A pull that has got nothing yet keeps its slot for up to this long. */
+const FIRST_BATCH_MS = 3000
 /** The rows of one read are decoded in one step, and are read again if the pull has to leave its slot. */
 const SNAPSHOT_ROWS = 2048
-/** It keeps the slot for up to this long if it has got nothing yet. */
-const FIRST_BATCH_MS = 3000
 /** A cursor of the feed. `_` begins the progress of a snapshot, and `~` marks an incomplete state. */
 const CURSOR = /^([\da-f]+-[\w-]+)(~?)$/
 

@@ -69,7 +69,8 @@ export function checkpointChunks(
  * cluster; recorded results, members and join tokens do not.
  */
 function toCatalog(state: ReplicatedState, name: string, defaultTimeMs: number): ReplicatedState {
-  const { clusterVersion, databasePagesMax, voterTarget, roleSettings, principals } = state
+  const { databasePagesMax, voterTarget, roleSettings, principals } = state
+  // An empty state has the oldest supported format, which clients of the previous release can read.
   const empty = decodeReplicatedState(new StateMachine(state.clusterId, state.timelineId).encode())
   const databases = state.databases.filter(
     (each) => name === '' || (each.name === name && isServing(each)),
@@ -77,7 +78,7 @@ function toCatalog(state: ReplicatedState, name: string, defaultTimeMs: number):
   const ids = new Set(databases.map(({ id }) => id))
   const drafts = state.drafts?.filter(({ target }) => ids.has(target))
   const timeMs = state.timeMs ?? defaultTimeMs
-  const catalog = { ...empty, clusterVersion, databasePagesMax, databases, drafts, timeMs }
+  const catalog = { ...empty, databasePagesMax, databases, drafts, timeMs }
   if (name !== '') return catalog
   const tokens = state.tokens.filter((token) => !isJoinToken(token))
   const { nextDatabaseId, termStarts } = state
