@@ -37,6 +37,13 @@ export class ConsoleTab implements AsyncDisposable {
       if (['error', 'warning'].includes(message.type()))
         this.errors.push(`${message.text()} at ${message.location().url}`)
     })
+    // The browser's own message has only the status, and the body says why a request has failed.
+    page.on('response', (response) => {
+      if (response.status() < 500) return
+      const print = (body: unknown): void =>
+        console.log(`${response.status()} for ${response.url()}: ${String(body)}`)
+      response.text().then(print, print)
+    })
     page.on('request', (request) => {
       if (new URL(request.url()).origin !== new URL(url).origin) this.errors.push(request.url())
     })

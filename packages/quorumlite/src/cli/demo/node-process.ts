@@ -1,4 +1,5 @@
 import { spawn, type ChildProcess } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -71,7 +72,10 @@ export class NodeProcess {
       errors.push(line)
       if (errors.length > ERROR_LINES_KEPT) errors.shift()
     })
-    const timer = setTimeout(() => child.kill('SIGKILL'), START_TIMEOUT_MS)
+    const timer = setTimeout(() => {
+      errors.push(describeMainThread(child.pid!))
+      child.kill('SIGKILL')
+    }, START_TIMEOUT_MS)
     const started = new Promise<string>((resolve) => {
       const lines = createInterface({ input: child.stdout })
       lines.on('line', (line) => (line.startsWith('{') ? resolve(line) : onOutput?.(line)))
@@ -112,6 +116,19 @@ export class NodeProcess {
     this.#child.stdout?.destroy()
     this.#child.stderr?.destroy()
     this.#child.unref()
+  }
+}
+
+/** Tells a process that hangs from one that gets no processor or waits for its disk, on Linux. */
+function describeMainThread(pid: number): string {
+  try {
+    const read = (name: string): string => readFileSync(`/proc/${pid}/${name}`, 'utf8')
+    const [ranMs, waitedMs] = read('schedstat')
+      .split(' ')
+      .map((ns) => Math.round(Number(ns) / 1e6))
+    return `Its main thread ran for ${ranMs} ms, waited ${waitedMs} ms for a processor, and is in the kernel's function ${read('wchan')}.`
+  } catch {
+    return ''
   }
 }
 

@@ -15,12 +15,15 @@ export interface ChangeReporterOptions {
   readonly diskSpace: DiskSpaceMonitor
   readonly health: Pick<ReplicaHealth, 'startIndex'>
   readonly clock: Clock
+  readonly tickMs: number
   readonly metrics: MetricRegistry
   readonly onEvent: NodeEventListener
 }
 
 /** If a change of roles is older than this when it is reported, the message says its age. */
 const RECENT_MS = 10_000
+/** A thread that misses this many ticks may cause an election, so the gap is reported with it. */
+const PAUSE_TICKS_MIN = 3
 
 /**
  * Reports changes of the leader, roles, members, connections and disk space as events. It compares
@@ -37,6 +40,9 @@ export class ChangeReporter {
   /** Changes of roles up to this index are reported, or have come in a snapshot. */
   #rolesIndex = 0
   #isDiskLow = false
+  #ranAtMs = Infinity
+  /** The last time in which this thread could not run. */
+  #pause = { endMs: -Infinity, durationMs: 0 }
 
   constructor(options: ChangeReporterOptions) {
     this.#options = options
@@ -61,14 +67,20 @@ export class ChangeReporter {
   }
 
   checkLeader(): void {
-    const { raft, onEvent } = this.#options
+    const { raft, clock, tickMs, onEvent } = this.#options
+    const nowMs = clock.nowMs()
+    if (nowMs - this.#ranAtMs >= PAUSE_TICKS_MIN * tickMs)
+      this.#pause = { endMs: nowMs, durationMs: Math.round(nowMs - this.#ranAtMs) }
+    this.#ranAtMs = nowMs
     const { leader: leaderId, term } = raft
     const isElected = leaderId !== 0 && term !== this.#leaderTerm
     if (leaderId === this.#leaderId && !isElected) return
-    const message =
+    let message =
       leaderId === 0
         ? `the leadership of ${this.#describe(this.#leaderId)} has ended`
         : `${this.#describe(leaderId)} leads in term ${term}`
+    if (this.#leaderId === raft.id && nowMs - this.#pause.endMs < RECENT_MS)
+      message += `, after this node could not run for ${this.#pause.durationMs} ms`
     this.#leaderId = leaderId
     if (isElected) {
       this.#leaderTerm = term

@@ -190,6 +190,7 @@ function buildCluster(
     diskSpace,
     health,
     clock,
+    tickMs: context.timing.tickMs,
     metrics,
     onEvent,
   })
