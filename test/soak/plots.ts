@@ -1,7 +1,7 @@
 import type { Journal } from './journal.ts'
 import { type Figure, FIGURES, linesOf, type Sample } from './samples.ts'
 
-const [WIDTH, PLOT_HEIGHT, LEFT, RIGHT, TOP, BOTTOM] = [860, 150, 50, 100, 30, 26]
+const [WIDTH, PLOT_HEIGHT, LEFT, RIGHT, TOP, BOTTOM] = [860, 150, 50, 120, 30, 26]
 /** The colours of Okabe and Ito, which colour-blind readers can tell apart. */
 const COLOURS = ['#0072b2', '#d55e00', '#009e73', '#cc79a7']
 

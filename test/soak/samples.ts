@@ -9,6 +9,7 @@ import type { Journal } from './journal.ts'
 /** The title of each figure. Its lines are the instances, unless the figure names others. */
 export const FIGURES = {
   heap: 'Heaps of all threads after a collection, MiB',
+  threadHeap: 'Heap of a thread after a collection, in the instance that has the largest, MiB',
   resident: 'Resident memory after a collection, MiB',
   disk: 'Disk, MiB',
   descriptors: 'Open descriptors',
@@ -32,6 +33,14 @@ export interface Level {
   readonly hasGrown: boolean
 }
 
+/** The threads that every instance has. The sum of all heaps would hide a slow leak in one of them. */
+const THREADS: Record<string, string> = {
+  service: 'application',
+  'service-thread-entry': 'gateway, archive',
+  'replica-worker-entry': 'replica',
+  'sql-worker-entry': 'SQL',
+}
+
 export const GROWTH_MAX = 0.1
 const MIB = 1024 * 1024
 
@@ -40,6 +49,7 @@ export async function takeSample(deployment: Deployment, journal: Journal): Prom
   const sample: Sample = {
     minute,
     heap: {},
+    threadHeap: {},
     resident: {},
     disk: {},
     descriptors: {},
@@ -55,6 +65,8 @@ export async function takeSample(deployment: Deployment, journal: Journal): Prom
     for (const [thread, bytes] of Object.entries(figures.heapBytes)) {
       sample.threads[`${line}, ${thread}`] = bytes / MIB
       sample.heap[line] = (sample.heap[line] ?? 0) + bytes / MIB
+      const name = THREADS[thread]
+      if (name) sample.threadHeap[name] = Math.max(sample.threadHeap[name] ?? 0, bytes / MIB)
     }
     sample.resident[line] = figures.residentBytes / MIB
     sample.descriptors[line] = figures.descriptors

@@ -1,6 +1,7 @@
 // Notices that the tab of the owner is frozen. The pages ask each other, and not the worker, which does
 // not answer during a long query either.
 
+import { onAbort } from '../device/waiting.ts'
 import { namesOf } from './messages.ts'
 import { holdersOf, platform } from './platform.ts'
 import type { TabWorker } from './tab-worker.ts'
@@ -36,7 +37,7 @@ export function watchOwner(
     if (++unanswered > UNANSWERED_MAX) report(undefined)
   }
   const timer = setInterval(() => void ask(), ASK_MS)
-  signal.addEventListener('abort', () => {
+  onAbort(signal, () => {
     clearInterval(timer)
     channel.close()
   })
