@@ -83,6 +83,14 @@ describe('connecting', () => {
     expect(inspect(error)).not.toContain('peer-9')
   })
 
+  it('names the voters first in an outage, and only some of the addresses that have left', async () => {
+    const left = Array.from({ length: 30 }, (_, i) => `/memory/left-${i}`)
+    const client = await cluster.connect({ addresses: [...left, '/memory/peer-1'] })
+    for (const nodeId of [1, 2, 3]) cluster.kill(nodeId)
+    const error = await cluster.failure(client.query('select', [], { timeoutMs: 3000 }))
+    expect((error as Error).message).toMatch(/: node 1 .*node 2 .*node 3 .*; and 26 more nodes$/)
+  })
+
   it('waits for a node that is starting', async () => {
     const connecting = cluster.connecting({ addresses: ['/memory/peer-4'] })
     await cluster.clock.advance(2000)

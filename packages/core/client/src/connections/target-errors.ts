@@ -1,6 +1,9 @@
 import { type ErrorCode, QuorumliteError } from '@quorumlite/wire'
 import type { ClusterTopology, Target } from './cluster-topology.ts'
 
+/** A summary names this many nodes. After some deployments, a cluster has dozens of former members. */
+const NAMED_MAX = 7
+
 /** Why each target could not be used when it was last tried. */
 export class TargetErrors {
   readonly #topology: ClusterTopology
@@ -69,15 +72,20 @@ export class TargetErrors {
     const lines: string[] = []
     const { leader, voters } = this.#topology
     const hasLeader = leader !== undefined && !this.has(leader)
-    for (const { name, nodeId = 0, addresses } of this.#topology.targets()) {
+    // Other members may have left in a deployment, so the voters come first. While the leader
+    // answers, only they can delay it.
+    const votes = ({ nodeId = 0 }: Target): boolean => voters.includes(nodeId)
+    const targets = this.#topology.targets()
+    const others = hasLeader ? [] : targets.filter((it) => !votes(it))
+    for (const { name, addresses } of [...targets.filter(votes), ...others]) {
       const error = this.#errors.get(name)
-      // While the leader answers, only a voter can delay it. Others may have left in a deployment.
-      if (!error || (hasLeader && !voters.includes(nodeId))) continue
+      if (!error) continue
       const where = addresses.includes(name) ? name : `${name} (${addresses.join(', ')})`
       lines.push(`${where}: ${error.message}`)
     }
     const errors = [...this.#errors.values()]
     if (lines.length === 0) return undefined
+    if (lines.length > NAMED_MAX + 1) lines.push(`and ${lines.splice(NAMED_MAX).length} more nodes`)
     const hasNoLeader = errors.some(
       (error) => error instanceof QuorumliteError && error.code === 'NO_LEADER',
     )
