@@ -112,6 +112,8 @@ describe('a cursor', () => {
     expect(valuesOf(await read({ after }))).toEqual([2])
     await cluster.clock.advance(5000)
     await write('insert into t values (3)')
+    await cluster.clock.advance(100)
+    await write('insert into t values (4)')
     expect(await codeOf(readAll(db, { after }))).toBe('CURSOR_INVALID')
   })
 

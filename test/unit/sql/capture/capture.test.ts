@@ -211,6 +211,21 @@ describe('trimming', () => {
     expect(await ops()).toHaveLength(2)
   })
 
+  test('does not believe a clock that has just leapt ahead', async () => {
+    const [minuteMs, dayMs] = [60_000, 86_400_000]
+    await open({ keepMs: dayMs })
+    const writeAfter = async (durationMs: number): Promise<void> => {
+      await db.worker.clock.advance(durationMs)
+      await db.run(fill(1, 1))
+    }
+    for (let i = 0; i < 20; i++) await writeAfter(minuteMs)
+    await writeAfter(30 * dayMs)
+    for (let i = 0; i < 10; i++) await writeAfter(minuteMs)
+    expect(await ops()).toHaveLength(31)
+    await writeAfter(5 * minuteMs)
+    expect(await count()).toBe(12)
+  })
+
   test('keeps up with large commits', async () => {
     await open({ keepBytes: 5 * MIB })
     for (let i = 0; i < 5; i++) await db.run(fill(20, 100_000))

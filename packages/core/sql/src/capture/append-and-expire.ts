@@ -33,6 +33,8 @@ const DATABASE_SHARE = 1 / 4
  */
 const TRIMMED_ROWS = 256
 const TRIMMED_BYTES = 1024 * 1024
+/** For this share of `keep` after the clock has leapt ahead, the feed does not believe it. */
+const DOUBT_SHARE = 1 / 100
 /** A row of this size fits into the root page of the empty table. */
 const ROOT_PAGE_BYTES = 3900
 
@@ -80,8 +82,9 @@ export function appendChanges(
   const [number, history, tag, end, nowMs, random] = checked(own.get(NEWEST)) as Newest
   let parts = toParts(transaction, false)
   const added = bytesOf(parts)
-  const oldest = trim(own, {
-    timeMs: nowMs - settings.keepMs,
+  const first = firstFrom(own, 0)!
+  const oldest = trim(own, first, {
+    timeMs: expiryOf(own, first, number, nowMs, settings),
     bytesBefore: end + added - keptBytesMax(own, settings),
     rowsMax: TRIMMED_ROWS + 2 * parts.length,
     bytesMax: TRIMMED_BYTES + 2 * added,
@@ -145,14 +148,37 @@ function keptBytesMax({ buffer }: OwnStatements, { keepBytes }: CaptureSettings)
 }
 
 /**
+ * Returns the time before which rows are expired. If the first row is long overdue, then the database
+ * was idle, or the leader's clock is wrong. So the expiry then counts from the newest row that is no
+ * longer in doubt, and a clock that is a day ahead for some seconds does not empty the feed.
+ */
+function expiryOf(
+  own: OwnStatements,
+  first: Position,
+  newestNumber: number,
+  nowMs: number,
+  { keepMs }: CaptureSettings,
+): number {
+  const doubtMs = keepMs * DOUBT_SHARE
+  if (first[1] >= nowMs - keepMs - doubtMs) return nowMs - keepMs
+  let trusted = first
+  for (let end = newestNumber; trusted[0] < end;) {
+    const middle = Math.ceil((trusted[0] + end) / 2)
+    const row = firstFrom(own, middle)!
+    if (row[1] <= nowMs - doubtMs) trusted = row
+    else end = middle - 1
+  }
+  return trusted[1] + doubtMs - keepMs
+}
+
+/**
  * Removes rows that begin before `timeMs` or `bytesBefore`. Returns the oldest one that is left.
  */
 function trim(
   own: OwnStatements,
+  first: Position,
   due: { timeMs: number; bytesBefore: number; rowsMax: number; bytesMax: number },
 ): Position | undefined {
-  const first = firstFrom(own, 0)
-  if (!first) return undefined
   let row: Position | undefined = first
   let end = first[0]
   while (row && (row[1] < due.timeMs || row[2] < due.bytesBefore)) {
