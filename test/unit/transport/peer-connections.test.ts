@@ -387,6 +387,19 @@ describe('a disconnected peer', () => {
     expect(one.events).toEqual([])
   })
 
+  it('that is known to be away is dialled rarely, and connects at once when it returns', async () => {
+    harness = createMemoryHarness(1)
+    const one = await start(1, [])
+    const dials = vi.spyOn(one.transport, 'open')
+    const away = { nodeId: 2, peerId: 'node2', storageId: '', addresses: ['/memory/node2'] }
+    one.connections.setPeers([{ ...away, awaySinceMs: 1 }])
+    await harness.clock.advance(25_000)
+    expect(dials.mock.calls.length).toBeLessThanOrEqual(3)
+    await start(2, [1])
+    await harness.clock.advance(1000)
+    expect(one.events).toEqual(['up 2'])
+  })
+
   it('whose machine was restarted replaces the old connection, which still looks open', async () => {
     const [one, two] = await startPair()
     harness.network.loseMachine('node2')

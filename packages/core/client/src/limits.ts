@@ -100,6 +100,12 @@ export const PROBE_TIMEOUT_MS = 2300
 /** While a transaction holds a writer, its connection sends a probe at this interval. */
 export const KEEP_ALIVE_MS = 500
 
+/**
+ * After a failed dial, a member that the leader has recorded as away is not dialled for this long.
+ * Deployments leave dozens of those for an hour, and many callers ask every member.
+ */
+export const AWAY_REDIAL_MS = 10_000
+
 /** How long a connection attempt may take before the next node is tried. */
 export const CONNECT_ATTEMPT_MS = 400
 /**

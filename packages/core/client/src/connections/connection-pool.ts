@@ -16,7 +16,7 @@ import {
 import type { Clock, Random } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { CredentialSource } from './credential-source.ts'
-import { CONNECT_ATTEMPT_MS, NEXT_ADDRESS_MS, RELAY_AFTER_MS } from '../limits.ts'
+import { AWAY_REDIAL_MS, CONNECT_ATTEMPT_MS, NEXT_ADDRESS_MS, RELAY_AFTER_MS } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
 import type { Semaphore } from '../timing/semaphore.ts'
 import { staggered } from '../timing/staggered.ts'
@@ -63,6 +63,8 @@ export class ConnectionPool {
   /** All open connections, also those that `renew` has replaced. */
   readonly #channels = new Map<NodeConnection, Channel>()
   readonly #dialing = new Map<string, Promise<NodeConnection>>()
+  /** The members that are away and were dialled in vain a moment ago, with the error, by node id. */
+  readonly #failedAway = new Map<number, { readonly error: unknown; readonly untilMs: number }>()
   readonly #silenceListeners: ((connection: NodeConnection) => void)[] = []
   readonly #closing = new AbortController()
 
@@ -116,18 +118,25 @@ export class ConnectionPool {
   }
 
   /**
-   * Returns the connection to a target, or opens one to the first address that answers.
+   * Returns the connection to a target, or opens one to the first address that answers. A member
+   * that is away is dialled only every `AWAY_REDIAL_MS`, and fails with the same error in between.
    *
    * @throws the error of the last address
    */
   async connect(target: Target): Promise<NodeConnection> {
+    const { nodeId = 0 } = target
+    const { topology, clock } = this.#options
+    const open = this.get(nodeId)
+    if (!open) this.#throwIfJustFailed(nodeId)
     try {
-      const connection = this.get(target.nodeId ?? 0) ?? (await this.#connect(target))
+      const connection = open ?? (await this.#connect(target))
       this.errors.delete(target)
       return connection
     } catch (cause) {
       const error = this.#closing.signal.aborted ? cause : closedAsUnavailable(cause)
       this.errors.set(target, error as Error)
+      if (topology.isAway(nodeId))
+        this.#failedAway.set(nodeId, { error, untilMs: clock.nowMs() + AWAY_REDIAL_MS })
       throw error
     }
   }
@@ -154,6 +163,8 @@ export class ConnectionPool {
   async connectOrRelay(target: MemberTarget): Promise<NodeConnection> {
     const { clock, lifetime } = this.#options
     const direct = this.connect(target)
+    // The leader cannot reach such a member either, so a relay would only cost two handshakes.
+    if (this.#options.topology.isAway(target.nodeId)) return direct
     using attempt = new Deadline({ clock, timeoutMs: RELAY_AFTER_MS, parent: lifetime })
     try {
       return await attempt.race(direct)
@@ -205,6 +216,14 @@ export class ConnectionPool {
   async close(): Promise<void> {
     this.#closing.abort()
     await Promise.all([...this.#channels.keys()].map((connection) => connection.close()))
+  }
+
+  #throwIfJustFailed(nodeId: number): void {
+    const { topology, clock } = this.#options
+    for (const [id, { untilMs }] of this.#failedAway)
+      if (untilMs <= clock.nowMs() || !topology.isAway(id)) this.#failedAway.delete(id)
+    const failed = this.#failedAway.get(nodeId)
+    if (failed) throw failed.error
   }
 
   async #connect({ name, nodeId, addresses }: Target): Promise<NodeConnection> {

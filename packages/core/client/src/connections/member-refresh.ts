@@ -108,7 +108,7 @@ export class MemberRefresh {
     if (!leader || !this.#pool.get(leader.nodeId)) return
     for (const target of this.#topology.targets()) {
       // Unreachable nodes are retried by requests that need them.
-      if (this.#pool.errors.has(target)) continue
+      if (this.#pool.errors.has(target) || this.#topology.isAway(target.nodeId ?? 0)) continue
       await this.#pool.connect(target).catch(() => undefined)
     }
   }

@@ -178,7 +178,10 @@ export class PeerDialer {
     // instead of being refused, so it is repeated soon.
     const mayBeDying = !isGone && !errors.some((error) => failedBy(error, 'TIMEOUT'))
     if (mayBeDying && lostForMs < PROCESS_EXIT_WINDOW_MS) return REDIAL_GRACE_MS
-    const unreachableMs = clock.nowMs() - (this.#unreachableSinceMs ?? clock.nowMs())
+    // A process that has just started would otherwise dial each former member thirty times.
+    const unreachableMs = this.#peer?.awaySinceMs
+      ? Infinity
+      : clock.nowMs() - (this.#unreachableSinceMs ?? clock.nowMs())
     const backoffMs = Math.min(unreachableMs * REDIAL_BACKOFF_RATIO, REDIAL_BACKOFF_MAX_MS)
     return randomBetween(random, REDIAL_MIN_MS, REDIAL_MAX_MS) + backoffMs
   }

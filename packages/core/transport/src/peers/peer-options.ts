@@ -15,6 +15,8 @@ export interface Peer {
    * The node's addresses, which are tried in turn. `/p2p/<peerId>` is added where it is missing.
    */
   readonly addresses: readonly string[]
+  /** Above 0 if the cluster has recorded that the node has been away for long. It is dialled rarely. */
+  readonly awaySinceMs?: number | undefined
 }
 
 export interface PeerConnectionEvents {
