@@ -205,13 +205,15 @@ describe('trimming', () => {
     await db.follow()
     await db.worker.clock.advance(1001)
     await db.run(fill(1, 1))
-    expect(await count()).toBe(302 - 258)
+    await db.worker.clock.advance(20)
     await db.run(fill(1, 1))
-    expect(await count()).toBe(2)
-    expect(await ops()).toHaveLength(2)
+    expect(await count()).toBe(303 - 258)
+    await db.run(fill(1, 1))
+    expect(await count()).toBe(3)
+    expect(await ops()).toHaveLength(3)
   })
 
-  test('does not believe a clock that has just leapt ahead', async () => {
+  test.each([1, 30])('does not believe a clock that has just leapt %i days ahead', async (days) => {
     const [minuteMs, dayMs] = [60_000, 86_400_000]
     await open({ keepMs: dayMs })
     const writeAfter = async (durationMs: number): Promise<void> => {
@@ -219,10 +221,10 @@ describe('trimming', () => {
       await db.run(fill(1, 1))
     }
     for (let i = 0; i < 20; i++) await writeAfter(minuteMs)
-    await writeAfter(30 * dayMs)
+    await writeAfter(days * dayMs)
     for (let i = 0; i < 10; i++) await writeAfter(minuteMs)
     expect(await ops()).toHaveLength(31)
-    await writeAfter(5 * minuteMs)
+    await writeAfter(15 * minuteMs)
     expect(await count()).toBe(12)
   })
 

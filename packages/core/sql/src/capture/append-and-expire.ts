@@ -33,7 +33,7 @@ const DATABASE_SHARE = 1 / 4
  */
 const TRIMMED_ROWS = 256
 const TRIMMED_BYTES = 1024 * 1024
-/** For this share of `keep` after the clock has leapt ahead, the feed does not believe it. */
+/** The feed believes the time of a row when that row is older than this share of `keep`. */
 const DOUBT_SHARE = 1 / 100
 /** A row of this size fits into the root page of the empty table. */
 const ROOT_PAGE_BYTES = 3900
@@ -148,9 +148,8 @@ function keptBytesMax({ buffer }: OwnStatements, { keepBytes }: CaptureSettings)
 }
 
 /**
- * Returns the time before which rows are expired. If the first row is long overdue, then the database
- * was idle, or the leader's clock is wrong. So the expiry then counts from the newest row that is no
- * longer in doubt, and a clock that is a day ahead for some seconds does not empty the feed.
+ * Returns the time before which rows are expired. It counts from the newest row whose time is no longer
+ * in doubt, and not from now, so that a clock that is a day ahead for some seconds empties no feed.
  */
 function expiryOf(
   own: OwnStatements,
@@ -160,7 +159,8 @@ function expiryOf(
   { keepMs }: CaptureSettings,
 ): number {
   const doubtMs = keepMs * DOUBT_SHARE
-  if (first[1] >= nowMs - keepMs - doubtMs) return nowMs - keepMs
+  // The search waits until many rows are due, so that few commits pay for it.
+  if (first[1] >= nowMs - keepMs - 2 * doubtMs) return -Infinity
   let trusted = first
   for (let end = newestNumber; trusted[0] < end;) {
     const middle = Math.ceil((trusted[0] + end) / 2)
@@ -168,7 +168,7 @@ function expiryOf(
     if (row[1] <= nowMs - doubtMs) trusted = row
     else end = middle - 1
   }
-  return trusted[1] + doubtMs - keepMs
+  return trusted[1] - keepMs
 }
 
 /**
