@@ -29,6 +29,12 @@ test.each([
   ['fleet', [612_290_015]],
   // A second agent left a newer mirror behind, while the first one went on with the older one.
   ['fleet', [612_290_650]],
+  // A leader whose clock was a day ahead let the whole change feed expire.
+  ['fleet', [712_301_338]],
+  // The simulator did not expect that a recovery loses a whole database.
+  ['fleet', [712_300_298]],
+  // The simulator expected a leader at every moment of its last checks.
+  ['deployment', [712_301_426]],
 ] as const)('the %s layer is clean with the seeds %j', async (name, seeds) => {
   const layer = await loadLayer(name)
   for (const seed of seeds) expect((await layer.run(seed)).failure, `seed ${seed}`).toBeUndefined()

@@ -98,6 +98,7 @@ export class DeploymentRun {
         [],
         'writes were lost',
       )
+      await this.#settle()
       if (instances.state!.members.expired().length > 0) this.#note('member expired')
       await this.#finish(client.close())
     } finally {

@@ -328,8 +328,10 @@ class FleetRun {
     const movesBefore = coverage.get('sealed becomes active')
     if (this.#plan.fillsDisk) await this.#fillDisk()
     let unsettled: string[] = []
-    const isSettled = async (): Promise<boolean> =>
-      (unsettled = await world.run(this.#findUnsettled(operator))).length === 0
+    const isSettled = async (): Promise<boolean> => {
+      if (followers.mayForget) await world.run(this.#giveUpMissing(operator))
+      return (unsettled = await world.run(this.#findUnsettled(operator))).length === 0
+    }
     await this.#poll('settled fleet', isSettled, SKIP_MS).catch((error: Error) => {
       throw new Error(`${unsettled.join('; ')}: ${error.message}`)
     })
@@ -362,6 +364,20 @@ class FleetRun {
       disk.freeBytes = limits.diskReserveBytes + state.databases.pageCount * PAGE_BYTES
     world.skipAgentTime(HOUR_MS)
     await this.#advance(2 * PASS_MS)
+  }
+
+  /**
+   * A recovery that loses entries may lose a whole database, whose name then stays taken. An operator
+   * drops those that the fleet reports, so a loss that is not reported still fails the seed.
+   */
+  async #giveUpMissing(operator: Fleet): Promise<void> {
+    const home = await operator.cluster('c1')
+    const { fleet } = await home.status(await home.waitForLeader())
+    for (const name of fleet?.observations?.missing ?? []) {
+      if (this.#context.owners.neverDropped.includes(name)) continue
+      this.#context.note('missing database given up', name)
+      await operator.dropDatabase(name, { ifExists: true })
+    }
   }
 
   /** Describes what keeps the fleet from being at rest. */
