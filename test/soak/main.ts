@@ -23,7 +23,7 @@ import { Workload } from './workload.ts'
 const HELP = `Usage: npm run soak -- [OPTION...]
 
 Runs a service on three processes of this machine, with all features at once, and checks every result.
-It needs about one core, 2 GB of memory, and 2 GB in the temporary directory. Ctrl-C ends it early.
+It needs two cores to itself, 2 GB of memory, and 2 GB in the temporary directory. Ctrl-C ends it early.
 
   --minutes N        how long it runs (default: 120)
   --steady           no faults. From 40 minutes on, the run fails if memory, disk, descriptors or

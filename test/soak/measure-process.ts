@@ -1,3 +1,4 @@
+import { EventEmitter, once } from 'node:events'
 import { readdirSync } from 'node:fs'
 import { Session } from 'node:inspector/promises'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -12,31 +13,42 @@ export interface ProcessFigures {
 /** A thread that ends meanwhile never answers, and one that is blocked answers late. */
 const ANSWER_MS = 3000
 
-/** Collects the garbage of all threads of this process, through their inspectors, and measures it. */
+/**
+ * Collects the garbage of all threads of this process, through their inspectors, and measures it. The
+ * threads take turns: together they can pause a leader on a busy machine until it is replaced.
+ */
 export async function measureProcess(): Promise<ProcessFigures> {
   const session = new Session()
   session.connect()
   const heapBytes: Record<string, number> = {}
-  const waiting = new Map<string, string>()
-  const tell = (sessionId: string, id: number, method: string): void => {
+  const threads = new Map<string, string>()
+  const answers = new EventEmitter()
+  let lastId = 0
+  const ask = async (sessionId: string, method: string): Promise<{ usedSize: number }> => {
+    const id = ++lastId
+    const answer = once(answers, String(id), { signal: AbortSignal.timeout(ANSWER_MS) })
     const message = JSON.stringify({ id, method })
     void session.post('NodeWorker.sendMessageToWorker', { sessionId, message })
+    return (await answer)[0] as { usedSize: number }
   }
   session.on('NodeWorker.attachedToWorker', ({ params: { sessionId, workerInfo } }) => {
-    waiting.set(sessionId, /([\w-]+)\.\w+$/.exec(workerInfo.url)?.[1] ?? 'other')
-    tell(sessionId, 1, 'HeapProfiler.collectGarbage')
+    threads.set(sessionId, /([\w-]+)\.\w+$/.exec(workerInfo.url)?.[1] ?? 'other')
   })
-  session.on('NodeWorker.receivedMessageFromWorker', ({ params: { sessionId, message } }) => {
-    const { id, result } = JSON.parse(message) as { id: number; result: { usedSize: number } }
-    if (id === 1) return tell(sessionId, 2, 'Runtime.getHeapUsage')
-    const name = waiting.get(sessionId)!
-    heapBytes[name] = (heapBytes[name] ?? 0) + result.usedSize
-    waiting.delete(sessionId)
+  session.on('NodeWorker.receivedMessageFromWorker', ({ params: { message } }) => {
+    const { id, result } = JSON.parse(message) as { id: number; result: unknown }
+    answers.emit(String(id), result)
   })
   await session.post('NodeWorker.enable', { waitForDebuggerOnStart: false })
   await session.post('HeapProfiler.collectGarbage')
   heapBytes['service'] = process.memoryUsage().heapUsed
-  for (let ms = 0; ms === 0 || (waiting.size > 0 && ms < ANSWER_MS); ms += 100) await pause(100)
+  // The inspector reports the threads after it has answered.
+  await pause(100)
+  for (const [sessionId, name] of threads) {
+    const usage = await ask(sessionId, 'HeapProfiler.collectGarbage')
+      .then(() => ask(sessionId, 'Runtime.getHeapUsage'))
+      .catch(() => undefined)
+    if (usage) heapBytes[name] = (heapBytes[name] ?? 0) + usage.usedSize
+  }
   session.disconnect()
   return {
     heapBytes,
