@@ -38,7 +38,6 @@ for (const manifest of globSync('{quorumlite,core/*}/package.json', {
     external: (id) =>
       (!/^\.|^\/|^[a-z]:\\/i.test(id) && id !== INLINED) || id.includes('cannot be bundled'),
     makeAbsoluteExternalsRelative: false,
-    // The function with that import is never called, and has to stay.
     treeshake: false,
     minify: false,
     plugins: [keepLocations(folder)],

@@ -1,12 +1,10 @@
 // Explains the errors of an incomplete installation. Workers, WebAssembly and LevelDB are loaded
 // from files of the installed packages, so they are missing if a service bundles quorumlite.
 
-/**
- * This function is never called. A bundler that includes this package cannot resolve the import, so
- * it fails and prints the path, which tells the user what to do.
- */
-export function refuseBundling(): Promise<unknown> {
-  return import(
+// This import never runs, but a bundler cannot know that, so it does not remove it as dead code. It
+// cannot resolve it either, so it fails and prints the path, which tells the user what to do.
+if (process.pid < 0) {
+  void import(
     // @ts-expect-error -- there is no such file
     './ quorumlite cannot be bundled. Mark quorumlite and the @quorumlite packages as external, by serverExternalPackages in Next.js'
   )
