@@ -6,6 +6,7 @@ import { test } from 'vitest'
 import { ROOT } from './architecture/sources.ts'
 
 const TIMEOUT_MS = 40 * 60_000
+const OUTPUT_LENGTH = 8000
 
 /** Without the variables of this Vitest, which the tools in those projects would obey. */
 const env = Object.fromEntries(
@@ -18,7 +19,12 @@ test.each([
 ])(
   '%s (node %s)',
   async (_, file) => {
-    await promisify(execFile)(process.execPath, [file], { cwd: ROOT, env })
+    await promisify(execFile)(process.execPath, [file], { cwd: ROOT, env }).catch(
+      // The message has only the standard error, but Node's test runner reports to the output.
+      (error: Error & { stdout: string }) => {
+        throw new Error(`${error.message}\n${error.stdout.slice(-OUTPUT_LENGTH)}`)
+      },
+    )
   },
   TIMEOUT_MS,
 )

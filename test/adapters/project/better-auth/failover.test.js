@@ -121,7 +121,9 @@ await test('Better Auth loses and doubles no account while leaders are killed', 
     ])
     await services[leader].kill()
     await service.call('resume')
-    assert.notEqual((await interrupted)?.status, 200)
+    // The transaction of another process goes on if its results are the same on the next leader.
+    const response = await interrupted
+    if (response?.status === 200) record(body.email, response)
     await Promise.all([load, register(leader + 1, body.email)])
     emails.push(...added, body.email)
     await start(leader)
