@@ -88,16 +88,9 @@ test('an embedded node logs its life, and has metrics until it is closed', async
 test('a start whose replica worker exits ends, and logs why', async () => {
   const preload = join(directory, 'preload.cjs')
   writeFileSync(preload, "if (require('worker_threads').workerData?.hostPort) process.exit(7)")
-  const starting = runNode(
-    '-r',
-    preload,
-    CLI,
-    'start',
-    '-b',
-    '-d',
-    join(directory, 'broken'),
-    '--json',
-  )
+  vi.stubEnv('QUORUMLITE_THREAD_OPTIONS', `--require ${preload}`)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const starting = runNode(CLI, 'start', '-b', '-d', join(directory, 'broken'), '--json')
   await expect(starting).rejects.toMatchObject({
     code: 1,
     stderr: expect.stringContaining('could not start: a worker exited: its exit code is 7'),
