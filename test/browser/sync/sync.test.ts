@@ -202,7 +202,8 @@ describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
         if (storage === 'opfs') await first.killWorker()
         await adding
         const lines = ['first', 'second', 'stored'].map((label) => `${label} server 1`)
-        for (const tab of [first, second]) await expectConverged(tab, [...lines, 'total 3'])
+        // The tab that was stopped may still have its old status, in which nothing is pending.
+        for (const tab of [second, first]) await expectConverged(tab, [...lines, 'total 3'])
       },
     )
 
