@@ -5,7 +5,7 @@ import { join } from 'node:path'
 
 import { createSimulatedDisk, type SimulatedDisk } from '@quorumlite/testing'
 import { openStorage, type ReplicaStorage, type NodeStorage } from '@quorumlite/storage'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 
 import { recordOffsets } from '../../../support/node-journal.ts'
 import { temporaryDirectory } from '../fixtures.ts'
@@ -251,6 +251,31 @@ describe('segments', () => {
     await using again = await openStorage({ ...disk.open(), ...SMALL })
     expect(again.replica.firstIndex()).toBe(991)
     expect(again.replica.entries(991, 1001, 1e6)).toHaveLength(10)
+  })
+
+  it('return to their usual number after a late compaction, and are still reused', async () => {
+    const disk = createDisk()
+    const { files, ...levels } = disk.open()
+    const create = vi.spyOn(files, 'create')
+    await using storage = await openStorage({ ...levels, files, ...SMALL })
+    const group = storage.replica
+    /** Compacts after every entry. Returns the largest number of files. */
+    const runSteadily = async (): Promise<number> => {
+      const counts: number[] = []
+      for (let i = 0; i < 50; i++) {
+        await appendUpTo(group, group.lastIndex() + 1)
+        await compactThrough(group, group.lastIndex())
+        counts.push(disk.journal.size)
+      }
+      return Math.max(...counts)
+    }
+    const usual = await runSteadily()
+    await appendUpTo(group, group.lastIndex() + 50)
+    await runSteadily()
+    create.mockClear()
+    expect(await runSteadily()).toBe(usual)
+    expect(create).toHaveBeenCalled()
+    expect(create.mock.calls.map(([, , reuse]) => reuse)).not.toContain(undefined)
   })
 
   it.each([1, 2, 3, 4, 5])('a missing one prevents the start (%i of 5)', async (number) => {

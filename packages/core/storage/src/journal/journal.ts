@@ -93,7 +93,7 @@ export class Journal {
     this.#lastSegment = recovered.segmentInUse
     this.#sizes = new Map(recovered.sizes)
     for (const number of this.#sizes.keys()) {
-      if (number < recovered.range.first) this.#release(number)
+      if (number < recovered.range.first) this.#release(number, REUSABLE_FILES_MAX)
     }
   }
 
@@ -253,9 +253,12 @@ export class Journal {
     if (segment <= first) return
     this.#range = { ...this.#range, first: segment }
     await this.#saveRange()
+    // Until the next trim, the journal needs about as many new files as this one releases. If it
+    // kept more, one late checkpoint would enlarge it for good.
+    const reusableMax = Math.min(segment - first, REUSABLE_FILES_MAX)
     for (let number = first; number < segment; number++) {
       if (this.#reader?.segment === number) this.#closeReader()
-      this.#release(number)
+      this.#release(number, reusableMax)
     }
     await this.#removeObsoleteFiles()
   }
@@ -331,10 +334,10 @@ export class Journal {
   }
 
   /** Marks a file for reuse, or for removal by the next trim. */
-  #release(number: number): void {
+  #release(number: number, reusableMax: number): void {
     const isWhole = this.#sizes.get(number) === this.#segmentBytes
     const isReusable =
-      isWhole && number >= this.#firstReusable && this.#reusableFiles.length < REUSABLE_FILES_MAX
+      isWhole && number >= this.#firstReusable && this.#reusableFiles.length < reusableMax
     this.#sizes.delete(number)
     if (isReusable) this.#reusableFiles.push(number)
     else this.#obsoleteFiles.push(number)
