@@ -14,6 +14,7 @@ export const FIGURES = {
   disk: 'Disk, MiB',
   descriptors: 'Open descriptors',
   latency: 'Median latency, ms',
+  reference: 'Processor time of a fixed computation, ms',
 } as const
 export type Figure = keyof typeof FIGURES
 
@@ -54,6 +55,7 @@ export async function takeSample(deployment: Deployment, journal: Journal): Prom
     disk: {},
     descriptors: {},
     latency: {},
+    reference: { machine: measureMachine() },
     threads: {},
   }
   for (const [kind, times] of Object.entries(journal.latencies))
@@ -88,13 +90,29 @@ export function compareLevels(samples: readonly Sample[]): Level[] {
         const values = within.flatMap((it) => it[figure][line] ?? [])
         return values.reduce((sum, it) => sum + it, 0) / values.length
       }) as [number, number]
-      return { figure, line, early, late, hasGrown: late > early * (1 + GROWTH_MAX) }
+      const hasGrown = figure !== 'reference' && late > early * (1 + GROWTH_MAX)
+      return { figure, line, early, late, hasGrown }
     }),
   )
 }
 
 export function linesOf(samples: readonly Sample[], figure: Figure): string[] {
   return [...new Set(samples.flatMap((it) => Object.keys(it[figure])))]
+}
+
+/**
+ * Returns the processor time of a fixed computation, in milliseconds. The speed of a virtual machine
+ * changes with the load of its neighbours, and this tells whether a change of the latency is theirs.
+ */
+function measureMachine(): number {
+  const times = Array.from({ length: 9 }, () => {
+    const before = process.cpuUsage()
+    const texts = new Map<number, string>()
+    for (let i = 0; i < 20_000; i++) texts.set((i * 7919) % 10_007, `row ${i}`)
+    const { user, system } = process.cpuUsage(before)
+    return (user + system) / 1000
+  })
+  return medianOf(times)
 }
 
 /** Files come and go meanwhile. */
