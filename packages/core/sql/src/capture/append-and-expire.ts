@@ -163,7 +163,7 @@ function expiryOf(
   if (first[1] >= nowMs - keepMs - 2 * doubtMs) return -Infinity
   let trusted = first
   for (let end = newestNumber; trusted[0] < end;) {
-    // An imported table may have numbers whose sum is rounded, so that the search would never end.
+    // The sum of two very large numbers would be rounded, and the search would never end.
     const middle = trusted[0] + Math.ceil((end - trusted[0]) / 2)
     const row = firstFrom(own, middle)!
     if (row[1] <= nowMs - doubtMs) trusted = row
