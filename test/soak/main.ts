@@ -28,8 +28,9 @@ It needs two cores to itself, 2 GB of memory, and 2 GB in the temporary director
   --minutes N        how long it runs (default: 120)
   --steady           no faults. From 40 minutes on, the run fails if memory, disk, descriptors or
                      latency grow by more than ${100 * GROWTH_MAX} % between its second and its last quarter
-  --fault-every N    the mean number of seconds between two faults (default: 45)
-  --rate N           write transactions per second; the other loads follow (default: 130)
+  --fault-every N    the mean number of seconds between two faults (default: 40)
+  --rate N           write transactions per second; the other loads follow (default: 40, or
+                     130 with --steady)
   --seed N           repeats the choice of faults and requests, but not their timing
   --out DIR          where the report and the logs go (default: build/soak-SEED)
   --plant BUG        tests the soak itself with 'leak' or 'lost-write'
@@ -175,8 +176,9 @@ function readOptions() {
       throw new Error("--plant needs 'leak' or 'lost-write'")
     return {
       minutes: positive('minutes', 120),
-      faultEvery: positive('fault-every', 45),
-      rate: positive('rate', 130),
+      faultEvery: positive('fault-every', 40),
+      // The steady load nearly fills two cores, and would leave no room for processes that start.
+      rate: positive('rate', values.steady ? 130 : 40),
       seed: positive('seed', randomInt(1, 2 ** 30)),
       steady: values.steady === true,
       out: values.out,
