@@ -51,9 +51,7 @@ export async function stopGracefully(
     (await Promise.race([closed, handOverVote(replica, network, drainMs)])) ??
     (await Promise.race([closed, drainClients(replica, listener, drainMs, wasLeader)]))
   if (!leave) {
-    // After a checkpoint, the next start has no log to replay. It is not awaited here, because
-    // stopping the replica waits for it.
-    if (!failure && drainMs > 0 && !replica.stalls.stall) void replica.checkpoint()
+    if (!failure && drainMs > 0) await startLastCheckpoint(replica, closed)
     return
   }
   const cause =
@@ -170,6 +168,23 @@ async function drainClients(
   // Another node that stops may have made this one the leader meanwhile.
   await leadership.transfers.resign(0)
   await Promise.race([listener.flush(), sleep(clock, FLUSH_MS)])
+}
+
+/**
+ * Starts a checkpoint, so that the next start has no log to replay. It is not awaited here, because
+ * stopping the replica waits for it.
+ */
+async function startLastCheckpoint(
+  replica: Replica,
+  closed: Promise<QuorumliteError>,
+): Promise<void> {
+  const { stalls, clock } = replica
+  // A running checkpoint lacks the entries that were applied since it began, so it has to end first.
+  if (replica.status({ withoutDatabases: true }).storage.checkpointRunning) {
+    const ended = stalls.unlessStalled(replica.checkpoint(), ['disk', 'SQL worker'], clock)
+    if (await Promise.race([closed, ended])) return
+  }
+  if (!stalls.stall) void replica.checkpoint()
 }
 
 /**

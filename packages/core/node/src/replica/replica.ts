@@ -77,7 +77,7 @@ export interface Replica {
    * @throws the cause of the failure, if the replica fails before that
    */
   start(): Promise<void>
-  /** Writes a checkpoint of what is applied now. Resolves when it is durable. */
+  /** Starts a checkpoint of what is applied now, or joins the running one. Resolves at its end. */
   checkpoint(): Promise<void>
   /**
    * Calls `close` when the replica is stopped or fails, before the requests that are in progress
