@@ -173,6 +173,22 @@ test('a node does not start if its log needs a damaged page', async () => {
   expect(causes).toContainEqual(expect.objectContaining({ code: 'STORAGE_DAMAGED' }))
 })
 
+// The commit index on disk is before that entry, so it is applied only after the node's election.
+test.each(Object.entries(FLIPS))(
+  'the only node fails, and waits for no peer, if its last entry needs a damaged %s',
+  async (_what, flip) => {
+    await start(1)
+    await cluster.run(client.execute('update t set v = v + 1 where id between 190 and 209'))
+    cluster.crash(0, 'all')
+    flip(diskOf(0), PGNO)
+    await cluster.launchNode(0)
+    await cluster.until(() => cluster.failures.length > 0, 'the failure of the node')
+    expect(cluster.failures.splice(0)).toMatchObject([
+      { cause: { code: 'STORAGE_DAMAGED', hint: expect.stringContaining('backup') as unknown } },
+    ])
+  },
+)
+
 test('a page that all nodes have lost interrupts them rarely, and other statements succeed', async () => {
   await start(3)
   for (const i of cluster.running()) flipOnDisk(diskOf(i), PGNO)

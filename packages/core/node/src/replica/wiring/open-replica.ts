@@ -251,9 +251,12 @@ function createReplica(parts: Parts): Replica {
 }
 
 async function start(parts: Parts): Promise<void> {
-  const { raft, state, published, serving } = parts.core
+  const { raft, state, published, startup } = parts.core
   if (parts.options.wasRemoved) parts.cluster.membership.decommission.resume()
-  serving.hasBegun = true
+  // The end of the log is applied only after an election. If it meets a damaged page and there is
+  // no other member, the node has to fail, because `open()` would wait for a repair for ever.
+  const lastIndex = parts.options.storage.lastIndex()
+  startup.isOver = () => state.members.all().length > 1 || published.index >= lastIndex
   parts.pages.repair.start()
   parts.pages.scrubber.start()
   tick(parts)

@@ -33,7 +33,8 @@ export interface ReplicaCore {
   readonly history: CommitHistory
   readonly checkpointer: Checkpointer
   readonly startMs: number
-  readonly serving: { hasBegun: boolean }
+  /** Corruption fails the node until `isOver` returns true. `Replica.start` sets that function. */
+  readonly startup: { isOver: () => boolean }
 }
 
 /**
@@ -50,11 +51,15 @@ export async function restoreCore(
   const startMs = clock.nowMs()
   // Corruption that is found during the start fails the node, because peers can only help a node
   // that serves requests. From then on, `Repair` handles it.
-  const serving = { hasBegun: false }
+  const startup = { isOver: () => false }
   sql.on('corruption', ({ failure, isUnreadable }) => {
-    if (serving.hasBegun) return
+    if (startup.isOver()) return
     const error = failureToError(failure)
-    onFailure(isUnreadable ? new QuorumliteError('STORAGE_DAMAGED', error.message) : error)
+    const hint =
+      'Move the data directory away, and let the node join again from its peers. If it has none, restore a backup.'
+    onFailure(
+      isUnreadable ? new QuorumliteError('STORAGE_DAMAGED', error.message, { hint }) : error,
+    )
   })
   sql.on('sqlFailed', ({ failure }) => onFailure(failureToError(failure)))
   sql.on('workerExited', ({ cause }) => onFailure(cause))
@@ -103,7 +108,7 @@ export async function restoreCore(
     checkpointer,
     sql,
     startMs,
-    serving,
+    startup,
   }
 }
 
