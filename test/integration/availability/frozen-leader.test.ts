@@ -32,7 +32,8 @@ async function stall(cluster: InlineCluster, i: number, durationMs: number): Pro
   const { peerId } = cluster.machines[i]!
   const clock = cluster.machines[i]!.clock as MachineClock
   clock.pause()
-  cluster.network.freeze(peerId)
+  // If sent packets waited too, short stalls of two nodes could add up to a partition of any length.
+  cluster.network.freeze(peerId, 'incoming')
   await sleep(cluster, durationMs)
   cluster.network.thaw(peerId)
   clock.resume()
@@ -93,7 +94,7 @@ test('a leader that was late before may be silent for longer, and keeps its open
 })
 
 test.each(SEEDS)(
-  'stalls of machines and disks of up to 500 ms cause no election, seed %i',
+  'stalls of processes and disks of up to 500 ms cause no election, seed %i',
   async (seed) => {
     const random = createSeededRandom(`stalls ${seed}`)
     const diskStallsMs: number[] = []

@@ -63,10 +63,10 @@ export interface SimulatedNetwork {
    */
   loseMachine(peerId: string): void
   /**
-   * Pauses a process as `SIGSTOP` does: its connections stay open, but no packets pass, and dials
-   * time out.
+   * Pauses a machine: its connections stay open, but no packets pass, and dials time out. With
+   * `'incoming'`, the packets that it has already sent still arrive, as after `SIGSTOP`.
    */
-  freeze(peerId: string): void
+  freeze(peerId: string, packets?: 'all' | 'incoming'): void
   thaw(peerId: string): void
 }
 
@@ -89,7 +89,7 @@ class FaultyNetwork implements SimulatedNetwork, NetworkRouter {
   readonly #hosts = new Map<string, string>()
   readonly #names = new Map<string, readonly string[]>()
   readonly #partitions = new Set<string>()
-  readonly #frozen = new Set<string>()
+  readonly #frozen = new Map<string, 'all' | 'incoming'>()
   readonly #lost = new Set<string>()
   readonly #delays = new Map<string, Delay>()
   #defaultDelay: Delay
@@ -174,8 +174,8 @@ class FaultyNetwork implements SimulatedNetwork, NetworkRouter {
     })
   }
 
-  freeze(peerId: string): void {
-    this.#frozen.add(peerId)
+  freeze(peerId: string, packets: 'all' | 'incoming' = 'all'): void {
+    this.#frozen.set(peerId, packets)
   }
 
   thaw(peerId: string): void {
@@ -184,7 +184,7 @@ class FaultyNetwork implements SimulatedNetwork, NetworkRouter {
   }
 
   isBlocked(from: string, to: string): boolean {
-    if (this.#frozen.has(from) || this.#frozen.has(to)) return true
+    if (this.#frozen.get(from) === 'all' || this.#frozen.has(to)) return true
     if (this.#lost.has(from) || this.#lost.has(to)) return true
     return this.#partitions.has(direction(from, to))
   }
