@@ -44,7 +44,7 @@ test('a stop during a checkpoint also covers the writes since that one began', a
   await cluster.run(client.execute('create table large as select zeroblob(6000000)'))
   const { disk } = cluster.machines[0]!
   const { replica } = cluster.node(0).server
-  disk.onStep = () => sleep(cluster.clock, 50)
+  disk.onStep = () => sleep(cluster.clock, 50).then(() => undefined)
   void replica.checkpoint()
   await cluster.run(client.execute('create table later (a)'))
   expect(replica.status().storage.checkpointRunning).toBe(true)
