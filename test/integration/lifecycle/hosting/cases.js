@@ -133,21 +133,25 @@ const cases = {
 
   /** The function pauses once, without using the processor, as a container does that has used its share. */
   isPausedInWrite() {
-    const module = `import { threadId } from 'node:worker_threads'
+    // The signal stops all threads. If only this one waited, the others would use processor time.
+    const module = `import { execSync } from 'node:child_process'
+      import { threadId } from 'node:worker_threads'
       let hasPaused = false
-      export function thread(pauseMs) {
-        if (pauseMs && !hasPaused) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pauseMs)
-        hasPaused ||= pauseMs > 0
+      export function thread(pauses) {
+        if (pauses && !hasPaused) {
+          hasPaused = true
+          execSync('kill -STOP $PPID; sleep 1.2; kill -CONT $PPID')
+        }
         return threadId
       }`
     writeFileSync('functions.mjs', module)
     // Writes get a twentieth of this limit while another database is in use.
-    const limits = { statementTimeLimitMs: 10_000 }
+    const limits = { statementTimeLimitMs: 20_000 }
     return withNode({ functions: 'functions.mjs', limits }, async ({ db, client }) => {
       await client.createDatabase('other')
       await client.database('other').execute('create table t (v)')
       await db.execute('insert into t values (thread(0))')
-      await db.batch(['insert into t values (thread(600))', 'insert into t values (thread(0))'])
+      await db.batch(['insert into t values (thread(1))', 'insert into t values (thread(0))'])
       return (await db.query('select count(distinct v) as threads from t'))[0]
     })
   },
