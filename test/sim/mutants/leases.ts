@@ -150,7 +150,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     '6: a query that has waited in vain runs anyway': [
       READER,
       'if (nowMs >= endMs) return undefined',
-      'if (nowMs >= endMs) return this.#run(address, statement)',
+      'if (nowMs >= endMs) return work()',
     ],
     '7: a lease outlasts its term': [HOLDER, IS_OUTDATED, 'this.#term < 0 || hasConfChangeInLog'],
     '7: a lease outlasts a change of members': [
