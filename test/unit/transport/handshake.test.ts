@@ -4,7 +4,7 @@ import {
   type Channel,
   type Credential,
   HANDSHAKE_FRAME_BYTES_MAX,
-  HANDSHAKE_TIMEOUT_MS,
+  ACCEPT_TIMEOUT_MS,
   type HandshakeResult,
   initiateHandshake,
   type InitiateOptions,
@@ -372,7 +372,7 @@ describe('a handshake is refused', () => {
     const { started, served } = await run((channel) => channel.closed, accept)
     expect(failure(served).code).toBe('TIMEOUT')
     expect(value(started)).toBeInstanceOf(QuorumliteError)
-    expect(harness.clock.nowMs() - startMs).toBeGreaterThanOrEqual(HANDSHAKE_TIMEOUT_MS)
+    expect(harness.clock.nowMs() - startMs).toBeGreaterThanOrEqual(ACCEPT_TIMEOUT_MS)
   })
 
   it('by an initiator whose peer sends nothing', async () => {

@@ -80,10 +80,15 @@ export class AbortScope implements Disposable {
     return this.#isTimedOut
   }
 
-  /** Gives the scope a time limit. To be called at most once. */
-  abortAfter(clock: Clock, timeoutMs: number): this {
+  /**
+   * Gives the scope a time limit. To be called at most once. The time passes in `steps` timers, one
+   * after the other, so the work gets at least that many turns of a busy event loop.
+   */
+  abortAfter(clock: Clock, timeoutMs: number, steps: number = 1): this {
     if (this.signal.aborted) return this
-    this.#timer = clock.setTimer(timeoutMs, () => {
+    const stepMs = timeoutMs / steps
+    this.#timer = clock.setTimer(stepMs, () => {
+      if (steps > 1) return void this.abortAfter(clock, timeoutMs - stepMs, steps - 1)
       this.#isTimedOut = true
       this.abort()
     })

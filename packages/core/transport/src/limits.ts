@@ -52,6 +52,11 @@ export const RELAYED_STREAMS_MAX: number = STREAMS_PER_CONNECTION_MAX
 
 /** Default time to connect, run the Noise handshake and open the stream. */
 export const DIAL_TIMEOUT_MS = 2000
+/**
+ * A dial or a handshake does not time out before the event loop has made this many turns. Each of
+ * their messages takes a turn, and a busy process must not take its own delay for a silent peer.
+ */
+export const SETUP_TURNS_MIN = 20
 
 /** How long a caller waits for a DNS lookup. */
 export const LOOKUP_TIMEOUT_MS = 1500
@@ -65,8 +70,12 @@ export const LOOKUP_NAMES_MAX = 1024
 /** How long a lookup waits for its turn in the thread pool. Then it asks DNS directly. */
 export const LOOKUP_LEASE_WAIT_MS = 200
 
-/** Time for an incoming connection to finish the Noise handshake and the choice of a protocol. */
-export const INBOUND_UPGRADE_TIMEOUT_MS = 2000
+/**
+ * How long the accepting side waits for the Noise handshake, the choice of a protocol and the proof
+ * of a secret. The dialling side gives up sooner, because it can try another node. But if it is the
+ * slow one, a new attempt would be no faster.
+ */
+export const ACCEPT_TIMEOUT_MS = 10_000
 
 export const CONNECTIONS_MAX = 4096
 
@@ -87,7 +96,7 @@ export interface StrangerLimits {
 }
 
 export const STRANGER_LIMITS: StrangerLimits = {
-  timeoutMs: 5000,
+  timeoutMs: ACCEPT_TIMEOUT_MS,
   perAddressMax: 128,
   totalMax: 1024,
 }
@@ -150,7 +159,7 @@ export const NEGOTIATION_ANSWERS_MAX = 16
 /** When a transport closes, connections to hanging peers are aborted after this time. */
 export const CONNECTION_CLOSE_TIMEOUT_MS = 200
 
-/** Default time for a handshake. */
+/** Default time for a handshake, on the side that starts it. */
 export const HANDSHAKE_TIMEOUT_MS = 2000
 
 /** Largest frame of an unauthenticated peer. Handshake frames have a few hundred bytes. */

@@ -102,7 +102,8 @@ export class TargetErrors {
  */
 export class UnfinishedHandshakeError extends QuorumliteError {
   constructor(cause: QuorumliteError) {
-    super('UNAVAILABLE', cause.message, { cause })
+    const message = `${cause.message} (the node or this process may be overloaded)`
+    super('UNAVAILABLE', message, { cause })
   }
 }
 

@@ -1,7 +1,7 @@
 // Exchanges the frames of a handshake one at a time, within a time limit. If this side fails, it
 // sends the error to the peer and closes the channel.
 
-import type { Clock } from '@quorumlite/runtime'
+import { AbortScope, type Clock, onAbort } from '@quorumlite/runtime'
 import {
   decodeHandshakeFrame,
   encodeHandshakeFrame,
@@ -11,7 +11,7 @@ import {
   isErrorCode,
   QuorumliteError,
 } from '@quorumlite/wire'
-import { HANDSHAKE_TIMEOUT_MS } from '../limits.ts'
+import { HANDSHAKE_TIMEOUT_MS, SETUP_TURNS_MIN } from '../limits.ts'
 import type { Channel } from '../transport-types.ts'
 
 export interface FrameExchange {
@@ -30,7 +30,8 @@ export async function exchange<T>(
   run: (frames: FrameExchange) => Promise<T>,
 ): Promise<T> {
   const timeoutMs = options.timeoutMs ?? HANDSHAKE_TIMEOUT_MS
-  const timer = options.clock.setTimer(timeoutMs, () => {
+  const limit = new AbortScope().abortAfter(options.clock, timeoutMs, SETUP_TURNS_MIN)
+  onAbort(limit.signal, () => {
     channel.abort(
       new QuorumliteError(
         'TIMEOUT',
@@ -48,7 +49,7 @@ export async function exchange<T>(
     refuse(channel, error)
     throw error
   } finally {
-    timer.cancel()
+    limit.detach()
   }
 }
 

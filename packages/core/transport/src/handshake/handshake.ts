@@ -41,7 +41,7 @@ import {
 } from '@quorumlite/wire'
 import type { Clock, Random } from '@quorumlite/runtime'
 import { SecretRing } from '../keys/secret-ring.ts'
-import { HANDSHAKE_FRAME_BYTES_MAX } from '../limits.ts'
+import { ACCEPT_TIMEOUT_MS, HANDSHAKE_FRAME_BYTES_MAX } from '../limits.ts'
 import type { Channel } from '../transport-types.ts'
 import { exchange, expectFrame, expectUnproven, type FrameExchange } from './frame-exchange.ts'
 import { hmac, isClientProof, isSameMac, type ScramKeys } from './scram.ts'
@@ -116,7 +116,7 @@ export interface HandshakeOptions {
   readonly side: HandshakeSide
   readonly clock: Clock
   readonly random: Random
-  /** The time limit of the handshake. Default: `HANDSHAKE_TIMEOUT_MS`. */
+  /** Default: `HANDSHAKE_TIMEOUT_MS` for the initiator, and `ACCEPT_TIMEOUT_MS` for its peer. */
   readonly timeoutMs?: number
   /** Returns an error to refuse the other side, which has proven the secret. */
   readonly admit?: (result: HandshakeResult) => QuorumliteError | undefined
@@ -200,7 +200,8 @@ export async function acceptHandshake(
 ): Promise<HandshakeResult> {
   assert(options.credentials.length > 0)
   channel.limitFrames(HANDSHAKE_FRAME_BYTES_MAX)
-  return exchange(channel, options, async (frames) => {
+  const { clock, timeoutMs = ACCEPT_TIMEOUT_MS } = options
+  return exchange(channel, { clock, timeoutMs }, async (frames) => {
     const { localPeer, side } = options
     const received = await frames.receive()
     const version = negotiate(expectFrame(received.frame, 'hello'))

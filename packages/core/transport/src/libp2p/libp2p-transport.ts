@@ -16,11 +16,12 @@ import { withScreening } from './socket-screening.ts'
 import { StrangerConnections } from './stranger-admission.ts'
 import { createMuxerFactory, takeStream } from './stream-muxer.ts'
 import {
+  ACCEPT_TIMEOUT_MS,
   CONNECTION_CLOSE_TIMEOUT_MS,
   CONNECTIONS_MAX,
   DIAL_TIMEOUT_MS,
-  INBOUND_UPGRADE_TIMEOUT_MS,
   type StrangerLimits,
+  SETUP_TURNS_MIN,
   STREAMS_PER_CONNECTION_MAX,
 } from '../limits.ts'
 import type { Channel, OpenOptions, Transport } from '../transport-types.ts'
@@ -123,10 +124,10 @@ function startLibp2p(
     // otherwise keep it forever.
     connectionGater: { denyInboundUpgradedConnection: (_, socket) => socket.status !== 'open' },
     connectionManager: {
-      dialTimeout: DIAL_TIMEOUT_MS,
-      addressDialTimeout: DIAL_TIMEOUT_MS,
-      inboundUpgradeTimeout: INBOUND_UPGRADE_TIMEOUT_MS,
-      inboundStreamProtocolNegotiationTimeout: INBOUND_UPGRADE_TIMEOUT_MS,
+      // `open` ends a dial sooner, unless this process is busy.
+      addressDialTimeout: ACCEPT_TIMEOUT_MS,
+      inboundUpgradeTimeout: ACCEPT_TIMEOUT_MS,
+      inboundStreamProtocolNegotiationTimeout: ACCEPT_TIMEOUT_MS,
       // libp2p's default of 5 connections per second and host would refuse the nodes of a cluster
       // on one host when they reconnect.
       inboundConnectionThreshold: CONNECTIONS_MAX,
@@ -187,7 +188,7 @@ class Libp2pTransport implements Transport {
       })
     }
     const { timeoutMs = DIAL_TIMEOUT_MS, signal } = options
-    const scope = new AbortScope(signal).abortAfter(systemClock, timeoutMs)
+    const scope = new AbortScope(signal).abortAfter(systemClock, timeoutMs, SETUP_TURNS_MIN)
     try {
       return await this.#openWithin(target, protocol, scope, timeoutMs)
     } catch (error) {
