@@ -150,9 +150,12 @@ export async function runRandomSync(
     await Promise.all([disturb().finally(() => (network.isCalm = true)), ...working])
     await Promise.all([...working, ...network.strays])
     const running = users.filter(({ isLost }) => !isLost)
-    await until(clock, 'empty queues', () =>
-      running.every(({ device }) => device.status.pending === 0),
-    )
+    // The queues grow with the rounds, so the time limit is for their progress and not for their end.
+    const pending = (): number => running.reduce((sum, it) => sum + it.device.status.pending, 0)
+    while (pending() > 0) {
+      const before = pending()
+      await until(clock, `fewer than ${before} pending mutations`, () => pending() < before)
+    }
     for (const table of TABLES) {
       const sql = `select * from ${table} order by 1`
       const rows = JSON.stringify(await db.query(sql))
