@@ -36,6 +36,11 @@ test('no mishap loses a write silently, in the first seeds', { tags: ['nightly']
   for (let seed = 1; seed <= 12; seed++) await runSeed(seed)
 })
 
+// A database moves to c2, returns, and is dropped. Then c2 is replaced, and the home is restored.
+test('a restored home fences no cluster for an old move', { tags: ['nightly'] }, () =>
+  runSeed(712310093),
+)
+
 async function runSeed(seed: number): Promise<void> {
   const random = new SeededRandom(seed)
   const large = random.chance(0.15) ? random.pick(CLUSTERS) : ''

@@ -103,6 +103,13 @@ export class HistoryWatch {
       it.identity === missing.identity &&
       it.generation + 1 === missing.generation
     if (!copies.some(isSource)) return
+    // A cluster that has passed the database on has not lost its arrival. It is the row that is
+    // outdated: a restored home has rebuilt it from the source of an earlier move.
+    const wasPassedOn = ({ placement: it }: Copy): boolean =>
+      it.state === 'released' &&
+      it.identity === missing.identity &&
+      it.generation === missing.generation
+    if (owner.copies.some(wasPassedOn)) return
     const reason = `it lacks '${missing.name}', which has just moved there`
     await this.#fence(await listWithTermTime(owner.link, deadline), reason, deadline)
   }
