@@ -184,7 +184,11 @@ export class IndexedDbVfs extends Vfs {
       transaction.onabort = () => reject(transaction.error)
       change(transaction.objectStore(STORE)).catch((error: Error) => {
         reject(error)
-        if (!transaction.error) transaction.abort()
+        try {
+          transaction.abort()
+        } catch {
+          // The browser has ended the transaction. If the storage was cleared, it may have no error yet.
+        }
       })
     })
   }
