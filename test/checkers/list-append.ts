@@ -133,7 +133,8 @@ class ListCheck {
 
   /** Values that one transaction appended to a list are there in the same order. */
   #checkOrderOfOwn(id: number, steps: readonly ListStep[]): void {
-    for (const [key, order] of this.#orders) {
+    for (const key of new Set(steps.map((step) => step.key))) {
+      const order = this.#orders.get(key) ?? []
       const places = steps.flatMap((step) =>
         step.kind === 'append' && step.key === key ? [order.indexOf(step.value)] : [],
       )
@@ -195,10 +196,16 @@ class ListCheck {
       ([, { outcome }]) => outcome !== 'aborted',
     )
     const byCall = committed.toSorted(([, a], [, b]) => a.call - b.call)
-    for (const [id, transaction] of committed) {
+    const byReturn = committed
+      .filter(([, transaction]) => transaction.return < Infinity)
+      .sort(([, a], [, b]) => a.return - b.return)
+    let firstLater = 0
+    for (const [id, transaction] of byReturn) {
+      while (firstLater < byCall.length && !precedes(transaction, byCall[firstLater]![1]))
+        firstLater++
       let soonestReturn = Infinity
-      for (const [later, other] of byCall) {
-        if (!precedes(transaction, other)) continue
+      for (let i = firstLater; i < byCall.length; i++) {
+        const [later, other] = byCall[i]!
         if (other.call > soonestReturn) break
         this.#draw('rt', id, later)
         soonestReturn = Math.min(soonestReturn, other.return)
@@ -215,6 +222,9 @@ class ListCheck {
 
   /** Reports the most severe kind of cycle only. */
   #findCycles(): void {
+    // The search for G-single takes quadratic time, so a correct history must not reach it.
+    const anyCycle = findCycle(this.#graph('ww', 'wr', 'rw', 'rt'))
+    if (!anyCycle) return
     const g0 = findCycle(this.#graph('ww', 'rt'))
     if (g0) return this.#report(this.#describe('G0', g0))
     const g1c = findCycle(this.#graph('ww', 'wr', 'rt'))
@@ -226,8 +236,7 @@ class ListCheck {
         if (back) return this.#report(this.#describe('G-single', [reader, ...back]))
       }
     }
-    const g2 = findCycle(this.#graph('ww', 'wr', 'rw', 'rt'))
-    if (g2) this.#report(this.#describe('G2', g2))
+    this.#report(this.#describe('G2', anyCycle))
   }
 
   #graph(...kinds: EdgeKind[]): Graph {
