@@ -13,7 +13,8 @@ const env = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(VITEST.*|NODE_ENV|TEST)$/.test(name)),
 )
 
-test.each([
+// These checks run copies of the packages, which `npm run coverage` does not count.
+test.skipIf(env['QUORUMLITE_COVERAGE']).each([
   ['bundlers, test runners and package managers can use the packages', 'test/consumers/run.mjs'],
   ['the adapters work with their tools from npm, as on better-sqlite3', 'test/adapters/run.mjs'],
 ])(
