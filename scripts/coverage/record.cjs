@@ -20,7 +20,9 @@ const directory = process.env['QUORUMLITE_COVERAGE']
 const isTool =
   isMainThread &&
   (/node_modules|\bnp[mx]$/.test(process.argv[1] ?? '') || process.execArgv.includes('--test'))
-if (directory && !isTool) record(path.join(directory, `${process.pid}-${threadId}.jsonl.gz`))
+// Node's permission model forbids the inspector.
+if (directory && !isTool && !process.permission)
+  record(path.join(directory, `${process.pid}-${threadId}.jsonl.gz`))
 
 function record(file) {
   const session = new Session()
