@@ -1,6 +1,6 @@
 // The command line in a fleet of two processes, each a cluster of one node.
 
-import { existsSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { NodeProcess } from '../../../packages/quorumlite/dist/cli/demo/node-process.js'
@@ -24,23 +24,25 @@ async function at(cluster: string, command: string, ...args: string[]): Promise<
   return out
 }
 
+function start(cluster: string, ...flags: string[]): Promise<NodeProcess> {
+  const own = ['--data', join(world.directory, cluster), '--listen', world.addressOf(cluster)]
+  const shared = [
+    '--bootstrap',
+    '--secret',
+    world.secretFile,
+    '--archive',
+    join(world.directory, 'archive'),
+  ]
+  return NodeProcess.start([...own, ...shared, ...flags])
+}
+
+function startSecond(): Promise<NodeProcess> {
+  return start('c2', '--fleet-home', world.addressOf('c1'), '--fleet-cluster', 'c2')
+}
+
 beforeAll(async () => {
   world = await ServedFleet.prepare()
-  const start = (cluster: string, ...flags: string[]): Promise<NodeProcess> => {
-    const own = ['--data', join(world.directory, cluster), '--listen', world.addressOf(cluster)]
-    const shared = [
-      '--bootstrap',
-      '--secret',
-      world.secretFile,
-      '--archive',
-      join(world.directory, 'archive'),
-    ]
-    return NodeProcess.start([...own, ...shared, ...flags])
-  }
-  nodes = await Promise.all([
-    start('c1', '--fleet'),
-    start('c2', '--fleet-home', world.addressOf('c1'), '--fleet-cluster', 'c2'),
-  ])
+  nodes = await Promise.all([start('c1', '--fleet'), startSecond()])
   await vi.waitFor(
     async () => expect(await at('c1', 'fleet')).toContain('2 clusters, no problems'),
     60_000,
@@ -128,10 +130,26 @@ test('fleet moves, pins, mirrors and drains, and explains what it has done', asy
   })
 })
 
+test('fleet cancel says where the database stays, and two clusters are not dissolved', async () => {
+  expect(await at('c2', 'fleet', 'cancel', 'big')).toBe('big stays in c1')
+  await expect(at('c1', 'fleet', 'dissolve')).rejects.toThrow(/drain/i)
+})
+
 test('fleet status fails, and names the cluster that does not answer', async () => {
   await nodes[1]!.kill()
   const { code, out } = await quorumlite('fleet', ...connection('c1'))
   expect([code, out]).toEqual([1, expect.stringContaining('! cluster c2 does not answer')])
+})
+
+test('fleet replace lets an empty node take the place of the lost cluster', async () => {
+  rmSync(join(world.directory, 'c2'), { recursive: true })
+  nodes[1] = await startSecond()
+  const status = async (): Promise<string> => (await quorumlite('fleet', ...connection('c1'))).out
+  await expect.poll(status, { interval: 500 }).toContain('fleet replace c2')
+  const replaced = await at('c1', 'fleet', 'replace', 'c2', '--at', world.addressOf('c2'))
+  expect(replaced).toMatch(/^c2 +serving /m)
+  expect(await at('c1', 'fleet', 'move', 'shop', 'c2')).toBe('shop is in c2')
+  expect(await at('c2', 'sql', '--db', 'shop', 'select v from t')).toContain('kept')
 })
 
 test('a cluster without a fleet, and wrong flags of start, get an explanation', async () => {
