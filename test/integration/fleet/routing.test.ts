@@ -1,3 +1,4 @@
+import type { Database, OutcomeUnknownError, WriteHandle } from '@quorumlite/client'
 import { liveQuery } from '@quorumlite/feed'
 import { Clusters, FleetClient, type Seed, toClustersOptions } from '@quorumlite/fleet'
 import { expect, test } from 'vitest'
@@ -249,3 +250,35 @@ test('a write whose time ends on a stale route says that, and not what the forme
   expect(await writeLate(clients[1]!)).toBe('NOT_EXECUTED')
   expect(await run(fleet.database('a').query('select * from t'))).toHaveLength(2)
 })
+
+const INSERT = 'insert into t values (1)'
+
+test.each<[string, (db: Database) => Promise<unknown>]>([
+  ['statement', (db) => db.execute(INSERT)],
+  ['transaction', (db) => db.transaction((tx) => tx.execute(INSERT))],
+])(
+  'another client finds the outcome of a %s by its handle, also after a move',
+  async (_, write) => {
+    const { world, fleet, run, codeOf, create } = await startFleet({ nodes: 3 })
+    await create('a', 'c2')
+    const db = (await world.connect({ timeoutMs: 5_000, outcomeGraceMs: 0 })).database('a')
+    await run(write(db))
+    // The answer is still on its way when the nodes lose their power.
+    world.network.setDelay({ minMs: 20, maxMs: 20 })
+    const cluster = world.cluster('c2')
+    const machines = cluster.running()
+    const { raft } = cluster.node(await cluster.awaitLeader()).server.replica
+    const { lastIndex } = raft
+    const writing = write(db).catch((error: unknown) => error)
+    await world.until(() => raft.commit > lastIndex, 'the commit')
+    for (const i of machines) cluster.crash(i, 'all')
+    const error = (await run(writing)) as OutcomeUnknownError
+    expect(error).toMatchObject({ code: 'OUTCOME_UNKNOWN', details: { cluster: 'c2' } })
+    for (const i of machines) await cluster.launchNode(i)
+    await run(fleet.move('a', 'c1'))
+    const handle = error.details as WriteHandle
+    expect(await run(fleet.outcomeOf(handle))).toMatchObject({ kind: 'executed' })
+    const { session, sequenceNumber } = handle
+    expect(await codeOf(fleet.outcomeOf({ session, sequenceNumber }))).toBe('INVALID_ARGUMENT')
+  },
+)

@@ -99,7 +99,15 @@ async function createClient(
   // must not wait for that write.
   const createWrites = (): Writes => {
     const sessions = new WriteSessions({ router, clock, lifetime, timeoutMs })
-    const outcomes = new OutcomeResolver({ router, sessions, positions, clock, lifetime, graceMs })
+    const outcomes = new OutcomeResolver({
+      router,
+      topology,
+      sessions,
+      positions,
+      clock,
+      lifetime,
+      graceMs,
+    })
     const requests = new ExactlyOnceRequests({ router, sessions, outcomes, positions })
     return { sessions, outcomes, requests }
   }

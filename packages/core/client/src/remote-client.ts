@@ -124,6 +124,11 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return this.#options.topology.fleet
   }
 
+  /** Adds the name of this cluster to the handles of writes, so that a fleet knows where to ask. */
+  setClusterName(name: string): void {
+    this.#options.topology.clusterName = name
+  }
+
   get timelineId(): Uint8Array {
     return this.#options.topology.timelineId
   }

@@ -189,7 +189,7 @@ export interface Client extends Database, AsyncDisposable {
    * @throws QuorumliteError TIMEOUT; SESSION_EXPIRED or NUMBER_TOO_OLD if the cluster has deleted
    * the outcome; INVALID_ARGUMENT for a malformed handle
    * @example
-   * // Both numbers are from the `details` of the OUTCOME_UNKNOWN error.
+   * // Both numbers are from the `details` of the OUTCOME_UNKNOWN error. In a fleet, add `cluster`.
    * const outcome = await client.outcomeOf({ session, sequenceNumber })
    * if (outcome.kind === 'not-executed') console.log('the write can be sent again')
    */

@@ -56,7 +56,7 @@ export function rolledBack({ code, message, cause }: QuorumliteError): WriteErro
 /**
  * It is not known whether the write was executed. `ask()` waits for the answer while the client is
  * open. `details.session` and `details.sequenceNumber` identify the write in any process, for
- * `client.outcomeOf`.
+ * `client.outcomeOf`. In a fleet, it also needs `details.cluster`.
  *
  * @example
  * try {

@@ -25,6 +25,8 @@ export class ClusterTopology {
   timeline: Timeline
   /** What the cluster has last reported of its fleet; undefined if it is in none. */
   fleet: FleetState | undefined
+  /** The name by which the client of a fleet knows this cluster, possibly before `fleet` has it. */
+  clusterName: string | undefined
   readonly #clock: Clock
   readonly #seeds: readonly string[]
   #members = new Map<number, Member>()

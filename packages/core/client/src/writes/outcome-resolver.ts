@@ -3,6 +3,7 @@ import { type ErrorCode, QuorumliteError, type RequestKey } from '@quorumlite/wi
 import type { OperationOptions } from '../api/options.ts'
 import type { WriteHandle, WriteOutcome } from '../api/result.ts'
 import { OutcomeUnknownError, WriteError } from '../api/write-error.ts'
+import type { ClusterTopology } from '../connections/cluster-topology.ts'
 import type { RecordedOutcome } from '../connections/node-connection.ts'
 import type { PositionTracker } from '../connections/position-tracker.ts'
 import type { Router } from '../connections/request-router.ts'
@@ -13,6 +14,7 @@ import type { SequenceNumber, WriteSessions } from './write-sessions.ts'
 
 export interface OutcomeResolverOptions {
   readonly router: Router
+  readonly topology: ClusterTopology
   readonly sessions: WriteSessions
   readonly positions: PositionTracker
   readonly clock: Clock
@@ -29,6 +31,7 @@ export interface OutcomeResolverOptions {
  */
 export class OutcomeResolver {
   readonly #router: Router
+  readonly #topology: ClusterTopology
   readonly #sessions: WriteSessions
   readonly #positions: PositionTracker
   readonly #clock: Clock
@@ -42,6 +45,7 @@ export class OutcomeResolver {
 
   constructor(options: OutcomeResolverOptions) {
     this.#router = options.router
+    this.#topology = options.topology
     this.#sessions = options.sessions
     this.#positions = options.positions
     this.#clock = options.clock
@@ -97,7 +101,8 @@ export class OutcomeResolver {
    */
   unknown(sequenceNumber: SequenceNumber, code: UnknownCode, cause: unknown): OutcomeUnknownError {
     const { session, number } = sequenceNumber
-    const handle = { session, sequenceNumber: number }
+    const cluster = this.#topology.clusterName
+    const handle = { session, sequenceNumber: number, ...(cluster && { cluster }) }
     sequenceNumber.keepOutcome()
     const why = cause instanceof Error ? `: ${cause.message}` : ''
     const message = `it is not known whether request ${number} of session ${session} was executed${why}`

@@ -90,6 +90,7 @@ export class Clusters implements FleetKnowledge {
    */
   adopt(name: string, client: Client, isOwned: boolean): ClusterLink {
     const link = new ClusterLink(name, client, this)
+    link.client.setClusterName(name)
     if (isOwned) this.#opened.add(client)
     else this.#own = link
     const known = fleetStateOf(client)

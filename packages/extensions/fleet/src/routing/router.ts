@@ -174,10 +174,7 @@ export class Router implements DatabaseRouter {
     // A cluster that does not answer cannot say that the database has left it.
     const isSilent = error.retryable || hasCode(error, 'NOT_EXECUTED', 'OUTCOME_UNKNOWN')
     if ((isAbsent || isSilent) && this.#routes.get(name) === route) this.#routes.delete(name)
-    if (mayBeCommitted(error)) {
-      if (error.details.session) Object.assign(error.details, { cluster: link.name })
-      throw error
-    }
+    if (mayBeCommitted(error)) throw error
     // An answer that only sends the call elsewhere is not its result, so the deadline is reported.
     if ((isAbsent && !isFinal) || hasCode(error, 'DATABASE_MOVED', 'DATABASES_APART'))
       deadline.throwIfEnded(error)
