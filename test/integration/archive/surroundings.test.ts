@@ -296,3 +296,26 @@ test('a private certificate is named as the cause, and accepted through a tunnel
   await expect(listed).rejects.toThrow(/this URL has no archive/)
   expect([...proxy.hosts]).toEqual([store.address])
 })
+
+test('the thread of a node calls a function of the application for credentials, also after it has failed', async () => {
+  const { url, tokens } = await startStore()
+  let sessionToken: string | undefined = 'first'
+  const provide = () => {
+    if (!sessionToken) throw new Error('the vault is sealed')
+    // A function cannot be sent to another thread.
+    return { ...credentials, sessionToken, refresh: () => undefined }
+  }
+  const archive = { url, every: '50ms', credentials: provide }
+  await using node = await open({ dataDir: join(home, 'node'), bootstrap: true, archive })
+  const archivedIndex = async () => (await node.cluster.status()).archive?.to?.index
+  const first = await node.db.execute('create table t (a)')
+  await expect.poll(archivedIndex).toBeGreaterThanOrEqual(first.position.index)
+  sessionToken = undefined
+  const second = await node.db.execute('insert into t values (1)')
+  await expect
+    .poll(async () => (await node.cluster.status()).problems.join())
+    .toContain('the vault is sealed')
+  sessionToken = 'second'
+  await expect.poll(archivedIndex).toBeGreaterThanOrEqual(second.position.index)
+  expect([...tokens]).toEqual(['first', 'second'])
+})

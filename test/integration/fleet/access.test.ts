@@ -1,4 +1,5 @@
 import { type RemoteClient, Deadline } from '@quorumlite/client/internal'
+import { clusterOf } from '@quorumlite/cluster'
 import type { Fleet } from '@quorumlite/fleet'
 import { type AccessRole, DIRECTORY_DATABASE } from '@quorumlite/wire'
 import { openReadReplica } from 'quorumlite'
@@ -134,4 +135,22 @@ test('a cluster that joins later gets the tokens', async () => {
   const { user } = await login('tenant', 'write', 'shop')
   await run(fleet.move('shop', await world.addCluster()))
   await run(user.database('shop').execute('insert into t values (1)'))
+})
+
+test('the list of tokens shows a use in a cluster other than the home', async () => {
+  const { world, fleet, run } = await setUp()
+  await run(fleet.access.grant('tenant', 'admin', 'shop'))
+  const { token } = await run(fleet.access.createToken('tenant'))
+  await world.cluster('c2').connect({ secret: undefined, token, database: 'shop' })
+  expect(await run(fleet.access.tokens())).toMatchObject([{ lastUse: { at: expect.any(Date) } }])
+})
+
+test('the client of one cluster manages its join tokens, but no other rights', async () => {
+  const { fleet, run, codeOf } = await setUp()
+  const { access } = clusterOf(await run(fleet.cluster('c2')))
+  const { id } = await run(access.createJoinToken())
+  expect(await codeOf(access.revokeToken(id))).toBe('ok')
+  expect(await codeOf(access.grant('tenant', 'admin', 'shop'))).toBe('FLEET_REQUIRED')
+  const ofFleet = await run(fleet.access.createJoinToken())
+  expect(await codeOf(fleet.access.revokeToken(ofFleet.id))).toBe('ok')
 })

@@ -227,3 +227,11 @@ test('the last cluster of a fleet becomes a plain one, and keeps the cursors of 
   expect((await run(client.databases())).map(({ name }) => name)).toEqual(['main', 'a', 'b'])
   await run(client.close())
 })
+
+test('a failed import leaves no new database behind, and keeps one that existed', async () => {
+  const { fleet, run, codeOf } = await startFleet()
+  await run(fleet.createDatabase('old'))
+  for (const name of ['old', 'new'])
+    expect(await codeOf(fleet.importDatabase(name, new Uint8Array(4096)))).not.toBe('ok')
+  expect((await run(fleet.databases())).map(({ name }) => name)).toEqual(['main', 'old'])
+})

@@ -200,7 +200,8 @@ test('a mutation that calls its own device fails, while other callers wait for t
     }),
   })
   const read = (): Promise<unknown> => device.query('select n from counter')
-  for (nested of [read, () => device.mutate.add(), () => device.clear()])
+  const ofQueue = [() => device.pending(), () => device.discard('a'), () => device.dismiss('a')]
+  for (nested of [read, () => device.mutate.add(), () => device.clear(), ...ofQueue])
     await expect(device.mutate.add()).rejects.toMatchObject({ code: 'STATEMENT_REFUSED' })
 
   let end: (() => void) | undefined
