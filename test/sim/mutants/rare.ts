@@ -19,7 +19,6 @@ export const RARE: ReadonlySet<string> = new Set([
   'row checksums are not verified',
   'a duplicate of a request in flight is executed again',
   'a session read does not wait for its position',
-  'ids of dropped databases are reused',
   'only one of several coalesced writes is recorded',
   '3: a snapshot reads the changes of the open loan',
   '6: the end of a transaction without writes is not verified',

@@ -119,6 +119,7 @@ export class NodeObserver implements ClusterObserver {
     this.#observeReady(machine, raft)
     this.#observeRequests(replica)
     this.#observeDrafts(machine, replica)
+    this.#observeDatabaseIds(machine, replica)
   }
 
   /** The applied index of this machine has changed. */
@@ -235,6 +236,23 @@ export class NodeObserver implements ClusterObserver {
       for (const { id, target } of state.databases.encodeDrafts().drafts) {
         if (isLaterTerm || !state.databases.get(target))
           this.#violations.push(`machine ${machine} keeps draft ${id} after entry ${entry.index}`)
+      }
+      return result
+    }
+  }
+
+  /** The id of a dropped database never returns, because reads and checkpoints may still refer to it. */
+  #observeDatabaseIds(machine: number, { state }: Replica): void {
+    const apply = state.apply.bind(state)
+    const droppedAt = new Map<number, number>()
+    state.apply = (entry, ...rest) => {
+      const result = apply(entry, ...rest)
+      if (result.kind === 'dropped') droppedAt.set(result.database.id, entry.index)
+      for (const [id, index] of droppedAt) {
+        if (entry.index > index && state.databases.get(id))
+          this.#violations.push(
+            `machine ${machine} has database ${id} again after entry ${entry.index}`,
+          )
       }
       return result
     }
