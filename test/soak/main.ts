@@ -2,7 +2,7 @@
 
 import { randomInt } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
-import { cpSync, mkdirSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -22,7 +22,7 @@ import { Workload } from './workload.ts'
 
 const HELP = `Usage: npm run soak -- [OPTION...]
 
-Runs a service on three processes of this machine, with all features at once, and checks every result.
+Runs a service on three processes of this machine, with many features at once, and checks every result.
 It needs two cores to itself, 2 GB of memory, and 2 GB in the temporary directory. Ctrl-C ends it early.
 
   --minutes N        how long it runs (default: 120)
@@ -32,34 +32,36 @@ It needs two cores to itself, 2 GB of memory, and 2 GB in the temporary director
   --rate N           write transactions per second; the other loads follow (default: 40, or
                      130 with --steady)
   --seed N           repeats the choice of faults and requests, but not their timing
-  --out DIR          where the report and the logs go (default: build/soak-SEED)
+  --out DIR          where the report and the logs go (default: build/soak-SEED). If it has
+                     those of an earlier run, they go to DIR/run-2, and so on
   --plant BUG        tests the soak itself with 'leak' or 'lost-write'
 
-The exit code is 0 if the run passes, 1 if it fails, and 2 for a wrong option.`
+The exit code is 0 if the run passes, 1 if it fails, 2 for a wrong option, and 130 if Ctrl-C has
+ended it before anything failed.`
 
 /** Before this, the histories that the service keeps have not filled by the second quarter. */
 const LEVEL_MINUTES_MIN = 40
 const SAMPLES_MAX = 240
+/** One Ctrl-C can arrive twice within this time: from the terminal, and forwarded by npm. */
+const SAME_SIGNAL_MS = 500
 
 const options = readOptions()
-const { minutes, steady, seed } = options
-const directory = resolve(
-  process.env['INIT_CWD'] ?? '.',
-  options.out ?? join('build', `soak-${seed}`),
-)
-mkdirSync(directory, { recursive: true })
+const { minutes, steady, seed, directory } = options
 const journal = new Journal(directory)
 const samples: Sample[] = []
 const progress = createProgressLine(process.stdout)
 const over = new AbortController()
 setMaxListeners(0)
-const setting = `\`npm run soak -- --minutes ${minutes} --rate ${options.rate} ${steady ? '--steady' : `--fault-every ${options.faultEvery}`} --seed ${seed}\`, with Node ${process.versions.node} on ${availableParallelism()} cores`
+const setting = `\`npm run soak -- --minutes ${minutes} --rate ${options.rate} ${steady ? '--steady' : `--fault-every ${options.faultEvery}`} --seed ${seed}${options.plant ? ` --plant ${options.plant}` : ''}\`, with Node ${process.versions.node} on ${availableParallelism()} cores`
 
 removeLeftoversAtExit()
 // The first Ctrl-C ends the load, and still checks and reports.
 const [exitAtOnce] = process.listeners('SIGINT')
-process.removeAllListeners('SIGINT').once('SIGINT', () => {
-  process.once('SIGINT', exitAtOnce!)
+let isInterrupted = false
+process.removeAllListeners('SIGINT').on('SIGINT', () => {
+  if (isInterrupted) return
+  isInterrupted = true
+  setTimeout(() => process.once('SIGINT', exitAtOnce!), SAME_SIGNAL_MS)
   console.log('\nChecking what has run so far. Press Ctrl-C again to quit.')
   over.abort()
 })
@@ -71,20 +73,27 @@ await run().catch((error: unknown) =>
   journal.violate(error instanceof Error ? error.stack! : JSON.stringify(error)),
 )
 over.abort()
-const hasPassed = journal.violations.length === 0
+const hasFailed = journal.violations.length > 0
+const verdict = hasFailed
+  ? 'FAILED'
+  : isInterrupted
+    ? 'Interrupted, with no violation so far'
+    : 'Passed'
 await Promise.allSettled(deployment.instances.map(async (it) => it.end('SIGKILL')))
-if (!hasPassed)
+if (hasFailed)
   cpSync(cluster.directory, join(directory, 'data'), {
     recursive: true,
     filter: (it) => !it.endsWith('.sock'),
   })
-writeReport(journal, samples, hasPassed ? 'passed' : 'FAILED', setting)
+const growth = judgesGrowth()
+  ? ''
+  : ` Growth was not judged: that needs --steady and ${LEVEL_MINUTES_MIN} minutes.`
+const summary = `${describeProgress()}.${growth}`
+writeReport(journal, samples, verdict, `${setting}\n\n${summary}`)
 progress.clear()
 for (const text of journal.violations.slice(0, 5)) console.log(text)
-console.log(
-  `${hasPassed ? 'Passed' : 'FAILED'}: ${describeProgress()}. See ${join(directory, 'report.md')}`,
-)
-process.exit(hasPassed ? 0 : 1)
+console.log(`${verdict}: ${summary} See ${join(directory, 'report.md')}`)
+process.exit(hasFailed ? 1 : isInterrupted ? 130 : 0)
 
 async function run(): Promise<void> {
   await deployment.found()
@@ -92,7 +101,6 @@ async function run(): Promise<void> {
   const workload = new Workload(deployment, client, journal, seed)
   await workload.createTables()
   for (const instance of deployment.instances) await instance.begin()
-  setTimeout(() => over.abort(), minutes * 60_000)
   const loadOver = new AbortController()
   const faults = injectFaults().then(() => loadOver.abort())
   await Promise.all([workload.run(options.rate, loadOver.signal), faults, watch()])
@@ -106,12 +114,18 @@ async function run(): Promise<void> {
     if (!sound) journal.violate(`the directory of ${name} is damaged: ${JSON.stringify(findings)}`)
   }
   await (await openArchive(deployment.archiveUrl)).verify()
-  if (!steady || (samples.at(-1)?.minute ?? 0) < LEVEL_MINUTES_MIN - 1) return
+  if (!isInterrupted && !journal.counts['transactions checked'])
+    journal.violate('no transaction was checked: raise --minutes or --rate')
+  if (!judgesGrowth()) return
   for (const { figure, line, early, late, hasGrown } of compareLevels(samples))
     if (hasGrown)
       journal.violate(
         `${FIGURES[figure]}: ${line} has grown from ${early.toFixed(1)} to ${late.toFixed(1)}`,
       )
+}
+
+function judgesGrowth(): boolean {
+  return steady && (samples.at(-1)?.minute ?? 0) >= LEVEL_MINUTES_MIN - 1
 }
 
 async function injectFaults(): Promise<void> {
@@ -122,14 +136,16 @@ async function injectFaults(): Promise<void> {
 
 async function watch(): Promise<void> {
   const sampleMs = Math.max(10_000, (minutes * 60_000) / SAMPLES_MAX)
+  // A single timer would overflow in a run of more than 24 days.
+  const endMs = performance.now() + minutes * 60_000
   const timer = setInterval(() => {
-    if (journal.violations.length > 0) over.abort()
+    if (journal.violations.length > 0 || performance.now() >= endMs) over.abort()
     else if (process.stdout.isTTY) progress.show(describeProgress())
   }, 1000)
   while (await goesOnAfter(sampleMs)) {
     samples.push(await takeSample(deployment, journal))
     progress.show(describeProgress())
-    writeReport(journal, samples, 'running', setting)
+    writeReport(journal, samples, 'Running', setting)
   }
   clearInterval(timer)
 }
@@ -142,6 +158,15 @@ function describeProgress(): string {
   const { writes = 0, restores = 0 } = journal.counts
   const minute = ((performance.now() - journal.startMs) / 60_000).toFixed(1)
   return `${minute} of ${minutes} minutes, ${writes.toLocaleString('en')} writes, ${journal.faults.length} faults, ${restores} restores`
+}
+
+/** A seed is repeated after it has failed, so the evidence of an earlier run is never overwritten. */
+function createDirectory(out: string): string {
+  const first = resolve(process.env['INIT_CWD'] ?? '.', out)
+  let path = first
+  for (let i = 2; existsSync(join(path, 'soak.log')); i++) path = join(first, `run-${i}`)
+  mkdirSync(path, { recursive: true })
+  return path
 }
 
 function readOptions() {
@@ -174,15 +199,18 @@ function readOptions() {
     }
     if (!['leak', 'lost-write', undefined].includes(values.plant))
       throw new Error("--plant needs 'leak' or 'lost-write'")
-    return {
+    const given = {
       minutes: positive('minutes', 120),
       faultEvery: positive('fault-every', 40),
       // The steady load nearly fills two cores, and would leave no room for processes that start.
       rate: positive('rate', values.steady ? 130 : 40),
       seed: positive('seed', randomInt(1, 2 ** 30)),
       steady: values.steady === true,
-      out: values.out,
       plant: values.plant as ServiceSettings['plant'],
+    }
+    return {
+      ...given,
+      directory: createDirectory(values.out ?? join('build', `soak-${given.seed}`)),
     }
   } catch (error) {
     console.error(`${(error as Error).message}\n\n${HELP}`)

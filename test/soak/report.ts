@@ -14,7 +14,9 @@ export function writeReport(
   const { directory, faults, counts, violations } = journal
   const all = { ...counts }
   for (const { name } of faults) all[`fault: ${name}`] = (all[`fault: ${name}`] ?? 0) + 1
-  const levels = compareLevels(samples).map(({ figure, line, early, late }) => {
+  // A short run has quarters without a sample.
+  const measured = compareLevels(samples).filter(({ early, late }) => !Number.isNaN(early + late))
+  const levels = measured.map(({ figure, line, early, late }) => {
     const change = `${(100 * (late / early - 1)).toFixed(1)} %`
     return `| ${FIGURES[figure]} | ${line} | ${early.toFixed(2)} | ${late.toFixed(2)} | ${change} |`
   })
