@@ -135,6 +135,19 @@ test('a write in flight has an unknown outcome, and does not run again', async (
   expect(await steps.values()).toEqual([1, 2, 3])
 })
 
+test('the first write after a recovery succeeds although it has to be sent again', async () => {
+  const { cluster, inline, client, leader, survivor, third, values, recover } = await setUp()
+  for (const server of [survivor, third]) cluster.wipe(server)
+  await recover(leader)
+  expect(await values()).toEqual([1])
+  // The client has not noticed this yet, and sends the write on its open connection.
+  cluster.kill(leader, 'all')
+  const write = client.execute('insert into t values (2)').catch((error: unknown) => error)
+  await cluster.startAll()
+  expect(await inline.run(write)).toMatchObject({ changes: 1 })
+  expect(await values()).toEqual([1, 2])
+})
+
 test('an old majority that returns gets no driver back, and stops when it meets the new timeline', async () => {
   const { cluster, inline, client, leader, survivor, third, ...steps } = await setUp()
   const old = [leader, third]

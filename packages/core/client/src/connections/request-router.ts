@@ -54,6 +54,11 @@ export class Router {
     return leader && !deadline.reason ? this.#pool.get(leader.nodeId) : undefined
   }
 
+  /** The timeline of all open connections. */
+  get timeline(): ClusterTopology['timeline'] {
+    return this.#topology.timeline
+  }
+
   /**
    * The leader's connection. Waits until a leader is elected.
    *

@@ -197,6 +197,13 @@ export class ExactlyOnceRequests {
         number.release()
         throw timelineError
       }
+      // A recovery ends all sessions. If the answer that says so were lost, the outcome of this write
+      // would stay unknown, so it takes a new session before it is sent.
+      if (!mayExecute && number.timeline !== this.#router.timeline) {
+        this.#sessions.removeExpired(number.session)
+        number.release()
+        return undefined
+      }
       let isSent = false
       let error: QuorumliteError
       try {

@@ -5,6 +5,7 @@ import {
   type RequestKey,
   limitExceeded,
   Tally,
+  type Timeline,
 } from '@quorumlite/wire'
 import assert from 'node:assert'
 import type { Router } from '../connections/request-router.ts'
@@ -14,6 +15,7 @@ import { Deadline, withCause } from '../timing/deadline.ts'
 /** A session that is open in the cluster. */
 class Session {
   readonly id: number
+  readonly timeline: Timeline
   readonly ttlMs: number
   /** When the last request was sent that has certainly renewed the session. */
   renewedAtMs: number
@@ -30,8 +32,9 @@ class Session {
    */
   readonly #incomplete = new Set<number>()
 
-  constructor(id: number, ttlMs: number, renewedAtMs: number) {
+  constructor(id: number, timeline: Timeline, ttlMs: number, renewedAtMs: number) {
     this.id = id
+    this.timeline = timeline
     this.ttlMs = ttlMs
     this.renewedAtMs = renewedAtMs
   }
@@ -81,6 +84,11 @@ export class SequenceNumber {
 
   get session(): number {
     return this.#session.id
+  }
+
+  /** The timeline in which its session was opened. */
+  get timeline(): Timeline {
+    return this.#session.timeline
   }
 
   /**
@@ -309,7 +317,7 @@ export class WriteSessions {
           throw error
         }),
       )
-      const session = new Session(opened.session, opened.ttlMs, sentAtMs)
+      const session = new Session(opened.session, this.#router.timeline, opened.ttlMs, sentAtMs)
       this.#sessions.add(session)
       this.#scheduleRenewal(session)
     } catch (error) {
