@@ -1,9 +1,26 @@
 import { clusterOf } from '@quorumlite/cluster'
 import { CLUSTER_VERSION, CLUSTER_VERSION_MIN } from '@quorumlite/wire'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { wait } from '../integration/limits/scene-steps.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { ListedCluster } from '../support/listed-cluster.ts'
+
+// A release may know only one cluster version, so these tests add another with the same rules.
+vi.mock(import('../../packages/core/wire/src/version.ts'), async (importOriginal) => {
+  const real = await importOriginal()
+  const next = real.CLUSTER_VERSION + 1
+  const last = real.formatsOf(real.CLUSTER_VERSION)
+  const formats = { ...last, stateFormat: last.stateFormat + 1 }
+  return {
+    ...real,
+    CLUSTER_VERSION: next,
+    formatsOf: (version: number) => (version === next ? formats : real.formatsOf(version)),
+    clusterVersionOfState: (format: number) =>
+      format === formats.stateFormat ? next : real.clusterVersionOfState(format),
+    refuseOutdatedNode: (version: number, protocol: number) =>
+      real.refuseOutdatedNode(Math.min(version, real.CLUSTER_VERSION), protocol),
+  }
+})
 
 const HELD = { limits: { clusterVersionMax: CLUSTER_VERSION_MIN } }
 const FREE = { limits: {} }

@@ -1,6 +1,6 @@
 // Opens the data directories that make-directory.mjs has recorded with each release.
 //
-// That of cluster version 3 is too old for this release.
+// That of cluster version 4 is too old for this release.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -25,7 +25,7 @@ interface RecordedDirectory {
   readonly files: Record<string, string[]>
 }
 
-const TOO_OLD = { code: 'FORMAT_VERSION' }
+const TOO_OLD = { code: 'FORMAT_VERSION', hint: expect.stringContaining('Run release 0.5') }
 
 const VERSIONS = Array.from(
   { length: CLUSTER_VERSION - CLUSTER_VERSION_MIN + 1 },
@@ -72,14 +72,14 @@ test.each(VERSIONS)(
 test('a directory that is too old is refused, and keeps its content', async () => {
   await using scratch = await Scratch.create('upgrades')
   const dataDir = scratch.path
-  unpack('cluster-version-3', dataDir)
+  unpack('cluster-version-4', dataDir)
   const before = await readContent(dataDir)
   // The higher generation of the key would be the first thing that a start writes.
   await expect(open({ dataDir, threads: 'inline', keyGeneration: 2 })).rejects.toMatchObject(
     TOO_OLD,
   )
   await expect(recover([dataDir], { confirm: () => true })).rejects.toMatchObject(TOO_OLD)
-  expect((await verifyDirectory(dataDir)).findings).toMatchObject([TOO_OLD])
+  expect((await verifyDirectory(dataDir)).findings).toMatchObject([{ code: TOO_OLD.code }])
   expect(await readContent(dataDir)).toEqual(before)
 })
 
@@ -89,7 +89,7 @@ test('a founder of a cluster below the lowest version does not write its first c
   {
     await using storage = await openStorage({ location: join(dataDir, 'storage') })
     const identity = { nodeId: 1, clusterId: '00', peerId: 'peer', members: [] }
-    await storage.writeIdentity({ ...identity, founders: [], foundingVersion: 3 })
+    await storage.writeIdentity({ ...identity, founders: [], foundingVersion: 4 })
   }
   const before = await readContent(dataDir)
   await expect(open({ dataDir, threads: 'inline' })).rejects.toMatchObject(TOO_OLD)

@@ -1,6 +1,5 @@
 // Rolling upgrades from the previous release under load, of a fleet, and of a service with devices.
 
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'
 import { defineMutations } from '@quorumlite/sync'
@@ -19,10 +18,6 @@ import { buildPreviousRelease, fileOf } from './previous-release.ts'
 const release = buildPreviousRelease()
 const PREVIOUS = release ?? ROOT
 const OLD = { main: fileOf(PREVIOUS, 'quorumlite', 'dist/cli/main.js') }
-/** Release 0.5 has changed the protocol and the storage of devices, which 0.4 has to refuse. */
-const IS_FROM_0_4 = readFileSync(fileOf(PREVIOUS, 'quorumlite', 'package.json'), 'utf8').includes(
-  '"version": "0.4.',
-)
 const LONG = { timeout: 600_000 }
 const importOld = <T>(name: string, file: string): Promise<T> =>
   import(fileOf(PREVIOUS, name, file)) as Promise<T>
@@ -146,11 +141,7 @@ test.runIf(release)(
     ;[handler, losesAnswers] = [oldHandler, false]
     await using after = await openDevice(devices)
     await after.mutate.add(++count)
-    await expect
-      .poll(() => after.status)
-      .toMatchObject(
-        IS_FROM_0_4 ? { pending: 3, error: { code: 'UPGRADE_REQUIRED' } } : { pending: 0 },
-      )
+    await expect.poll(() => after.status).toMatchObject({ pending: 0 })
     handler = newHandler
     await expect.poll(() => after.status.pending).toBe(0)
     const all = Array.from({ length: count }, (_, i) => i + 1)
@@ -158,8 +149,6 @@ test.runIf(release)(
     expect((await after.query('select n from note')).map(({ n }) => n)).toEqual(all)
     expect(await after.rejections()).toEqual([])
     await after.close()
-    // A tab of release 0.4 would send the new mutations once more.
-    if (IS_FROM_0_4) await expect(openDevice(oldDevices)).rejects.toThrow('columns')
     await expectRaisedVersion(client)
     await load.stopAndCheck()
   },

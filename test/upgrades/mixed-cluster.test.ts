@@ -5,11 +5,10 @@ import { copyFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { type Client, connect } from '@quorumlite/client'
-import { Deadline, type RemoteClient } from '@quorumlite/client/internal'
 import { clusterOf } from '@quorumlite/cluster'
-import { createSeededRandom, systemClock } from '@quorumlite/runtime'
+import { createSeededRandom } from '@quorumlite/runtime'
 import { addSecret } from '@quorumlite/transport'
-import { CLUSTER_VERSION, formatsOf, type NodeStatus, type QuorumliteError } from '@quorumlite/wire'
+import { CLUSTER_VERSION, CLUSTER_VERSION_MIN, formatsOf, type NodeStatus } from '@quorumlite/wire'
 import { recover } from 'quorumlite/admin'
 import { afterEach, expect, test } from 'vitest'
 import { describeStatus } from '../../packages/quorumlite/src/cli/commands/cluster/status.ts'
@@ -35,28 +34,17 @@ const NEW = { args: ARGS }
 const OLD = { args: ARGS, main: fileOf(PREVIOUS, 'quorumlite', 'dist/cli/main.js') }
 type Build = typeof NEW
 
-const { CLUSTER_VERSION: PREVIOUS_VERSION } = (await import(
-  fileOf(PREVIOUS, '@quorumlite/wire', 'src/version.ts')
-)) as { CLUSTER_VERSION: number }
+const { CLUSTER_VERSION: PREVIOUS_VERSION, CLUSTER_VERSION_MIN: PREVIOUS_VERSION_MIN } =
+  (await import(fileOf(PREVIOUS, '@quorumlite/wire', 'src/version.ts'))) as {
+    CLUSTER_VERSION: number
+    CLUSTER_VERSION_MIN: number
+  }
 const HAS_NEW_VERSION = CLUSTER_VERSION > PREVIOUS_VERSION
-/** The previous release, one cluster version behind: held there if both have the same. */
-const BEHIND = HAS_NEW_VERSION
-  ? OLD
-  : { ...OLD, args: [...ARGS, '--limit', `clusterVersionMax=${CLUSTER_VERSION - 1}`] }
+/** The previous release, held at the lowest cluster version that it knows. */
+const HELD = { ...OLD, args: [...ARGS, '--limit', `clusterVersionMax=${PREVIOUS_VERSION_MIN}`] }
 
-/** For each cluster version, a call that needs it. */
-const FEATURES: Record<number, () => Promise<unknown>> = {
-  // A cluster outside a fleet refuses this request for another reason, once it knows the request.
-  5: async () => {
-    const change = { kind: 'recordDrop', value: { identity: 'any', generation: 0 } } as const
-    using deadline = new Deadline({ clock: systemClock, timeoutMs: 60_000 })
-    await (client as RemoteClient)
-      .submit({ kind: 'changeFleet', value: change }, deadline)
-      .catch((error: QuorumliteError) => {
-        if (error.code !== 'PLACEMENT_CHANGED') throw error
-      })
-  },
-}
+/** For each cluster version that the previous release lacks, a call that needs it. */
+const FEATURES: Record<number, () => Promise<unknown>> = {}
 
 let cluster: ProcessCluster
 let client: Client
@@ -107,8 +95,9 @@ test.runIf(release)(
   'a rolling upgrade with a rollback fails no call of an old driver, and raises the cluster version',
   async () => {
     const useFeature = FEATURES[CLUSTER_VERSION]
-    if (!useFeature) throw new Error(`FEATURES lacks cluster version ${CLUSTER_VERSION}`)
-    await found(BEHIND, BEHIND, BEHIND)
+    if (HAS_NEW_VERSION && !useFeature)
+      throw new Error(`FEATURES lacks cluster version ${CLUSTER_VERSION}`)
+    await found(OLD, OLD, OLD)
     await using oldClient = await connectOldDriver()
     expect(previous.connect).not.toBe(connect)
     const load = await InsertLoad.start(oldClient, 2)
@@ -119,22 +108,22 @@ test.runIf(release)(
       await acknowledgeMore(cluster, load, 50)
     }
     await replace(0, NEW)
-    await replace(0, BEHIND)
+    await replace(0, OLD)
     await replace(0, NEW)
     await replace(1, NEW)
     for (const leader of [2, 1]) {
       await lead(leader)
-      await expect(useFeature()).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
+      if (useFeature) await expect(useFeature()).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
     }
     const status = await clusterOf(client).status({ timeoutMs: 60_000 })
     expect(status.nodes[1]!.status!.members).toEqual(status.nodes[2]!.status!.members)
-    const reason = HAS_NEW_VERSION ? 'it runs an older release' : 'its limit clusterVersionMax'
-    expect(describeStatus(status)).toContain(
-      `node ${idOf(2)} holds the cluster version at ${CLUSTER_VERSION - 1}: ${reason}`,
-    )
+    if (HAS_NEW_VERSION)
+      expect(describeStatus(status)).toContain(
+        `node ${idOf(2)} holds the cluster version at ${CLUSTER_VERSION - 1}: it runs an older release`,
+      )
     await replace(2, NEW)
     await untilAll(({ clusterVersion }) => clusterVersion.current === CLUSTER_VERSION)
-    await useFeature()
+    await useFeature?.()
     await expectExactlyOnce(cluster, load, client)
     await oldClient.transaction((tx) => tx.execute('delete from inserted'))
     expect(await oldClient.query('select * from inserted')).toEqual([])
@@ -186,6 +175,59 @@ test.runIf(release)(
     expect([...(await client.query('select a from t'))]).toEqual([{ a: 1 }, { a: 2 }, { a: 3 }])
   },
 )
+
+test.runIf(release && PREVIOUS_VERSION_MIN < CLUSTER_VERSION_MIN)(
+  'a cluster of a version that is too old is refused, until the steps of the hint are taken',
+  async () => {
+    const hint = 'stop each node gracefully'
+    await found(HELD, HELD, HELD)
+    await client.execute('create table t as select 1 as a')
+    await lead(0)
+    const { members } = await client.status(idOf(0))
+    await cluster.wipe(2)
+    await expect(start(2, NEW)).rejects.toThrow(hint)
+    expect((await client.status(idOf(0))).members).toHaveLength(members.length)
+
+    await start(2, OLD)
+    await untilAll(({ confState }) => confState.voters.includes(idOf(2)))
+    for (const i of [0, 1]) {
+      await cluster.nodes[i]!.stop()
+      await start(i, OLD)
+    }
+    await untilAll(({ clusterVersion }) => clusterVersion.current === PREVIOUS_VERSION)
+    // The version has risen in the log of this node, but not in its checkpoint.
+    await cluster.nodes[0]!.kill()
+    await expect(start(0, NEW)).rejects.toThrow(hint)
+
+    await start(0, OLD)
+    await untilAll(({ clusterVersion }) => clusterVersion.current === PREVIOUS_VERSION)
+    for (const i of [0, 1, 2]) {
+      await cluster.nodes[i]!.stop()
+      await start(i, NEW)
+    }
+    expect(await client.query('select a from t')).toEqual([{ a: 1 }])
+  },
+)
+
+test.runIf(release)('each release backs up a node of the other', async () => {
+  await found(OLD)
+  const backUp = (main: string, name: string): Promise<unknown> => {
+    const from = ['--connect', cluster.addresses.join(), '--secret', cluster.secretFile]
+    return promisify(execFile)(process.execPath, [
+      main,
+      'backup',
+      ...from,
+      join(cluster.directory, name),
+    ])
+  }
+  await client.execute('create table t (a)')
+  await expect(
+    backUp(fileOf(ROOT, 'quorumlite', 'dist/cli/main.js'), 'of-old'),
+  ).resolves.toBeDefined()
+  await cluster.nodes[0]!.stop()
+  await start(0, NEW)
+  await expect(backUp(OLD.main, 'of-new')).resolves.toBeDefined()
+})
 
 function connectOldDriver(): Promise<Client> {
   return previous.connect({

@@ -5,8 +5,8 @@ import { join, resolve } from 'node:path'
 import { afterAll } from 'vitest'
 import { ROOT } from '../architecture/sources.ts'
 
-/** Release 0.4.0. Each later release is a commit that changes the version. */
-const BASE_RELEASE = '1833ffc93d6f9b600c4c0384fd67609dd79b7e9b'
+/** Release 0.5.0. Each later release is a commit that changes the version. */
+const BASE_RELEASE = '0c00d0c816d5cdfe7afcaabb6b491aa6b2755d5e'
 
 const run = (cwd: string, command: string, ...args: string[]): string =>
   execFileSync(command, args, { cwd, encoding: 'utf8', stdio: 'pipe' }).trim()

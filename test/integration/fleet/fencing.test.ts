@@ -220,37 +220,3 @@ test.each(['c1', 'c2'])(
     await run(direct.close())
   },
 )
-
-test('clusters of version 4 work as a fleet, and can be fenced after their version has risen', async () => {
-  const { world, fleet, run, create, insert, meet, problems } = await setUp('c2', {
-    node: { limits: { clusterVersionMax: 4 } },
-  })
-  const state = (name: string) => world.cluster(name).node(0).server.replica.state
-  await create('b', 'c2')
-  await run(fleet.dropDatabase('b'))
-  await create('b', 'c1')
-  await meet()
-  // Release 0.4 would drop these fields, and so have another state.
-  for (const name of ['c1', 'c2']) {
-    const { config, observations, drops } = state(name).fleet!
-    expect([config.foundedAtMs, observations, drops]).toEqual([undefined, undefined, []])
-  }
-  const beforeUpgrade = await prepareOlderDisks(world.cluster('c2'))
-  for (const name of ['c1', 'c2']) {
-    await world.cluster(name).stopNode(0)
-    await world.cluster(name).startNode(0, { limits: {} })
-    await world.until(() => state(name).clusterVersion === 5, 'cluster version 5')
-    await meet()
-    await run(insert(2))
-    expect(await problems()).toEqual([])
-  }
-  const rewind = await prepareOlderDisks(world.cluster('c2'))
-  await run(insert(3))
-  await meet()
-  await rewind()
-  await meet()
-  expect(await problems()).toEqual([expect.stringContaining('c2 is fenced')])
-  await beforeUpgrade()
-  await meet()
-  expect(await problems()).toEqual([expect.stringContaining('from before its upgrade')])
-})

@@ -174,7 +174,7 @@ test('a stream whose socket is closed no longer counts against its user', async 
 test('streams that wait behind another one end with their socket', async () => {
   await createCounter('pipelined')
   const { port, pathname } = new URL(url)
-  const path = `${pathname}pull?protocol=1&name=pipelined&device=a`
+  const path = `${pathname}pull?protocol=2&name=pipelined&device=a`
   const accepted = once(server, 'connection')
   const socket = connect(Number(port), '127.0.0.1')
   socket.write(`GET ${path} HTTP/1.1\r\nhost: service\r\n\r\n`.repeat(5))
@@ -234,7 +234,7 @@ test('a body without an end is refused after the limit', async () => {
     duplex: 'half',
   } as const
   const stop = new AbortController()
-  const response = await fetch(`${url}push?protocol=1&name=flooded&device=a`, {
+  const response = await fetch(`${url}push?protocol=2&name=flooded&device=a`, {
     ...init,
     signal: stop.signal,
   })

@@ -95,8 +95,8 @@ describe('a push', () => {
         service.send('ann', 'push', valid, asForm),
         service.send('ann', 'push', valid, { method: 'PUT' }),
         service.send('ann', 'other', valid),
-        service.send('ann', 'push?protocol=1&name=test', valid),
-        service.send('ann', 'push?protocol=1&name=test&device=a%20b', valid),
+        service.send('ann', 'push?protocol=2&name=test', valid),
+        service.send('ann', 'push?protocol=2&name=test&device=a%20b', valid),
       ]
       for (const it of requests) expect(await outcomeOf(it)).toBe('400 MALFORMED')
       const later = service.send('ann', 'push?protocol=3&name=test&device=a', valid)
@@ -249,11 +249,11 @@ describe('a user', () => {
       expect((await service.send('ann', 'pull')).status).toBe(200)
     }))
 
-  test('with a device of release 0.4.0 gets no outcomes of its upgraded copy', () =>
+  test('with a device of protocol 1 is told to upgrade', () =>
     run(async (context) => {
       await using service = await SyncService.start(context, THEATRE)
-      await service.send('ann', 'push', { ...pushOf('book', { seat: 1 }), series: 'a' })
-      expect(await readToPresent(service.send('ann', 'pull'))).not.toContain('handled')
+      const response = await service.send('ann', 'pull?protocol=1&name=test&device=raw')
+      expect(await response.text()).toContain('UPGRADE_REQUIRED')
     }))
 
   test('who does not read many snapshots delays no other device for long', () =>
@@ -284,7 +284,7 @@ describe('a user', () => {
       // Parsed, this takes 10 MB.
       const body = { ...pushOf('wait', null), padding: Array.from({ length: 300_000 }, () => 0) }
       const push = (user: string, device: number): Promise<string> =>
-        outcomeOf(service.send(user, `push?protocol=1&name=test&device=${device}`, body))
+        outcomeOf(service.send(user, `push?protocol=2&name=test&device=${device}`, body))
       const admitted = [1, 2].map((device) => push('ann', device))
       await service.until(() => waiting === 2)
 
@@ -358,7 +358,7 @@ test('a forged cursor leads to a snapshot', () =>
       `${prefix}1-1-1`,
       `${prefix}1-1-1_W10`,
     ]) {
-      const path = `pull?protocol=1&name=test&device=raw&after=${after}`
+      const path = `pull?protocol=2&name=test&device=raw&after=${after}`
       expect(await readToPresent(service.send('ann', path))).toContain('"op":"reset"')
     }
   }))

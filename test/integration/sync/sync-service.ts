@@ -107,7 +107,7 @@ export class SyncService<M extends Mutations> implements AsyncDisposable {
 
   /** Sends a request as a program other than a device could. */
   send(user: string, path: string, body?: unknown, init: RequestInit = {}): Promise<Response> {
-    const query = path.includes('?') ? '' : '?protocol=1&name=test&device=raw'
+    const query = path.includes('?') ? '' : '?protocol=2&name=test&device=raw'
     const text = typeof body === 'string' ? body : JSON.stringify(body)
     return this.handler.fetch(
       new Request(`http://service/sync/${path}${query}`, {

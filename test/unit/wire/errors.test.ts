@@ -95,7 +95,7 @@ describe('failures', () => {
   })
 })
 
-test('a merged code is read from the names of release 0.4, and sent under one of them', () => {
+test('a merged code is read from its former names, and sent under one of them', () => {
   const sent = errorToFailure(new QuorumliteError('NOT_FOUND', 'there is no token 7'))
   expect(sent.code).toBe('GRANT_NOT_FOUND')
   for (const code of [sent.code, 'TOKEN_NOT_FOUND']) {

@@ -135,7 +135,7 @@ describe('very many small fields', () => {
 
   test('are accepted in a replicated state, which has all sessions of the cluster', () => {
     const state = referenceEncode('ReplicatedState', {
-      format: 6,
+      format: 7,
       confState: {},
       removedNodes: Array.from({ length: MANY }, () => 1),
     })
@@ -214,7 +214,7 @@ describe('invalid messages', () => {
       () =>
         decodeReplicatedState(
           referenceEncode('ReplicatedState', {
-            format: 6,
+            format: 7,
             confState: {},
             databases: [{ checksum: new Uint8Array(7) }],
           }),
@@ -260,8 +260,8 @@ describe('invalid messages', () => {
     ['MemberChange', { member: {}, roleChanges }, 'role'],
     ['NodeDescription', { phase: 'member' }, 'self is missing'],
     ['NodeDescription', { phase: 'x', self: {} }, 'phase'],
-    ['ReplicatedState', { format: 6 }, 'configuration'],
-    ['ReplicatedState', { format: 6, confState: {}, roleChanges }, 'role'],
+    ['ReplicatedState', { format: 7 }, 'configuration'],
+    ['ReplicatedState', { format: 7, confState: {}, roleChanges }, 'role'],
     ['SnapshotFrame', { begin: {} }, 'metadata is missing'],
   ])('%s %j is refused', (type, message, reason) => {
     const { decode } = CODECS.find(({ name }) => name === type)!

@@ -916,7 +916,7 @@ export declare const TransferLeadershipRequest: MessageCodec<TransferLeadershipR
 
 /**
  * A member that is stopping asks the leader to give the votes of stopping members to others. The
- * answer comes when the cluster needs this member no more than it has to. From protocol 6 on.
+ * answer comes when the cluster needs this member no more than it has to.
  */
 export interface HandOverVotesRequest {
   readonly nodeId: number
@@ -924,10 +924,7 @@ export interface HandOverVotesRequest {
 
 export declare const HandOverVotesRequest: MessageCodec<HandOverVotesRequest>
 
-/**
- * Has the leader append an EraseResults, and is answered with its position. From protocol 5 on, like
- * the next two.
- */
+/** Has the leader append an EraseResults, and is answered with its position. */
 export interface BeginPurgeRequest {}
 
 export declare const BeginPurgeRequest: MessageCodec<BeginPurgeRequest>
@@ -1161,7 +1158,7 @@ export interface CommitsChunk {
   readonly isProgress: boolean
   /** The time of the last entry that the node has applied, in milliseconds since 1970. */
   readonly timeMs: number
-  /** The term of the last entry that the node has applied. From cluster version 4 on. */
+  /** The term of the last entry that the node has applied. */
   readonly termStart?: TermStart | undefined
 }
 
@@ -1184,7 +1181,7 @@ export interface Begun {
   readonly transaction: number
   readonly position?: LogPosition | undefined
   readonly nodeId: number
-  /** Set if the transaction may write, from protocol 6 on. */
+  /** Set if the transaction may write. */
   readonly grant?: WriterGrant | undefined
 }
 
@@ -1211,7 +1208,7 @@ export interface DatabaseList {
   readonly databasePagesMax: number
   readonly fleet?: FleetState | undefined
   readonly load?: ClusterLoad | undefined
-  /** With `copies`. Release 0.4 does not send it. */
+  /** With `copies`. */
   readonly clusterVersion?: number | undefined
   /** With the copies 'all' or 'unsettled', and without a name. */
   readonly termStarts?: readonly TermStart[] | undefined
@@ -1497,7 +1494,7 @@ export interface ConfigureChangesRequest {
 
 export declare const ConfigureChangesRequest: MessageCodec<ConfigureChangesRequest>
 
-/** Deletes the rows of the change feed up to one of them. From protocol 5 on. */
+/** Deletes the rows of the change feed up to one of them. */
 export interface TrimChangesRequest {
   readonly database: string
   /** As in a cursor. All are 0 for the newest row. */
@@ -1577,9 +1574,9 @@ export interface FleetCluster {
   readonly state: string
   /** The timeline, in hexadecimal, to which the name is bound; empty while the cluster joins. */
   readonly timeline: string
-  /** From cluster version 5 on: the revision at which an operator has last replaced the cluster. */
+  /** The revision at which an operator has last replaced the cluster. */
   readonly admission?: number | undefined
-  /** From cluster version 5 on: why the cluster gets no new databases, although it serves. */
+  /** Why the cluster gets no new databases, although it serves. */
   readonly obstacle?: string | undefined
 }
 
@@ -1594,7 +1591,7 @@ export interface FleetConfig {
   readonly balance: string
   /** The names of the databases that have a mirror in each cluster. */
   readonly globals: readonly string[]
-  /** From cluster version 5 on. It tells the fleet from one that empty nodes have founded in its place. */
+  /** It tells the fleet from one that empty nodes have founded in its place. */
   readonly foundedAtMs?: number | undefined
 }
 
@@ -1613,13 +1610,9 @@ export interface FleetState {
   readonly unconfirmedIndex: number
   /** The index of the last entry that changed a placement or this state. */
   readonly changedIndex: number
-  /**
-   * The databases that were dropped last, as "identity generation". Before cluster version 5, only
-   * those that had moved here shortly before.
-   */
+  /** The databases that were dropped last, as "identity generation". */
   readonly drops: readonly string[]
   /**
-   * The following fields exist from cluster version 5 on.
    * Set from the moment at which a serving cluster is fenced until it is confirmed again: its
    * `admission` at that moment. It cannot be confirmed before it has got a later one.
    */
@@ -1665,7 +1658,6 @@ export interface FleetChangeAlternatives {
   readonly changeFleetAccess: AccessChange
   readonly putPrincipals: PutPrincipals
   readonly forgetGrants: ForgetGrants
-  /** The following changes exist from cluster version 5 on. */
   readonly observe: Observations
   readonly recordDrop: RecordDrop
   readonly leaveFleet: LeaveFleet
@@ -1713,7 +1705,7 @@ export interface ConfigureFleet {
   /** Confirms the cluster, if this is its timeline in hexadecimal. */
   readonly confirms?: string | undefined
   /**
-   * From cluster version 5 on: fences the cluster, if one of its terms has begun at this time. The
+   * Fences the cluster, if one of its terms has begun at this time. The
    * condition keeps the request from fencing another copy of the cluster than the sender has seen.
    */
   readonly fences?: number | undefined
@@ -1744,7 +1736,7 @@ export interface PutPrincipals {
   readonly principals: readonly PrincipalState[]
   readonly tokens: readonly TokenState[]
   /**
-   * From cluster version 5 on: the mark of `revision`. A home on older disks is then recognized before
+   * The mark of `revision`. A home on older disks is then recognized before
    * it can bring back a right, however soon after the change it has stopped.
    */
   readonly mark?: HistoryMark | undefined
@@ -2056,7 +2048,7 @@ export interface RaftFrame {
    * votes. A receiver that is elected within this time has to wait for its end.
    */
   readonly leaseGuardMs?: number | undefined
-  /** A frame with this field has no other messages. It is sent from cluster version 4 on. */
+  /** A frame with this field has no other messages. */
   readonly lease?: LeaseMessage | undefined
   /** The sender is about to stop, so it should get neither a vote nor the leadership. */
   readonly isStopping?: boolean | undefined
@@ -2451,7 +2443,7 @@ export declare const RaiseClusterVersion: MessageCodec<RaiseClusterVersion>
 
 /**
  * Begins a purge: all recorded results lose their rows, and the texts of their errors. Their outcomes
- * stay. From cluster version 4 on.
+ * stay.
  */
 export interface EraseResults {}
 
@@ -2553,7 +2545,6 @@ export interface ChangeAccess {
 
 export declare const ChangeAccess: MessageCodec<ChangeAccess>
 
-/** From cluster version 4 on. */
 export interface ChangeFleet {
   readonly change: FleetChange
   readonly request: RequestKey
@@ -2725,7 +2716,7 @@ export interface ReplicatedState {
    * this, the value stays as it is.
    */
   readonly timeMs?: number | undefined
-  /** The last terms, the oldest first. From cluster version 4 on. */
+  /** The last terms, the oldest first. */
   readonly termStarts?: readonly TermStart[] | undefined
   /** Set if the cluster is a part of a fleet. */
   readonly fleet?: FleetState | undefined

@@ -1876,7 +1876,6 @@ export const LogPosition = {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    w.uint32(8).uint64(1)
     if (m.timelineId != null && m.timelineId.length) w.uint32(18).bytes(m.timelineId)
     if (
       m.index != null &&
@@ -1910,11 +1909,6 @@ export const LogPosition = {
       }
       var u = t & 7
       switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          r.uint64()
-          continue
-        }
         case 2: {
           if (u !== 2) break
           if ((v = r.bytes()).length) m.timelineId = v
@@ -2526,7 +2520,6 @@ export const ClientRequest = {
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
       w.uint32(8).uint64(m.id)
-    w.uint32(16).uint64(1)
     if (
       m.timeoutMs != null &&
       (typeof m.timeoutMs === 'object' ? m.timeoutMs.low || m.timeoutMs.high : m.timeoutMs !== 0)
@@ -2634,11 +2627,6 @@ export const ClientRequest = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.id = v
           else m.id = 0
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          r.uint64()
           continue
         }
         case 3: {
@@ -13478,7 +13466,6 @@ export const RaftFrame = {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    w.uint32(8).uint64(1)
     if (m.messages != null && m.messages.length) {
       for (var i = 0; i < m.messages.length; ++i)
         RaftMessage.encode(m.messages[i], w.uint32(18).fork(), q + 1).ldelim()
@@ -13517,11 +13504,6 @@ export const RaftFrame = {
       }
       var u = t & 7
       switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          r.uint64()
-          continue
-        }
         case 2: {
           if (u !== 2) break
           if (!(m.messages && m.messages.length)) m.messages = []
@@ -14495,7 +14477,6 @@ export const SnapshotOffer = {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    w.uint32(8).uint64(1)
     if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
       w.uint32(16).uint64(m.term)
     if (m.from != null && (typeof m.from === 'object' ? m.from.low || m.from.high : m.from !== 0))
@@ -14525,11 +14506,6 @@ export const SnapshotOffer = {
       }
       var u = t & 7
       switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          r.uint64()
-          continue
-        }
         case 2: {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
@@ -14573,7 +14549,6 @@ export const SnapshotRequest = {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    w.uint32(8).uint64(1)
     if (m.from != null && (typeof m.from === 'object' ? m.from.low || m.from.high : m.from !== 0))
       w.uint32(16).uint64(m.from)
     if (m.ranges != null && m.ranges.length) {
@@ -14626,11 +14601,6 @@ export const SnapshotRequest = {
       }
       var u = t & 7
       switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          r.uint64()
-          continue
-        }
         case 2: {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.from = v

@@ -45,10 +45,8 @@ const isMessage = (field) => field.resolvedType instanceof protobuf.Type
 const isOptional = (field) => field.getOption('proto3_optional')
 const isRequired = (field) => field.getOption('(required)')
 const omitsDefault = (field) => field.getOption('(omit_default)')
-const constantOf = (field) => field.getOption('(constant)')
 const isAlternative = (field) => field.partOf && !isOptional(field)
-const plainFields = (type) =>
-  type.fieldsArray.filter((field) => !isAlternative(field) && !constantOf(field))
+const plainFields = (type) => type.fieldsArray.filter((field) => !isAlternative(field))
 const oneofs = (type) => type.oneofsArray.filter((oneof) => !oneof.isProto3Optional)
 
 const messages = parseMessages()
@@ -97,10 +95,6 @@ function encoder(type) {
     code = replace(code, `m.${name}!=null`, `m.${partOf.name}.kind==="${name}"`)
     code = replace(code, new RegExp(`m\\.${name}\\b`), `m.${partOf.name}.value`)
   }
-  for (const field of type.fieldsArray.filter(constantOf)) {
-    code = replace(code, new RegExp(`if\\(m\\.${field.name}!=null.*\n`), '')
-    code = replace(code, `(m.${field.name})`, `(${constantOf(field)})`)
-  }
   return code
 }
 
@@ -115,11 +109,6 @@ function decoder(type) {
       if (isMessage(field)) code = replace(code, `,m.${name})`, `,${first})`)
       code = replace(code, `m.${name}=`, 'const value=')
       code = replace(code, `${oneof}="${name}"`, `${oneof}={kind:"${name}",value}`)
-    } else if (constantOf(field)) {
-      const assignment = new RegExp(
-        `if\\(typeof.*\\s+m\\.${name}=v\\s+else\\s+delete m\\.${name}\n`,
-      )
-      code = replace(code, assignment, `r.${field.type}()\n`)
     } else if (isOptional(field)) {
       code = replace(code, `${oneof}="${name}"`, '')
     } else if (isRequired(field)) {

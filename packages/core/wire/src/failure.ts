@@ -9,8 +9,8 @@ import { FAILURE_MESSAGE_CHARS_MAX } from './limits.ts'
 export type { Failure }
 
 /**
- * The codes of release 0.4 that each of these has replaced. Its nodes send them, and logs have them.
- * The first one is still sent, because the drivers of that release know no other.
+ * The codes that each of these has replaced. Release 0.5 sends and records the first one. So does
+ * this release, because all members have to record the same bytes for a failed request.
  */
 const FORMER_CODES: Readonly<Partial<Record<ErrorCode, readonly string[]>>> = {
   CURSOR_INVALID: ['CURSOR_DIVERGED', 'CURSOR_TOO_OLD'],

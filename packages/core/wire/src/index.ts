@@ -54,6 +54,7 @@ export {
 } from './codecs/result-codec.ts'
 export { decodeSnapshotFrame, encodeSnapshotFrame } from './codecs/snapshot-codec.ts'
 export {
+  decodeCatalog,
   decodeMemberChange,
   decodeReplicatedState,
   encodeMemberChange,

@@ -5,7 +5,7 @@ import type { FleetChange } from './messages/fleet.ts'
 /** The highest protocol version of this code. */
 export const PROTOCOL_VERSION = 6
 /** The lowest one that it accepts from a peer. */
-export const PROTOCOL_VERSION_MIN = 5
+export const PROTOCOL_VERSION_MIN = 6
 
 /** The formats that all members of a cluster have to understand. */
 export interface ClusterFormats {
@@ -16,22 +16,21 @@ export interface ClusterFormats {
 }
 
 /** The lowest cluster version of this code. */
-export const CLUSTER_VERSION_MIN = 4
+export const CLUSTER_VERSION_MIN = 5
 
 /** One row for each cluster version, beginning with the lowest. Released rows never change. */
-const CLUSTER_FORMATS: readonly ClusterFormats[] = [
-  { protocol: 5, stateFormat: 6 },
-  { protocol: 6, stateFormat: 7 },
-]
+const CLUSTER_FORMATS: readonly ClusterFormats[] = [{ protocol: 6, stateFormat: 7 }]
 
 /** The highest cluster version of this code. */
 export const CLUSTER_VERSION: number = CLUSTER_VERSION_MIN + CLUSTER_FORMATS.length - 1
 
-/** From this version on, a cluster of a fleet records its drops, and can be fenced. */
-export const FENCING_CLUSTER_VERSION = 5
-
-/** From this version on, absent members are removed, because all nodes know how to join again. */
-export const EXPIRY_CLUSTER_VERSION = 5
+/**
+ * A node applies its log by the rules of the version in its last checkpoint, so it needs a new
+ * checkpoint after the version has risen. A spare gets no log, and so never writes one.
+ */
+const TOO_OLD_HINT =
+  'Run release 0.5 on all nodes, without the limit clusterVersionMax, until `quorumlite status` shows cluster version 5 for each node. ' +
+  'Then stop each node gracefully once, which writes a checkpoint of that version. Start a spare with an empty directory instead.'
 
 export interface VersionRange {
   readonly version: number
@@ -62,8 +61,16 @@ export function negotiate(remote: VersionRange, own: VersionRange = OWN_VERSIONS
   )
 }
 
+/** @throws QuorumliteError FORMAT_VERSION if this code no longer supports the version */
+export function assertRecentCluster(clusterVersion: number, cluster = 'the cluster'): void {
+  if (clusterVersion >= CLUSTER_VERSION_MIN) return
+  const message = `${cluster} has version ${clusterVersion}; this release needs at least ${CLUSTER_VERSION_MIN}`
+  throw new QuorumliteError('FORMAT_VERSION', message, { hint: TOO_OLD_HINT })
+}
+
 /** @throws QuorumliteError FORMAT_VERSION if this code does not know the version */
 export function formatsOf(clusterVersion: number): ClusterFormats {
+  assertRecentCluster(clusterVersion)
   const formats = CLUSTER_FORMATS[clusterVersion - CLUSTER_VERSION_MIN]
   if (formats) return formats
   const message = `the cluster has version ${clusterVersion}; this node supports ${CLUSTER_VERSION_MIN} to ${CLUSTER_VERSION}`
@@ -74,7 +81,11 @@ export function formatsOf(clusterVersion: number): ClusterFormats {
 export function clusterVersionOfState(format: number): number {
   const known = CLUSTER_FORMATS.map(({ stateFormat }) => stateFormat)
   if (known.includes(format)) return known.indexOf(format) + CLUSTER_VERSION_MIN
-  throw unknownFormat('the replicated state', format, known.join(' or '))
+  // The previous release can upgrade only the format before the oldest known one.
+  if (format !== Math.min(...known) - 1)
+    throw unknownFormat('the replicated state', format, known.join(' or '))
+  const message = `the replicated state has format ${format}, which is from before cluster version ${CLUSTER_VERSION_MIN}`
+  throw new QuorumliteError('FORMAT_VERSION', message, { hint: TOO_OLD_HINT })
 }
 
 /**
@@ -134,9 +145,4 @@ export function requireKnownRequest(
 type RequestKind = ClientRequestBody['kind'] | WriteOperation['kind'] | FleetChange['kind']
 
 /** The protocol version that introduced each request which `PROTOCOL_VERSION_MIN` does not have. */
-const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {
-  observe: 6,
-  recordDrop: 6,
-  leaveFleet: 6,
-  handOverVotes: 6,
-}
+const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {}

@@ -4,7 +4,7 @@ import { type Copy, hasCode, type Listing } from './clusters/cluster-link.ts'
 import { ANSWER_MS, type Clusters } from './clusters/clusters.ts'
 import { fillOf } from './clusters/fill.ts'
 import { isKept } from './controller/keep-copy.ts'
-import { isFromBeforeUpgrade, MISSING_MAX } from './controller/watch-histories.ts'
+import { MISSING_MAX } from './controller/watch-histories.ts'
 import type { FleetClusterStatus, FleetOverview, FleetPolicy, MoveStatus } from './fleet-types.ts'
 
 /** A move that has made no progress for this long is a problem. The alarm has the same limit. */
@@ -40,12 +40,6 @@ export async function describeFleet(
   const nowMs = clusters.clock.wallMs()
   problems.push(
     ...answers.flatMap((it) => (it.isFenced ? fencedProblemOf(clusters, it, answers) : [])),
-    ...answers
-      .filter((it) => isFromBeforeUpgrade(it, answers))
-      .map(
-        ({ link }) =>
-          `cluster ${link.name} runs on disks from before its upgrade. It will be fenced when its cluster version has risen again`,
-      ),
     ...missingProblemOf(
       listings[0],
       answers.some(({ isFenced }) => isFenced),

@@ -99,7 +99,7 @@ export interface Fleet extends Client {
    * home must run without the option `fleet`. Close this client afterwards.
    *
    * @throws QuorumliteError INVALID_ARGUMENT if one of those is not so, or a database is missing;
-   * UPGRADE_REQUIRED below cluster version 5; PERMISSION_DENIED
+   * PERMISSION_DENIED
    * @example
    * await fleet.dissolve()
    */

@@ -180,7 +180,7 @@ export const databaseState: Arbitrary<DatabaseState> = fc.record({
 })
 
 export const replicatedState: Arbitrary<ReplicatedState> = fc.record({
-  clusterVersion: fc.constantFrom(4, 5),
+  clusterVersion: fc.constant(5),
   appliedIndex: natural,
   appliedTerm: natural,
   confState,

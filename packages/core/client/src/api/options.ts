@@ -331,8 +331,7 @@ export interface ImportOptions extends OperationOptions {
   readonly create?: boolean
   /**
    * If true, the import fails with DATABASE_EXISTS if the database has a table or view. The commit
-   * of the import checks that, so it never replaces a concurrent write. A leader of 0.4.0 ignores the
-   * option. Default: false.
+   * of the import checks that, so it never replaces a concurrent write. Default: false.
    */
   readonly ifEmpty?: boolean
   /**

@@ -1,9 +1,12 @@
 import { CLIENT_PROTOCOL, type HandshakeSide } from '@quorumlite/transport'
 import {
   QuorumliteError,
+  assertRecentCluster,
   decodeClientResponse,
   encodeClientRequest,
   failureToError,
+  type ClientRequestBody,
+  type ClientResponseBody,
   type Joined,
   type JoinRequest,
 } from '@quorumlite/wire'
@@ -17,7 +20,8 @@ export type JoinOutcome =
  * Asks the leader to add this node, or to update its record. Tries each address once, and those of
  * the leader if an answer names them.
  *
- * @throws QuorumliteError if the leader rejects the request for good
+ * @throws QuorumliteError if the leader rejects the request for good; FORMAT_VERSION if the
+ * cluster is too old for this release
  */
 export async function requestJoin(
   caller: Caller,
@@ -25,8 +29,6 @@ export async function requestJoin(
   addresses: readonly string[],
   self: JoinRequest,
 ): Promise<JoinOutcome> {
-  const body = { kind: 'join', value: self } as const
-  const request = encodeClientRequest({ id: 1, timeoutMs: 0, body })
   const failures: CallFailure[] = []
   const candidates = new Set(addresses)
   // Nodes of another timeline are not asked. A member of an old timeline may name a leader that was
@@ -35,16 +37,24 @@ export async function requestJoin(
     timeline === side.timeline
       ? undefined
       : new QuorumliteError('WRONG_TIMELINE', `node ${nodeId} is on another timeline`)
-  for (const address of candidates) {
-    const answer = await callPeer(caller, {
-      address,
-      protocol: CLIENT_PROTOCOL,
-      side,
-      request,
-      refuse,
-    })
+  const ask = (
+    address: string,
+    body: ClientRequestBody,
+  ): Promise<ClientResponseBody | undefined> => {
+    const request = encodeClientRequest({ id: 1, timeoutMs: 0, body })
+    return callPeer(caller, { address, protocol: CLIENT_PROTOCOL, side, request, refuse })
       .then((frame) => decodeClientResponse(frame).body)
       .catch((cause: unknown) => void failures.push(toCallFailure(address, cause)))
+  }
+  for (const address of candidates) {
+    // A leader of the previous release would add this node also to a cluster that it cannot run in.
+    if (side.nodeId === 0) {
+      const status = await ask(address, { kind: 'status', value: { withoutDatabases: true } })
+      if (!status) continue
+      if (status.kind === 'status' && status.value.leaderId === status.value.nodeId)
+        assertRecentCluster(status.value.clusterVersion.current)
+    }
+    const answer = await ask(address, { kind: 'join', value: self })
     if (!answer) continue
     if (answer.kind === 'joined') return { joined: answer.value }
     if (answer.kind !== 'failure') {

@@ -121,16 +121,14 @@ async function handOverVote(
   let insistUntilMs: number | undefined
   while (isUseful()) {
     const { leader } = raft
-    let outcome: 'done' | 'failed' | 'unsupported' | undefined
+    let outcome: 'done' | 'failed' | undefined
     askToHandOver(replica, network).then(
       () => (outcome = 'done'),
-      ({ code }: QuorumliteError) =>
-        (outcome = code === 'UPGRADE_REQUIRED' ? 'unsupported' : 'failed'),
+      () => (outcome = 'failed'),
     )
     // A leader that is frozen does not answer, so the next one is asked as soon as it is known.
     const isOver = (): boolean => outcome !== undefined || raft.leader !== leader || !isUseful()
     while (!isOver()) await sleep(clock, POLL_MS)
-    if (outcome === 'unsupported') return
     if (outcome === 'done' && leader === nodeId && leadership.transfers.hasStayingSuccessor) {
       // A leader cannot give up its own vote. Its successor does that in the next round.
       await leadership.transfers.resign(Math.max(deadlineMs - clock.nowMs(), 0))

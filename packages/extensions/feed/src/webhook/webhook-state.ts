@@ -70,7 +70,7 @@ export function storedNameOf(webhook: string): string {
  */
 export function parseState(text: string): WebhookState {
   try {
-    // Release 0.4 has stored a former code.
+    // The state of a delivery that has ended long ago may have a former code.
     const state = JSON.parse(text, (key, value: string) =>
       key === 'code' ? currentCode(value) : value,
     ) as WebhookState

@@ -169,16 +169,14 @@ export async function settleRow(
   if (now.cluster !== cluster || now.generation !== row.generation)
     return settleRow(clusters, now, deadline)
   if (released) return 'exists'
-  // A cluster of version 4 does not record its drops. A restored home may have a row from before the
-  // last move, so the other clusters are asked as well.
+  // A restored home may have a row from before the last move, so the other clusters are asked too.
   const isDropped =
-    (listing && (!listing.canFence || new Drops([listing]).covers(row))) ||
+    (listing && new Drops([listing]).covers(row)) ||
     new Drops(await clusters.listAll({ name, identity }, deadline)).covers(row)
   if (!isDropped) return 'missing'
   // The home keeps a record, too, because a restore of the other cluster would lose its own.
   const value = { identity, generation: row.generation }
-  if (cluster !== home.name)
-    await home.change({ kind: 'recordDrop', value }, deadline).catch(ignoring('UPGRADE_REQUIRED'))
+  if (cluster !== home.name) await home.change({ kind: 'recordDrop', value }, deadline)
   // The grants go first, so that the next database of this name cannot inherit them.
   await home.change({ kind: 'forgetGrants', value: { database: name } }, deadline)
   await directory.replace([{ from: row }])

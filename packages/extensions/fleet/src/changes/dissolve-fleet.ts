@@ -5,17 +5,11 @@ import { REGISTER_MS } from '../clusters/membership.ts'
 
 /** Makes the home a plain cluster, and checks that no agent founds the fleet again. */
 export async function dissolveFleet(clusters: Clusters, deadline: Deadline): Promise<void> {
-  const { link, fleet, copies, canFence } = await clusters.list(
-    clusters.homeName,
-    'unsettled',
-    deadline,
-  )
+  const { link, fleet, copies } = await clusters.list(clusters.homeName, 'unsettled', deadline)
   if (!fleet) return
   const refuse = (message: string, hint: string): never => {
     throw new QuorumliteError('INVALID_ARGUMENT', message, { hint })
   }
-  if (!canFence)
-    throw new QuorumliteError('UPGRADE_REQUIRED', 'dissolving a fleet needs cluster version 5')
   const others = fleet.config.clusters.slice(1).filter(({ state }) => state !== 'drained')
   if (others.length > 0)
     refuse(

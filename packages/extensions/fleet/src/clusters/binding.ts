@@ -17,7 +17,7 @@ export function isAdmitted(claim: Claim, config: FleetConfig | undefined): boole
   const { name, timeline, fleet } = claim
   const entry = entryOf(config, name)
   if (fleet?.unconfirmedIndex !== 0 || entry?.timeline !== timeline) return false
-  // A cluster of version 4 stores neither `foundedAtMs` nor `admission`.
+  // A configuration that was stored before cluster version 5 has no `foundedAtMs` and no `admission`.
   const hasAdmission =
     !fleet.config.foundedAtMs || entryOf(fleet.config, name)?.admission === entry.admission
   return hasAdmission && !isFenced(claim, config)

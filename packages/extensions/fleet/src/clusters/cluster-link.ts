@@ -15,7 +15,7 @@ import {
   type FleetChange,
   type FleetConfig,
   type FleetState,
-  FENCING_CLUSTER_VERSION,
+  assertRecentCluster,
   HOME_CLUSTER,
   type LogPosition,
   type Placement,
@@ -44,8 +44,6 @@ export interface Listing {
   readonly timeline: string
   /** Empty for a selection by name or of no copies, and for a client without `load`. */
   readonly termStarts: readonly TermStart[]
-  /** Whether its cluster version lets it record drops and marks, and be fenced. */
-  readonly canFence: boolean
   /** Whether the cluster is the one that has this name in the fleet, and serves its databases. */
   readonly isConfirmed: boolean
   /** Whether it cannot be confirmed until an operator has called `replace`. */
@@ -105,6 +103,7 @@ export class ClusterLink {
       typeof selection === 'string' ? { copies: selection } : { copies: 'all', ...selection }
     const list = await this.client.ask({ kind: 'listDatabases', value }, 'databases', deadline)
     const { fleet, load, databasePagesMax, termStarts = [], clusterVersion = 0 } = list
+    assertRecentCluster(clusterVersion, `cluster ${this.name}`)
     const misnamed = misnamedCluster(this.name, fleet)
     if (misnamed) throw misnamed
     const position = this.context.reads.observe(list.position)
@@ -126,7 +125,6 @@ export class ClusterLink {
       position,
       timeline,
       termStarts,
-      canFence: clusterVersion >= FENCING_CLUSTER_VERSION,
       isConfirmed: isAdmitted(claim, config),
       isFenced: isFenced(claim, config),
     }

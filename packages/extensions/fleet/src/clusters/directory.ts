@@ -62,7 +62,7 @@ export class Directory {
   async find(name: string): Promise<{ row?: DirectoryRow; timeline?: string }> {
     const found = await this.#home.client
       .ask({ kind: 'locate', value: { database: name } }, 'rows', this.#deadline)
-      .catch(ignoring('DATABASE_NOT_FOUND', 'UPGRADE_REQUIRED', 'SQL_ERROR'))
+      .catch(ignoring('DATABASE_NOT_FOUND', 'SQL_ERROR'))
     if (!found) return {}
     const timeline = toHex(found.position!.timelineId)
     const [values] = decodeRows(found.cells, found.rowCount, found.columns)

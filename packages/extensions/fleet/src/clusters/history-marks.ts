@@ -17,7 +17,7 @@ export function hasPassed(
   { index, termIndex, termTimeMs }: HistoryMark,
 ): boolean {
   const termStart = termIndex > 0 ? { index: termIndex, timeMs: termTimeMs } : undefined
-  return !listing.canFence || isInHistory(listing, { index, termStart })
+  return isInHistory(listing, { index, termStart })
 }
 
 /**

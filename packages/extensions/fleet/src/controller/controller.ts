@@ -153,16 +153,18 @@ export class Controller {
   }
 
   /** Gives the home the newest configuration, and stores that where the archive has it. */
-  async #updateConfig({ link, canFence }: Listing, deadline: Deadline): Promise<void> {
+  async #updateConfig({ link }: Listing, deadline: Deadline): Promise<void> {
     const clusters = this.#clusters
-    await clusters.configure(({ foundedAtMs }) => {
-      const isUpgraded = canFence && !foundedAtMs
-      return isUpgraded ? { foundedAtMs: Math.floor(clusters.clock.wallMs()) } : undefined
-    }, deadline)
+    // A configuration from before cluster version 5, as an archive may have it, lacks this time.
+    await clusters.configure(
+      ({ foundedAtMs }) =>
+        foundedAtMs ? undefined : { foundedAtMs: Math.floor(clusters.clock.wallMs()) },
+      deadline,
+    )
     const config = clusters.config!
     if (config.revision === this.#savedRevision) return
     const directory = new Directory(link, deadline)
-    // A directory of release 0.4 lacks its own size limit.
+    // A directory that was restored from an old archive may lack its own size limit.
     if (this.#savedRevision === 0) await directory.create()
     await directory.saveConfig(config)
     this.#savedRevision = config.revision
@@ -171,9 +173,9 @@ export class Controller {
 
   /** Gives another cluster the configuration, the rights and the default size limit of the home. */
   async #update(home: Listing, listing: Listing, deadline: Deadline): Promise<void> {
-    const { link, fleet, load, databasePagesMax, canFence } = listing
+    const { link, fleet, load, databasePagesMax } = listing
     const config = this.#clusters.config!
-    const isUpgraded = canFence && fleet!.config.foundedAtMs !== config.foundedAtMs
+    const isUpgraded = fleet!.config.foundedAtMs !== config.foundedAtMs
     if (fleet!.config.revision < config.revision || isUpgraded) await link.store(config, deadline)
     if (!home.isConfirmed) return
     if (fleet!.config.clusters.some((it) => it.name === link.name && it.state === 'drained')) return
@@ -198,7 +200,7 @@ export class Controller {
     const obstacles = await findArchiveObstacles(names.length > 1 ? answers : [], isJoining, limit)
     const obstacleOf = (it: FleetCluster): string | undefined =>
       names.length > 1 ? (obstacles.get(it.name) ?? it.obstacle) || undefined : undefined
-    if (home.canFence && clusters.config!.clusters.some((it) => obstacleOf(it) !== it.obstacle)) {
+    if (clusters.config!.clusters.some((it) => obstacleOf(it) !== it.obstacle)) {
       await clusters.configure(
         (config) => ({
           clusters: config.clusters.map((it) => ({ ...it, obstacle: obstacleOf(it) })),
@@ -271,7 +273,7 @@ export class Controller {
     for (const row of rows.filter(({ identity }) => !served.has(identity))) {
       const owner = answers.find(({ link }) => link.name === row.cluster)
       if (!owner && clusters.members.includes(row.cluster)) continue
-      const isKnown = present.has(row.identity) || drops.covers(row) || owner?.canFence === false
+      const isKnown = present.has(row.identity) || drops.covers(row)
       if (!isKnown || owner?.isConfirmed === false) {
         if (!drops.covers(row)) missing.push(row.name)
         continue

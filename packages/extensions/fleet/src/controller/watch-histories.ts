@@ -125,7 +125,7 @@ export class HistoryWatch {
   }
 
   async #storeIn(
-    { link, fleet, canFence }: Listing,
+    { link, fleet }: Listing,
     subjects: readonly Listing[],
     missing: readonly string[] | undefined,
     deadline: Deadline,
@@ -133,20 +133,18 @@ export class HistoryWatch {
     const nowMs = this.#clusters.clock.nowMs()
     const before = fleet!.observations?.missing ?? []
     // Storing a mark changes nothing of this, so an idle fleet writes nothing.
-    const states = subjects
-      .filter((it) => it.canFence)
-      .map((subject) => ({
-        subject,
-        key: `${link.name} ${subject.link.name}`,
-        changes: describeChanges(subject),
-        commits: subject.load!.commits ?? 0,
-        atMs: nowMs,
-      }))
+    const states = subjects.map((subject) => ({
+      subject,
+      key: `${link.name} ${subject.link.name}`,
+      changes: describeChanges(subject),
+      commits: subject.load!.commits ?? 0,
+      atMs: nowMs,
+    }))
     const isDue = states.some(({ key, changes, commits }) => {
       const last = this.#marked.get(key)
       return last?.changes !== changes || (last.commits !== commits && nowMs >= last.atMs + MARK_MS)
     })
-    if (!canFence || (!isDue && String(missing ?? before) === String(before))) return
+    if (!isDue && String(missing ?? before) === String(before)) return
     const value = {
       marks: states.map(({ subject }) => markOf(subject)),
       missing: missing ?? before,
@@ -157,9 +155,7 @@ export class HistoryWatch {
 
   async #fence(listing: Listing, reason: string, deadline: Deadline): Promise<never> {
     const { name } = listing.link
-    // Only a home of cluster version 5 can record the replacement that ends the fence.
-    const canFence = listing.canFence && this.#clusters.config!.foundedAtMs
-    const isFenced = canFence && (await fence(this.#clusters, listing, deadline))
+    const isFenced = await fence(this.#clusters, listing, deadline)
     const message = `cluster ${name} runs on older disks, because ${reason}. It ${isFenced ? 'is fenced' : 'could not be fenced yet'}`
     const hint = `Start it from its present disks, or accept the loss with 'quorumlite fleet replace ${name}'.`
     throw new QuorumliteError(isFenced ? 'WRONG_CLUSTER' : 'UNAVAILABLE', message, { hint })
@@ -170,16 +166,6 @@ export class HistoryWatch {
 function describeChanges({ timeline, termStarts, fleet, load }: Listing): string {
   const { accessDigest, databases } = load!
   return [timeline, termStarts.at(-1)?.index, fleet!.changedIndex, accessDigest, databases].join()
-}
-
-/** Whether the others have a mark of this cluster, which its cluster version is too low to have left. */
-export function isFromBeforeUpgrade(listing: Listing, all: readonly Listing[]): boolean {
-  const marks = all.flatMap(({ fleet }) => fleet?.observations?.marks ?? [])
-  return (
-    listing.isConfirmed &&
-    !listing.canFence &&
-    marks.some((it) => it.cluster === listing.link.name && it.timeline === listing.timeline)
-  )
 }
 
 function isOf(listing: Listing, mark: HistoryMark): boolean {

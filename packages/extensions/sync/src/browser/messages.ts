@@ -11,7 +11,7 @@ import type { SyncStatus } from '../api/synced-database.ts'
 /** The names of the locks and channels of one database. */
 export function namesOf(database: string): {
   readonly ownerLock: string
-  /** An owner holds this lock too if its page answers on the channel of the same name. Those of 0.4.0 do not. */
+  /** An owner holds this lock too if its page answers on the channel of the same name. */
   readonly watched: string
   /** A worker holds this lock while it lives, because a page gets no event when its worker ends. */
   readonly workerLock: (worker: string) => string

@@ -2,7 +2,7 @@
 
 import type { SyncProblem } from '../api/sync-error.ts'
 
-/** Both requests name it in their parameter `protocol`. The handler also serves devices with 1. */
+/** Both requests name it in their parameter `protocol`. */
 export const PROTOCOL = '2'
 
 export const PUSH_MUTATIONS_MAX = 100
@@ -20,7 +20,7 @@ export type PullEnd = 'current' | 'news' | 'timeout'
 /**
  * A mutation is identified by its *series* and its number in that. A device draws a new random series
  * whenever it is opened, so no copy of its files can give the same identity to another mutation.
- * Protocol 1 has only the series '', which is left out.
+ * Mutations that were queued before series existed have the series '', which is left out.
  */
 export interface PushRequest {
   readonly series?: string | undefined

@@ -27,10 +27,7 @@ const SNAPSHOT_ROWS = 2048
 /** A cursor of the feed. `_` begins the progress of a snapshot, and `~` marks an incomplete state. */
 const CURSOR = /^([\da-f]+-[\w-]+)(~?)$/
 
-export interface StreamOptions extends Pick<
-  DeviceRequest,
-  'device' | 'after' | 'until' | 'knowsSeries'
-> {
+export interface StreamOptions extends Pick<DeviceRequest, 'device' | 'after' | 'until'> {
   readonly welcome: Welcome
   /** Begins the cursors of devices, so that they end when the synced tables change. */
   readonly prefix: string
@@ -171,10 +168,7 @@ export class DeviceStream {
     if (batch.needsSnapshot) return []
     this.#hasBegun = true
     this.#isConsistent = batch.consistent
-    // An old device would take the outcomes of its upgraded copy for its own.
-    const own = (batch.own.get(keyOf(this.#identity)) ?? [])
-      .filter(({ series }) => this.#options.knowsSeries || !series)
-      .map((it) => JSON.stringify(it))
+    const own = (batch.own.get(keyOf(this.#identity)) ?? []).map((it) => JSON.stringify(it))
     const hasChanges = batch.shared !== '' || own.length > 0
     if (!hasChanges && !(this.#owesCursor && batch.consistent)) return []
     this.#hasNews = true

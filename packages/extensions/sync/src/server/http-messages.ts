@@ -15,8 +15,6 @@ export interface DeviceRequest {
   readonly database: string | undefined
   readonly after: string | undefined
   readonly until: PullEnd | undefined
-  /** False for a device of release 0.4.0. */
-  readonly knowsSeries: boolean
 }
 
 const STATUS: Partial<Record<SyncErrorCode, number>> = {
@@ -60,7 +58,7 @@ export function parseRequest({ url, method, headers }: Request): DeviceRequest {
   if (!pathname.endsWith(`/${kind}`) || (method !== 'POST' && method !== 'GET'))
     throw new SyncError('MALFORMED', 'the requests are POST /push and GET /pull')
   const get = (key: string): string | undefined => searchParams.get(key) ?? undefined
-  if (get('protocol') !== PROTOCOL && get('protocol') !== '1')
+  if (get('protocol') !== PROTOCOL)
     throw new SyncError('UPGRADE_REQUIRED', `this server speaks protocol ${PROTOCOL}`)
   const [name, device] = [get('name'), get('device')]
   if (!name || !device || !/^[\w-]{1,64}$/.test(device))
@@ -74,7 +72,6 @@ export function parseRequest({ url, method, headers }: Request): DeviceRequest {
     name,
     device,
     until,
-    knowsSeries: get('protocol') === PROTOCOL,
     user: get('user'),
     database: get('database'),
     after: get('after'),

@@ -1,6 +1,6 @@
 import type { RawNode } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
-import { EXPIRY_CLUSTER_VERSION, QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { RaftTiming } from '../../api/options.ts'
 import { notLeader } from '../raft/not-leader.ts'
@@ -92,7 +92,7 @@ export class MembershipReconciler {
       supersededMs: CONTACT_TIMEOUTS * timing.electionTimeoutMs,
       expiryMs: limits.memberExpiryMs,
       // Without `peers`, this node cannot tell which members are expected back.
-      keepsAbsentMembers: !observer.hasPeers || state.clusterVersion < EXPIRY_CLUSTER_VERSION,
+      keepsAbsentMembers: !observer.hasPeers,
     })
     return step?.kind === 'resign' && clock.nowMs() < this.#nextResignMs ? undefined : step
   }

@@ -6,7 +6,6 @@ import {
   checksumToHex,
   DATABASES_MAX,
   DIRECTORY_DATABASE,
-  FENCING_CLUSTER_VERSION,
   identityOf,
   isServing,
   NO_IDENTITY,
@@ -33,7 +32,6 @@ import type { Database, DatabaseCatalog } from './database-catalog.ts'
 export interface FleetTables {
   readonly clusterId: Uint8Array
   readonly timelineId: Uint8Array
-  readonly clusterVersion: number
   readonly termStarts: readonly TermStart[]
   readonly timeMs: number
   readonly databases: DatabaseCatalog
@@ -47,8 +45,6 @@ type Outcome = ApplyResult | QuorumliteError
 const NONE: ApplyResult = { kind: 'none' }
 /** Only the home creates databases, so this many records cover all drops while it is down. */
 const DROPS_MAX = DATABASES_MAX
-/** Cluster version 4 records only the last drops of databases that have arrived within a day. */
-const [ARRIVAL_MS, DROPPED_ARRIVALS_MAX] = [24 * 3_600_000, 100]
 
 export function applyFleetChange(state: FleetTables, entry: ChangeFleet, index: number): Outcome {
   const { kind, value } = entry.change
@@ -74,7 +70,7 @@ export function applyFleetChange(state: FleetTables, entry: ChangeFleet, index: 
       state.fleet = withMarks(fleet, value.marks, value.missing)
       return NONE
     case 'recordDrop':
-      state.fleet = withDrop(fleet, `${value.identity} ${value.generation}`, DROPS_MAX)
+      state.fleet = withDrop(fleet, `${value.identity} ${value.generation}`)
       return NONE
     case 'leaveFleet':
       return leave(state, fleet)
@@ -85,27 +81,24 @@ export function applyFleetChange(state: FleetTables, entry: ChangeFleet, index: 
  * Whether names and rights are shared with other clusters, so that a client of this cluster alone
  * must not create a database or change a right.
  */
-export function needsFleetClient(state: Pick<FleetTables, 'fleet' | 'clusterVersion'>): boolean {
-  const { fleet } = state
+export function needsFleetClient({ fleet }: Pick<FleetTables, 'fleet'>): boolean {
   if (!fleet) return false
   const others = fleet.config.clusters.slice(1)
-  const isLast = canFence(state) && isHome(fleet) && others.every((it) => it.state === 'drained')
+  const isLast = isHome(fleet) && others.every((it) => it.state === 'drained')
   return fleet.unconfirmedIndex > 0 || (others.length > 0 && !isLast)
 }
 
 /** Records a drop, so that the fleet can tell it from the loss of the database. */
 export function recordDrop(state: FleetTables, database: Database): void {
-  const { fleet, timeMs } = state
-  const { generation = 0, changedAtMs = 0 } = database.placement ?? {}
+  const { fleet } = state
+  const { generation = 0 } = database.placement ?? {}
   if (!fleet) return
   const drop = `${identityOf(state.clusterId, database)} ${generation}`
-  if (canFence(state)) state.fleet = withDrop(fleet, drop, DROPS_MAX)
-  else if (generation > 0 && timeMs - changedAtMs <= ARRIVAL_MS)
-    state.fleet = withDrop(fleet, drop, DROPPED_ARRIVALS_MAX)
+  state.fleet = withDrop(fleet, drop)
 }
 
-function withDrop(fleet: FleetState, drop: string, dropsMax: number): FleetState {
-  return { ...fleet, drops: [...fleet.drops, drop].slice(-dropsMax) }
+function withDrop(fleet: FleetState, drop: string): FleetState {
+  return { ...fleet, drops: [...fleet.drops, drop].slice(-DROPS_MAX) }
 }
 
 /** Keeps one mark of each cluster. Within one log, that is the one that is furthest. */
@@ -121,10 +114,6 @@ function withMarks(
     if (!isSameLog || old.index <= mark.index) marks.set(mark.cluster, mark)
   }
   return { ...fleet, observations: { marks: [...marks.values()], missing } }
-}
-
-function canFence({ clusterVersion }: Pick<FleetTables, 'clusterVersion'>): boolean {
-  return clusterVersion >= FENCING_CLUSTER_VERSION
 }
 
 export function isHome({ cluster, config }: FleetState): boolean {
@@ -170,14 +159,10 @@ function configure(state: FleetTables, request: ConfigureFleet, index: number): 
 }
 
 /**
- * Release 0.4 drops the fields that it does not know. So they are not stored while a member may run
- * it, and are kept if the request has come from such a client.
+ * A configuration without `foundedAtMs` keeps the fields that its sender did not know. Release 0.5
+ * accepts such requests from older clients, so its logs may have them.
  */
 function toStoredConfig(state: FleetTables, given: FleetConfig): FleetConfig {
-  if (!canFence(state)) {
-    const { foundedAtMs: _foundedAtMs, clusters, ...config } = given
-    return { ...config, clusters: clusters.map(({ admission: _a, obstacle: _o, ...it }) => it) }
-  }
   const old = state.fleet?.config
   if (given.foundedAtMs || !old?.foundedAtMs) return given
   const clusters = given.clusters.map((it) => {
@@ -198,7 +183,6 @@ function confirmationAfter(
   const { fleet: old, termStarts } = state
   const timeline = toHex(state.timelineId)
   const before = old?.unconfirmedIndex ?? (beginsUnconfirmed ? index : 0)
-  if (!canFence(state)) return { unconfirmedIndex: confirms === timeline ? 0 : before }
   const { admission = 0, timeline: bound = '' } = ownEntry({ cluster, config }) ?? {}
   // An operator may have replaced the cluster since the sender has looked at it.
   const isCurrent = admission === (ownEntry(request)?.admission ?? 0)
@@ -229,7 +213,7 @@ function createCopy(
   if (isTenant && (own?.state !== 'serving' || own.obstacle || databases.isUnconfirmed))
     return changed(`cluster ${fleet!.cluster} accepts no new databases now`)
   // A copy that loses its name has to be kept also in a full cluster. The original is dropped later.
-  const isKept = !isTenant && placement.state === 'created' && canFence(state)
+  const isKept = !isTenant && placement.state === 'created'
   if (databases.size >= DATABASES_MAX && !isKept)
     return new QuorumliteError('LIMIT_REACHED', `the cluster has ${DATABASES_MAX} databases`)
   if (sourceName === '') {
@@ -296,7 +280,7 @@ function putPrincipals(state: FleetTables, fleet: FleetState, request: PutPrinci
   if (!isCurrent || isHome(fleet)) return changed('the cluster has newer rights')
   if (ownEntry(fleet)?.state === 'drained') return changed('the cluster is drained')
   state.access.replace(request)
-  const marked = request.mark && canFence(state) ? withMarks(fleet, [request.mark]) : fleet
+  const marked = request.mark ? withMarks(fleet, [request.mark]) : fleet
   state.fleet = { ...marked, accessRevision: request.revision }
   return NONE
 }

@@ -26,7 +26,6 @@ import {
   type ChangeAccess,
   type ChangeFleet,
   DIRECTORY_DATABASE,
-  FENCING_CLUSTER_VERSION,
   type FleetState,
   type Commit,
   type CopyDatabase,
@@ -381,7 +380,7 @@ export class StateMachine {
     const isDirectory = request.name === DIRECTORY_DATABASE
     if (needsFleetClient(this) && !isDirectory) return failed('FLEET_REQUIRED', 'create a database')
     // A cluster that has the maximum of databases must be able to found the fleet that relieves it.
-    if (isDirectory && this.clusterVersion >= FENCING_CLUSTER_VERSION) return undefined
+    if (isDirectory) return undefined
     return this.databases.size < DATABASES_MAX ? undefined : failed('LIMIT_REACHED', '')
   }
 

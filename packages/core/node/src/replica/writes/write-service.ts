@@ -4,10 +4,8 @@ import {
   PAGE_BYTES,
   QuorumliteError,
   failureToError,
-  FENCING_CLUSTER_VERSION,
   memoryLow,
   PLACEMENT_STATES,
-  requireClusterVersion,
   stateOf,
   splitWrites,
   toHex,
@@ -464,15 +462,13 @@ export class WriteService {
 
   /** Proposes a change of the fleet after the checks and waits that only the leader can make. */
   async #changeFleet(write: PendingWrite, change: FleetChange): Promise<void> {
-    const { state, members, pending, commits } = this.#options
+    const { members, pending, commits } = this.#options
     let reopen: (() => void) | undefined
     const release = (): void => {
       reopen?.()
       if (this.isOpen) this.#releaseHeld()
     }
     try {
-      if (['observe', 'recordDrop', 'leaveFleet'].includes(change.kind))
-        requireClusterVersion(state, FENCING_CLUSTER_VERSION, 'this change of a fleet')
       if (change.kind === 'createCopy' && change.value.pagesExpected > 0)
         await members.requireRoom(change.value.pagesExpected)
       if (change.kind === 'changePlacement') reopen = await this.#drainFor(change.value)
