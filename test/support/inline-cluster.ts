@@ -44,6 +44,8 @@ const SEGMENT_BYTES = 64 * 1024
 export interface InlineNodeOptions extends Partial<Omit<NodeOptions, 'limits'>> {
   /** Stable limits are set as a user does. All others replace the resolved value, unchecked. */
   readonly limits?: Partial<NodeLimits>
+  /** Starts the node as a guest does after the end of its owner. */
+  readonly isTakeover?: boolean
 }
 
 export interface InlineClusterOptions {
@@ -231,7 +233,7 @@ export class InlineCluster {
     machine.clock = clock
     delete machine.health
     delete machine.isWorkerHung
-    const given = { ...this.#options.node, ...overrides }
+    const { isTakeover = false, ...given } = { ...this.#options.node, ...overrides }
     const stable = Object.entries(given.limits ?? {}).filter(([name]) => name in STABLE_LIMITS)
     const resolved = resolveNodeOptions(
       {
@@ -249,7 +251,13 @@ export class InlineCluster {
     const { trailingEntries, trailingBytes } = given.limits ?? {}
     const history = (trailingEntries ?? trailingBytes) !== undefined && { commitHistoryMs: 0 }
     const limits = { ...resolved.limits, ...history, ...given.limits }
-    const options = { ...resolved, size, limits, pipeline: this.#options.pipeline ?? true }
+    const options = {
+      ...resolved,
+      size,
+      limits,
+      isTakeover,
+      pipeline: this.#options.pipeline ?? true,
+    }
     const life = machine.random.fork(`life ${this.clock.nowMs()}`)
     // Loading modules and compiling WebAssembly take real time, during which the virtual clock
     // does not advance.

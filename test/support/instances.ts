@@ -70,13 +70,13 @@ export class Instances {
     return added
   }
 
-  async start(instance: Instance): Promise<void> {
+  async start(instance: Instance, overrides: InlineNodeOptions = {}): Promise<void> {
     const { inline } = this
     const { name, machine: i, options } = instance
     const machine = inline.machines[i]!
     machine.host = `host-${i}`
     instance.isUp = true
-    const all = { bootstrap: false, peers: this.#peers, size: 3, name, ...options }
+    const all = { bootstrap: false, peers: this.#peers, size: 3, name, ...options, ...overrides }
     await inline.launchNode(i, all, (cause) => {
       // A killed process cannot fail.
       if (instance.isUp && machine.clock === clock) inline.failures.push({ machine: i, cause })

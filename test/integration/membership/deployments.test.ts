@@ -4,6 +4,7 @@
 import { clusterOf } from '@quorumlite/cluster'
 import { DEFAULT_NODE_LIMITS } from '@quorumlite/node'
 import { sleep } from '@quorumlite/runtime'
+import { toPrometheusText } from '@quorumlite/wire'
 import { expect, onTestFinished, test } from 'vitest'
 import { Coverage } from '../../sim/coverage.ts'
 import { DeploymentRun } from '../../sim/deployment/run.ts'
@@ -11,6 +12,9 @@ import { Trace } from '../../sim/trace.ts'
 import type { InlineNodeOptions } from '../../support/inline-cluster.ts'
 import { type Instance, Instances, type Naming } from '../../support/instances.ts'
 import { SEED } from '../../support/seed.ts'
+
+/** A vote returns after 30 s, and after twice that if the leader has it. */
+const RETURN_MS = 90_000
 
 async function deploy(naming: Naming, extras: number, node: InlineNodeOptions = {}) {
   const instances = new Instances({ seed: SEED, node }, naming)
@@ -34,6 +38,16 @@ test('three of five instances still write after two voters have stopped', async 
   await close(first[0]!)
   await close(first[1]!)
   await inline.run(client.execute('insert into t values (1)'))
+  expect(instances.voters).toEqual([first[2], expect.toBeOneOf(added)])
+})
+
+test('a listed voter that is removed gives its vote to an added instance, whatever the majority', async () => {
+  const { instances, inline, client, first, added, close, idOf } = await deploy('listed', 2)
+  const nodeId = idOf(first[1]!)
+  await close(first[0]!)
+  await close(first[1]!)
+  await inline.run(clusterOf(client).removeNode(nodeId))
+  await inline.until(() => instances.voters.length === 3, 'three voters')
   expect(instances.voters).toEqual([first[2], ...added])
   const { problems } = await inline.run(clusterOf(client).status())
   expect(problems.join()).toContain('have the majority, but peers does not list them')
@@ -60,6 +74,7 @@ test('after a rolling restart, the votes are where they were', async () => {
   await inline.until(
     () => first.every((it) => instances.voters.includes(it)),
     'return of the votes',
+    RETURN_MS,
   )
 })
 
@@ -71,11 +86,156 @@ test('a vote that was passed on twice returns to its first holder, also from a l
   const last = added.find((it) => it !== borrower)!
   await inline.run(clusterOf(client).transferLeadership(idOf(last)))
   await instances.start(first[0]!)
-  await inline.until(() => first.every((it) => instances.voters.includes(it)), 'return of the vote')
+  await inline.until(
+    () => first.every((it) => instances.voters.includes(it)),
+    'return of the vote',
+    RETURN_MS,
+  )
+})
+
+test.for(['shared name', 'listed'] as const)(
+  'old instances that end without close() lose their votes at once (%s)',
+  async (naming) => {
+    const { instances, inline, client, first, added, wait } = await deploy(naming, 3)
+    for (const instance of first) {
+      await wait(1_500)
+      instances.kill(instance)
+    }
+    await wait(1_500)
+    expect(instances.voters).toEqual(added)
+    await inline.run(client.execute('insert into t values (1)'))
+  },
+)
+
+test.for(['shared name', 'listed'] as const)(
+  'no vote returns to a node that a guest has restarted (%s)',
+  async (naming) => {
+    const { instances, inline, client, first, added, close, wait } = await deploy(naming, 3)
+    for (const instance of first) {
+      await close(instance)
+      await instances.start(instance, { isTakeover: true })
+      await instances.whenReady()
+    }
+    await wait(40_000)
+    expect(instances.voters).toEqual(added)
+    for (const instance of first) instances.kill(instance)
+    await inline.run(client.execute('insert into t values (1)'))
+  },
+)
+
+test('a node that a guest has restarted takes a vote that no other member can take', async () => {
+  const { instances, inline, first, added, close } = await deploy('shared name', 1)
+  await close(added[0]!)
+  await instances.start(added[0]!, { isTakeover: true })
+  await instances.whenReady()
+  await close(first[0]!)
+  await inline.awaitLeader()
+  expect(instances.voters).toEqual(instances.running)
+})
+
+test(
+  'a listed node gets its vote back if the guest keeps running it',
+  { tags: ['nightly'] },
+  async () => {
+    const { instances, first, close, wait } = await deploy('listed', 1)
+    await close(first[0]!)
+    await instances.start(first[0]!, { isTakeover: true })
+    await wait(14 * 60_000)
+    expect(instances.voters).not.toContain(first[0])
+    await wait(2 * 60_000)
+    expect(instances.voters).toEqual(first)
+  },
+)
+
+test.for(['at once', 'one after the other', 'by kills'])(
+  'listed nodes that stop %s before two added ones start without those',
+  async (how) => {
+    const { instances, inline, client, first, added, close, wait } = await deploy('listed', 2)
+    if (how === 'at once') await close(...first)
+    for (const instance of first.filter(({ isUp }) => isUp)) {
+      if (how === 'by kills') instances.kill(instance)
+      else await close(instance)
+      await wait(12_000)
+    }
+    await close(...added)
+    for (const instance of first) await instances.start(instance)
+    await instances.whenReady()
+    await inline.run(client.execute('insert into t values (1)'))
+  },
+)
+
+test('former instances are no problem, and a purge names and removes them', async () => {
+  const { instances, inline, client, first, close, wait, idOf } = await deploy('shared name', 3)
+  const formerIds = first.map(idOf)
+  await close(...first)
+  // This instance crashes before it has caught up.
+  const [crashed] = await instances.add(1, { joinOnly: true })
+  await inline.until(() => instances.state?.members.get(7) !== undefined, 'its admission')
+  instances.kill(crashed!)
+  await wait(2_000)
+  const cluster = clusterOf(client)
+  expect(await inline.run(cluster.status())).toMatchObject({ healthy: true, problems: [] })
+  const { metrics } = inline.node(await inline.awaitLeader()).server.replica.currentMetrics()
+  expect(toPrometheusText(metrics).match(/(?<=peer_connected\{.*\} )\d/g)).toEqual(['1', '1'])
+
+  const members = await inline.run(cluster.purge())
+  const absentIds = members.filter(({ state }) => state === 'absent').map(({ nodeId }) => nodeId)
+  expect(absentIds.toSorted((a, b) => a - b)).toEqual([...formerIds, 7].toSorted((a, b) => a - b))
+  expect(members.filter(({ state }) => state === 'purged')).toHaveLength(3)
+  await instances.start(first[0]!)
+  await inline.until(() => inline.failures.length > 0, 'its refusal')
+  expect(inline.failures[0]!.cause).toMatchObject({ code: 'REMOVED', details: { mayRejoin: true } })
+})
+
+test.for([
+  ['listed member', 'listed', 2],
+  ['voter', 'shared name', 1],
+] as const)(
+  'an absent %s is a problem, and fails a purge, which then removes no member',
+  async ([, naming, extras]) => {
+    const { instances, inline, client, first, added, close, idOf } = await deploy(naming, extras)
+    const nodeId = idOf(first[1]!)
+    await close(added[0]!)
+    await close(first[1]!)
+    const { problems } = await inline.run(clusterOf(client).status())
+    expect(problems.join().match(/node \d does not answer:/g)).toEqual([
+      `node ${nodeId} does not answer:`,
+    ])
+    await expect(inline.run(clusterOf(client).purge())).rejects.toThrow(
+      `node ${nodeId} (db-1) is unreachable`,
+    )
+    expect(instances.state!.members.removed()).toEqual([])
+  },
+)
+
+test('a purge waits for a standby that restarts', async () => {
+  const { instances, inline, client, added, close, wait } = await deploy('shared name', 1)
+  await close(added[0]!)
+  const purge = clusterOf(client).purge()
+  await wait(7_000)
+  await instances.start(added[0]!)
+  expect((await inline.run(purge)).map(({ state }) => state)).toEqual(Array(4).fill('purged'))
+})
+
+test('no member expires because the wall clock is 28 days ahead, not even under a new leader', async () => {
+  const limits = { memberExpiryMs: 60_000 }
+  const { instances, inline, client, added, close, wait, idOf } = await deploy('listed', 1, {
+    limits,
+  })
+  const nodeId = idOf(added[0]!)
+  await close(added[0]!)
+  await inline.until(() => !!instances.state?.members.get(nodeId)?.awaySinceMs, 'the record')
+  inline.clock.shiftWall(28 * 24 * 3_600_000)
+  for (let leaders = 0; leaders < 2; leaders++) {
+    await inline.run(client.execute('insert into t values (1)'))
+    await wait(3_000)
+    expect(instances.state!.members.removed()).toEqual([])
+    await inline.run(clusterOf(client).transferLeadership())
+  }
 })
 
 test('nodes that start without the later holders of their votes name those', async () => {
-  const { instances, inline, first, added, close, wait, idOf } = await deploy('listed', 2)
+  const { instances, inline, first, added, close, wait, idOf } = await deploy('shared name', 2)
   const holders = added.map(idOf)
   for (const instance of [...first, ...added]) await close(instance)
   for (const instance of first) await instances.start(instance)

@@ -6,7 +6,7 @@ test('a standby of the missing domain replaces a dead voter, and all nodes learn
   const cluster = await RoleCluster.start(inDomains('a b c'))
   const { inline, admin } = cluster
   for (const options of inDomains('a c')) await cluster.join(options)
-  inline.crash(2)
+  inline.crash(2, 'any')
   const { tolerates } = await cluster.run(admin.status())
   expect(tolerates).toEqual({
     nodes: 0,

@@ -7,9 +7,12 @@ import { DeploymentRun } from './run.ts'
 const COUNTERS = [
   'all stop and start again',
   'blue/green',
+  'end without close',
   'fault during a stop',
+  'guest restarts a node',
   'instance killed',
   'listed nodes come back empty',
+  'listed nodes start alone',
   'member expired',
   'new instances see only each other',
   'plain restart',

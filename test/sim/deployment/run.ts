@@ -5,7 +5,9 @@
 // 2. No acknowledged write is lost or doubled. Without a fault, no write fails.
 // 3. When an instance has drained, and three others stay, a majority of the voters knows that it has
 //    no vote. So the others go on without it, even if their power fails at that moment.
-// 4. An instance that only restarts gets its vote back.
+// 4. A listed instance that only restarts gets its vote back.
+// 5. The majority survives instances that end without `close()`, and guests that outlive a `close()`.
+// 6. The listed instances start without two added ones, in whichever order all have stopped.
 
 import assert from 'node:assert/strict'
 import type { Client } from '@quorumlite/client'
@@ -115,6 +117,7 @@ export class DeploymentRun {
       () => this.#scaleIn(),
       () => this.#restartOne(),
       () => this.#restartAll(),
+      () => (isShared ? this.#replace(3) : this.#restartListedAlone()),
       () => this.#killOne(),
     ])()
   }
@@ -132,7 +135,7 @@ export class DeploymentRun {
       instances.publishNames()
     }
     await this.#settle()
-    await this.#stop(old)
+    await this.#retire(old)
   }
 
   /** The listed nodes stop, while three others stay. They return without their disks. */
@@ -140,7 +143,7 @@ export class DeploymentRun {
     const instances = this.#instances
     const { network, machines } = instances.inline
     await this.#scaleOut(6 - instances.running.length)
-    await this.#stop(instances.running.filter(({ name }) => LISTED.includes(name)))
+    await this.#retire(instances.running.filter(({ name }) => LISTED.includes(name)))
     await this.#settle()
     this.#note('listed nodes come back empty')
     const others = instances.running
@@ -167,22 +170,18 @@ export class DeploymentRun {
     const victims = removable.slice(0, 1 + this.#random.below(3)).slice(0, running.length - 3)
     if (victims.length === 0) return this.#restartOne()
     this.#note('scale in', String(victims.length))
-    await this.#stop(victims)
+    await this.#retire(victims)
   }
 
   async #restartOne(): Promise<void> {
     const instances = this.#instances
     const instance = this.#random.pick(instances.running)
-    const { nodeId } = instances.nodeOf(instance)!.info
-    // A vote that the instance has only borrowed may be on its way back.
-    const hadVote =
-      instances.voters.includes(instance) && !instances.state!.members.require(nodeId).holdsVoteOf
     this.#note('plain restart', instance.name)
+    if (this.#naming === 'listed') await this.#untilListedVote()
     await this.#stop([instance], false)
     await this.#advance(this.#random.scale(10, 3_000))
     await instances.start(instance)
-    if (hadVote)
-      await this.#until('the vote does not return', () => instances.voters.includes(instance))
+    if (!this.#isDisposable(instance)) await this.#untilListedVote()
   }
 
   async #restartAll(): Promise<void> {
@@ -200,6 +199,63 @@ export class DeploymentRun {
         await this.#advance(this.#random.scale(1, 500))
       }
     })
+  }
+
+  /** All instances stop, and the two added ones never return. */
+  async #restartListedAlone(): Promise<void> {
+    const instances = this.#instances
+    const random = this.#random
+    await this.#scaleOut(5 - instances.running.length)
+    await this.#stop(instances.running.filter((each) => this.#isDisposable(each)).slice(2), false)
+    await this.#untilListedVote()
+    const all = this.#shuffled(instances.running)
+    const listed = all.filter((each) => !this.#isDisposable(each))
+    const order = random.chance(0.5) ? all : new Set([...listed, ...all])
+    this.#note('listed nodes start alone')
+    await this.#duringFault(async () => {
+      const closing: Promise<void>[] = []
+      for (const instance of order) {
+        if (random.chance(0.2)) instances.kill(instance)
+        else closing.push(instances.close(instance))
+        await this.#advance(random.scale(1, 15_000))
+      }
+      await this.#finish(Promise.all(closing))
+      for (const instance of listed) await instances.start(instance)
+    })
+  }
+
+  #untilListedVote(): Promise<void> {
+    return this.#until(
+      'the votes do not return to the listed nodes',
+      () => this.#instances.voters.filter(({ name }) => LISTED.includes(name)).length === 3,
+    )
+  }
+
+  /** Ends instances for good, in one of the ways in which services end. */
+  #retire(victims: readonly Instance[]): Promise<void> {
+    if (this.#replacements || this.#random.chance(0.5)) return this.#stop(victims)
+    return this.#random.chance(0.5) ? this.#endWithoutClose(victims) : this.#endAfterGuests(victims)
+  }
+
+  async #endWithoutClose(victims: readonly Instance[]): Promise<void> {
+    for (const victim of this.#shuffled(victims)) {
+      await this.#advance(this.#random.scale(2_000, 4_000))
+      this.#note('end without close', victim.name)
+      this.#instances.kill(victim)
+    }
+  }
+
+  /** The services close, their workers restart the nodes, and all workers are then killed at once. */
+  async #endAfterGuests(victims: readonly Instance[]): Promise<void> {
+    const instances = this.#instances
+    for (const victim of this.#shuffled(victims)) {
+      await this.#stop([victim], false)
+      this.#note('guest restarts a node', victim.name)
+      await instances.start(victim, { isTakeover: true })
+      await this.#advance(this.#random.scale(100, 3_000))
+    }
+    await this.#advance(this.#random.scale(100, 70_000))
+    for (const victim of victims) instances.kill(victim)
   }
 
   /** An instance dies. It returns, or is gone with its disk if enough others run. */

@@ -124,6 +124,7 @@ export class LeaseNode {
     })
     const network = { reconnect: () => onFailure('a frame cannot be decoded') }
     this.messages = new RaftMessageReceiver({
+      isTakeover: false,
       raft,
       loop,
       leases,

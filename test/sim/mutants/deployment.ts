@@ -17,10 +17,25 @@ export const DEPLOYMENT_MUTANTS: readonly Mutant[] = [
       'if (joinOnly) {',
       'if (joinOnly && size < 0) {',
     ],
-    'a lent vote does not return': [
+    'a vote does not return to a listed node': [
       'node/src/replica/membership/role-assignment.ts',
-      'next.holdsVoteOf : voter.nodeId',
-      'next.holdsVoteOf : 0',
+      'return isListed ? 0 : 1',
+      'return isListed ? 1 : 1',
+    ],
+    'listed nodes give their majority to two added ones': [
+      'node/src/replica/membership/role-assignment.ts',
+      'unlisted.length >= voters.length',
+      'unlisted.length >= 0',
+    ],
+    'a voter whose process has ended keeps its vote for a while': [
+      'node/src/replica/raft/message-receiver.ts',
+      'nowMs() + delayMs',
+      'nowMs() + delayMs + 10_000',
+    ],
+    'a vote returns to a node that a guest has restarted': [
+      'node/src/replica/raft/message-receiver.ts',
+      'this.#maybeLeaving.add(nodeId)',
+      'void nodeId',
     ],
   }),
   ...mutantsOfTests('test/unit/storage/directory-lock.test.ts', {

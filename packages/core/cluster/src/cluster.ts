@@ -180,6 +180,8 @@ export interface Cluster {
    *
    * Each member rewrites its data once, and deletes its log: a stream of commits that lags by more
    * than two seconds fails with POSITION_TOO_OLD. A spare with old data first gets the present state.
+   * An unreachable member without a vote and without an address of its own in `peers` does not fail
+   * the purge. It is removed, and has the state `absent` in the result.
    *
    * @throws PurgeError PARTIALLY_APPLIED, with the members that have not purged and their reasons,
    *   if one has failed, has been unreachable for ten seconds, or has not finished in time;

@@ -8,8 +8,12 @@ export interface MemberPurge {
   readonly cluster?: string
   readonly nodeId: number
   readonly name: string
-  /** `unreachable`: it does not answer the leader, or is stalled. */
-  readonly state: 'purged' | 'working' | 'unreachable' | 'failed'
+  /**
+   * `unreachable`: it does not answer the leader, or is stalled. `absent`: it was unreachable, had no
+   * vote and no address of its own in `peers`, and is now removed. If its disk still exists, that has
+   * the data until the node starts again.
+   */
+  readonly state: 'purged' | 'working' | 'unreachable' | 'absent' | 'failed'
   /** What it does or waits for, or what has failed. Empty if it has purged. */
   readonly reason: string
 }
@@ -58,8 +62,11 @@ const STATES: Readonly<Record<MemberPurge['state'], string>> = {
   purged: 'has purged',
   working: 'has not finished',
   unreachable: 'is unreachable',
+  absent: 'is absent',
   failed: 'has failed',
 }
+
+const ABSENT_REASON = 'it was removed, and deletes its former data before it serves again'
 
 const PURGE_RULE = rule.object<PurgeOptions>({
   timeoutMs: rule.number(0),
@@ -94,12 +101,18 @@ export async function purgeCluster(client: Client, options: PurgeOptions): Promi
     'done',
     call(),
   )
-  const round = { kind: 'purge', value: { position: position! } } as const
   /** When each member was first listed, or has last answered. */
   const seenAtMs = new Map<number, number>()
   let members: MemberPurge[] = []
+  /** The members that the leader was asked to remove. */
+  const expiring = new Map<number, MemberPurge>()
   for (;;) {
+    let departedIds: number[]
     try {
+      const round = {
+        kind: 'purge',
+        value: { position: position!, expire: [...expiring.keys()] },
+      } as const
       const report = await requests.requestLeader(round, 'purgeReport', call())
       members = report.members.map(({ nodeId, name, state, reason }) => ({
         nodeId,
@@ -107,19 +120,29 @@ export async function purgeCluster(client: Client, options: PurgeOptions): Promi
         state: state as MemberPurge['state'],
         reason,
       }))
+      departedIds = report.members.filter((it) => it.hasDeparted).map(({ nodeId }) => nodeId)
     } catch (error) {
       const isLate = error instanceof QuorumliteError && error.code === 'TIMEOUT'
       throw isLate && members.length > 0 ? new PurgeError(members, error) : error
     }
+    for (const member of expiring.values()) {
+      if (members.some(({ nodeId }) => nodeId === member.nodeId)) expiring.delete(member.nodeId)
+      else members.push({ ...member, state: 'absent', reason: ABSENT_REASON })
+    }
     onProgress?.(members)
-    if (members.every(({ state }) => state === 'purged')) return members
+    const unfinished = members.filter(({ state }) => state !== 'purged' && state !== 'absent')
+    if (unfinished.length === 0) return members
     const nowMs = clock.nowMs()
     for (const { nodeId, state } of members)
       if (state !== 'unreachable' || !seenAtMs.has(nodeId)) seenAtMs.set(nodeId, nowMs)
     const mayFinish = ({ nodeId, state }: MemberPurge): boolean =>
       state === 'working' ||
       (state === 'unreachable' && nowMs - seenAtMs.get(nodeId)! < UNREACHABLE_MS)
-    if (!members.some(mayFinish)) throw new PurgeError(members)
+    if (!unfinished.some(mayFinish)) {
+      if (!unfinished.every(({ nodeId }) => departedIds.includes(nodeId)))
+        throw new PurgeError(members)
+      for (const member of unfinished) expiring.set(member.nodeId, member)
+    }
     const pauseMs = Math.min(Math.max((nowMs - startMs) * PAUSE_SHARE, PAUSE_MS_MIN), PAUSE_MS_MAX)
     await new Promise<void>((resolve) => clock.setTimer(Math.min(pauseMs, remainingMs()), resolve))
     if (remainingMs() > 0) continue

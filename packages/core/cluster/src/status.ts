@@ -38,7 +38,8 @@ export interface ClusterStatus {
   readonly healthy: boolean
   /**
    * Sentences about what an operator should check, the most severe first. A healthy cluster can
-   * have problems too, for example a node that is down.
+   * have problems too, for example a voter that is down. A member that is down is no problem if it has
+   * no vote and no address of its own in `peers`, like the former instances of a deployment.
    */
   readonly problems: readonly string[]
   readonly leaderId?: number
@@ -209,6 +210,7 @@ function failures(nodes: readonly NodeReport[], leader: NodeStatus | undefined):
     // A spare refuses clients that use a token. That is no failure if the leader can reach it.
     const isConnected = leader?.peers.some((peer) => peer.nodeId === nodeId && peer.connected)
     if (error?.code === 'UNAVAILABLE' && role === 'spare' && isConnected) return []
+    if (error && leader?.departedMembers?.includes(nodeId)) return []
     if (error) return [`node ${nodeId} does not answer: ${error.message}`]
     if (status?.failure) return [`node ${nodeId} has failed: ${status.failure}`]
     if (status?.stall) return [`node ${nodeId} is stalled: ${status.stall}`]
@@ -228,6 +230,7 @@ function joining(nodes: readonly NodeReport[], leader: NodeStatus | undefined): 
     if (staysLearner || !isAwaited) return []
     const peer = peers.find((each) => each.nodeId === nodeId)
     const node = nodes.find(({ member }) => member.nodeId === nodeId)
+    if (!node?.status && leader.departedMembers?.includes(nodeId)) return []
     const snapshot = node?.status?.receiving ?? peer?.snapshot
     const progress = snapshot
       ? `it has received ${snapshot.pagesDone} of ${snapshot.pagesTotal} pages`

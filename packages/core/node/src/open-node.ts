@@ -35,6 +35,7 @@ const BLOCKED = {
  * founded or joined a cluster. Resolves when the node has replayed its log and answers requests.
  * Use `whenReady` to also wait for a leader.
  *
+ * @param isTakeover whether this process was a guest of the one that ran the node before
  * @throws QuorumliteError INVALID_ARGUMENT, NOT_A_MEMBER (an empty directory, and neither peers nor
  *   bootstrap), LISTEN_FAILED, STORAGE_LOCKED, STORAGE_DAMAGED, WRONG_PEER, AUTHENTICATION_FAILED,
  *   UNAVAILABLE, ABORTED
@@ -45,10 +46,11 @@ const BLOCKED = {
 export async function openNode(
   options: NodeOptions,
   beforeFounding?: BeforeFounding,
+  isTakeover = false,
 ): Promise<MonitoredNode> {
   const checked = resolveNodeOptions(options, hostname(), availableParallelism(), machineBytes())
   assertPermitted(checked.dataDir)
-  const resolved = await withFunctions(checked, options)
+  const resolved = await withFunctions({ ...checked, isTakeover }, options)
   // Refuses a malformed secret before the directory is created. A secret file is not read here,
   // because it need not exist yet.
   if (resolved.secret !== undefined && !isKeyFile(resolved.secret))

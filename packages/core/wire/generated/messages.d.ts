@@ -932,6 +932,8 @@ export declare const BeginPurgeRequest: MessageCodec<BeginPurgeRequest>
 /** One round of a purge: the leader sends a PurgeNodeRequest to each member, and reports their answers. */
 export interface PurgeRequest {
   readonly position: LogPosition
+  /** The leader first removes those of these members that still count as departed. */
+  readonly expire?: readonly number[] | undefined
 }
 
 export declare const PurgeRequest: MessageCodec<PurgeRequest>
@@ -961,6 +963,8 @@ export interface MemberPurge {
   readonly reason: string
   /** It needs entries to finish, which a spare does not get otherwise. */
   readonly needsLog: boolean
+  /** It is unreachable, and one of `NodeStatus.departed_members`. */
+  readonly hasDeparted?: boolean | undefined
 }
 
 export declare const MemberPurge: MessageCodec<MemberPurge>
@@ -1279,6 +1283,8 @@ export interface NodeStatus {
   readonly conflicts?: readonly string[] | undefined
   /** The voters that the node's option `peers` does not list, if they are a majority. */
   readonly unlistedVoters?: readonly number[] | undefined
+  /** On the leader: the members that do not answer, have no vote, and no address of their own in `peers`. */
+  readonly departedMembers?: readonly number[] | undefined
   /** The names of the node's SQL functions in JavaScript, and a hash of the file that exports them. */
   readonly functions?: readonly string[] | undefined
   readonly functionsDigest?: string | undefined
@@ -2052,6 +2058,11 @@ export interface RaftFrame {
   readonly lease?: LeaseMessage | undefined
   /** The sender is about to stop, so it should get neither a vote nor the leadership. */
   readonly isStopping?: boolean | undefined
+  /**
+   * A guest has recently taken the sender over, so it should get a vote only if no other member can
+   * take it. Release 0.5 ignores this.
+   */
+  readonly mayBeLeaving?: boolean | undefined
 }
 
 export declare const RaftFrame: MessageCodec<RaftFrame>
@@ -2583,8 +2594,8 @@ export interface Member {
   /** Whether the node is a spare: a learner that gets no entries. Read it with `roleOf`. */
   readonly spare?: boolean | undefined
   /**
-   * The member that has lent this one its vote when it stopped. Like the next field, this only
-   * guides the role policy, so it does no harm that release 0.4 forgets it.
+   * The member that has lent this one its vote. Only a leader of release 0.5 sets and reads this.
+   * Later releases store it, so that all members have the same state.
    */
   readonly holdsVoteOf?: number | undefined
   /** Set for a member without a vote that does not answer: since when, by the log clock. */

@@ -6157,6 +6157,9 @@ export const PurgeRequest = {
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.position != null) LogPosition.encode(m.position, w.uint32(10).fork(), q + 1).ldelim()
+    if (m.expire != null && m.expire.length) {
+      w.uint32(18).uint64s(m.expire)
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -6185,6 +6188,17 @@ export const PurgeRequest = {
         case 1: {
           if (u !== 2) break
           m.position = LogPosition.decode(r, r.size(), undefined, q + 1, m.position)
+          continue
+        }
+        case 2: {
+          if (u === 2) {
+            if (!(m.expire && m.expire.length)) m.expire = []
+            r.uint64s(m.expire)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.expire && m.expire.length)) m.expire = []
+          m.expire.push(r.uint64())
           continue
         }
       }
@@ -6334,6 +6348,7 @@ export const MemberPurge = {
     if (m.state != null && m.state !== '') w.uint32(26).string(m.state)
     if (m.reason != null && m.reason !== '') w.uint32(34).string(m.reason)
     if (m.needsLog != null && m.needsLog !== false) w.uint32(40).bool(m.needsLog)
+    if (m.hasDeparted != null && m.hasDeparted !== false) w.uint32(48).bool(m.hasDeparted)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -6387,6 +6402,12 @@ export const MemberPurge = {
           if (u !== 0) break
           if ((v = r.bool())) m.needsLog = v
           else m.needsLog = false
+          continue
+        }
+        case 6: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.hasDeparted = v
+          else delete m.hasDeparted
           continue
         }
       }
@@ -8435,6 +8456,9 @@ export const NodeStatus = {
     }
     if (m.stall != null && m.stall !== '') w.uint32(882).string(m.stall)
     if (m.hasReadLease != null && m.hasReadLease !== false) w.uint32(888).bool(m.hasReadLease)
+    if (m.departedMembers != null && m.departedMembers.length) {
+      w.uint32(922).uint64s(m.departedMembers)
+    }
     if (m.functions != null && m.functions.length) {
       for (var i = 0; i < m.functions.length; ++i) w.uint32(1362).string(m.functions[i])
     }
@@ -8679,6 +8703,17 @@ export const NodeStatus = {
           if (u !== 0) break
           if (!(m.unlistedVoters && m.unlistedVoters.length)) m.unlistedVoters = []
           m.unlistedVoters.push(r.uint64())
+          continue
+        }
+        case 115: {
+          if (u === 2) {
+            if (!(m.departedMembers && m.departedMembers.length)) m.departedMembers = []
+            r.uint64s(m.departedMembers)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.departedMembers && m.departedMembers.length)) m.departedMembers = []
+          m.departedMembers.push(r.uint64())
           continue
         }
         case 170: {
@@ -13479,6 +13514,7 @@ export const RaftFrame = {
     if (m.leaseGuardMs != null && m.leaseGuardMs !== 0) w.uint32(896).uint32(m.leaseGuardMs)
     if (m.lease != null) LeaseMessage.encode(m.lease, w.uint32(906).fork(), q + 1).ldelim()
     if (m.isStopping != null && m.isStopping !== false) w.uint32(912).bool(m.isStopping)
+    if (m.mayBeLeaving != null && m.mayBeLeaving !== false) w.uint32(920).bool(m.mayBeLeaving)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -13538,6 +13574,12 @@ export const RaftFrame = {
           if (u !== 0) break
           if ((v = r.bool())) m.isStopping = v
           else delete m.isStopping
+          continue
+        }
+        case 115: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.mayBeLeaving = v
+          else delete m.mayBeLeaving
           continue
         }
       }

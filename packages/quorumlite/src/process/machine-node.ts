@@ -199,7 +199,7 @@ export class MachineNode implements LocalNode {
   async #startNode(): Promise<boolean> {
     const { signal } = this.#seeking
     this.#isStarting = true
-    const starting = startNodeProcess({ ...this.#options, signal })
+    const starting = startNodeProcess({ ...this.#options, signal }, this.#isOpen)
     const started = await starting.finally(() => (this.#isStarting = false))
     if (!started) return false
     // From now on the node itself reports what it waits for.

@@ -28,10 +28,14 @@ interface Services {
  * service is loaded only if its option is given.
  *
  * @param options with absolute paths
+ * @param isTakeover whether this process was a guest of the one that ran the node before
  * @returns undefined if another process runs the node of this directory
  * @throws as `open`
  */
-export async function startNodeProcess(options: OpenOptions): Promise<NodeProcess | undefined> {
+export async function startNodeProcess(
+  options: OpenOptions,
+  isTakeover = false,
+): Promise<NodeProcess | undefined> {
   checkOption('dataDir', options.dataDir, NODE_RULES.dataDir)
   const fleet =
     options.fleet &&
@@ -39,7 +43,7 @@ export async function startNodeProcess(options: OpenOptions): Promise<NodeProces
   const ownership = await Ownership.claim({ ...options, ...fleet?.layout.node })
   if (!ownership) return undefined
   try {
-    return await startAsOwner(options, fleet, ownership)
+    return await startAsOwner(options, fleet, ownership, isTakeover)
   } catch (cause) {
     ownership.abandon()
     throw cause
@@ -50,6 +54,7 @@ async function startAsOwner(
   options: OpenOptions,
   fleet: FleetNode | undefined,
   ownership: Ownership,
+  isTakeover: boolean,
 ): Promise<NodeProcess> {
   const {
     database: _,
@@ -67,7 +72,11 @@ async function startAsOwner(
   const gateway =
     http && (await (await import('../gateway/node-gateway.ts')).serveNodeGateway(http, options))
   const writers = [gateway, fleet?.agent].filter((service) => service !== undefined)
-  const opening = openNode({ ...nodeOptions, ...fleet?.layout.node }, archiver?.beforeFounding)
+  const opening = openNode(
+    { ...nodeOptions, ...fleet?.layout.node },
+    archiver?.beforeFounding,
+    isTakeover,
+  )
   const node = await opening.catch(async (cause: unknown) => {
     await gateway?.close(0)
     throw cause

@@ -18,6 +18,7 @@ const CONDITIONS = {
   new: { silentMs: 0, isCurrent: true, isStable: false },
   lagging: { silentMs: 0, isCurrent: false, isStable: false },
   restarting: { silentMs: 3_000, isCurrent: false, isStable: false },
+  gone: { silentMs: 100, isCurrent: false, isStable: false, isGone: true },
   lost: { silentMs: LOST_MS, isCurrent: false, isStable: false },
 }
 
@@ -59,7 +60,14 @@ function clusters(
     })),
   )
 }
-const anyCluster = clusters(['new', 'lagging', 'restarting', 'lost'], true)
+const anyCluster: fc.Arbitrary<Members> = fc
+  .tuple(
+    clusters(['new', 'lagging', 'restarting', 'gone', 'lost'], true),
+    fc.array(
+      fc.record({ isListed: fc.boolean(), mayBeLeaving: fc.constantFrom(false, false, true) }),
+    ),
+  )
+  .map(([members, traits]) => members.map((member, i) => ({ ...member, ...traits[i] })))
 
 function apply(members: Members, step: MembershipStep): Members {
   return members.flatMap((member) => {
@@ -82,7 +90,7 @@ function apply(members: Members, step: MembershipStep): Members {
 function settle(members: Members, policy: MembershipPolicy, steps = 0): Members {
   if (steps > STEPS_MAX) throw new Error('the roles flap')
   const step = planMembership(members, policy)
-  if (step) return settle(apply(members, step), policy, steps + 1)
+  if (step && step.kind !== 'resign') return settle(apply(members, step), policy, steps + 1)
   const next = members.find(({ silentMs, isStable }) => silentMs === 0 && !isStable)
   if (!next) return members
   const later = { ...next, isCurrent: true, isStable: next.isCurrent }
@@ -148,7 +156,7 @@ test('at the end, the policy is met as far as the nodes allow, and no swap would
   fc.assert(property, RUNS)
 })
 
-test('the restart of a node changes no role', () => {
+test('a short silence of a node changes no role', () => {
   const property = fc.property(clusters([], false), policies, (start, policy) => {
     const members = settle(start, policy)
     for (const [i, member] of members.entries()) {

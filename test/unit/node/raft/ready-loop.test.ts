@@ -112,7 +112,7 @@ test.each([0, 1])('neither is acknowledged if write %d of the two fails', async 
 test('a node fails if the leader relies on entries that it has lost', () => {
   const { clock, raft, loop, failures, onFailure } = startFollower()
   const [leases, network] = [{ onFrame: ignore }, { reconnect: ignore }]
-  const options = { raft, loop, leases, network, clock, onFailure }
+  const options = { raft, loop, leases, network, clock, isTakeover: false, onFailure }
   const messages = [message(MessageType.heartbeat, 2, 1, { commit: 2 })]
   new RaftMessageReceiver(options).onFrame(2, encodeRaftFrame({ messages }))
   expect(failures).toMatchObject([

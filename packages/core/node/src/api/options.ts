@@ -169,6 +169,8 @@ export interface ResolvedNodeOptions extends ResolvedAddressOptions {
   readonly timing: RaftTiming
   readonly limits: NodeLimits
   readonly metrics: boolean
+  /** Whether a guest starts this node, because the process that ran it has ended. */
+  readonly isTakeover: boolean
   /**
    * Whether the writer runs the next write before the previous commit is published. Only tests set
    * this to false.
@@ -267,6 +269,7 @@ export function resolveNodeOptions(
       machineBytes,
     ),
     metrics,
+    isTakeover: false,
     pipeline: true,
   }
 }

@@ -1,14 +1,7 @@
 // What a node does before an orderly stop.
 
 import { sleep } from '@quorumlite/runtime'
-import {
-  encodeRaftFrame,
-  errorToFailure,
-  failureToError,
-  fixedRoleOf,
-  type Member,
-  QuorumliteError,
-} from '@quorumlite/wire'
+import { encodeRaftFrame, errorToFailure, failureToError, QuorumliteError } from '@quorumlite/wire'
 import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { notLeader } from '../replica/raft/not-leader.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
@@ -89,7 +82,7 @@ export async function endRemoteWrites(
 }
 
 /**
- * Waits, for at most `drainMs`, until the leader has lent this node's vote to a member that stays, if
+ * Waits, for at most `drainMs`, until the leader has given this node's vote to a member that stays, if
  * there is one. A node without a vote waits too: it may just have been chosen, or the others may not
  * know yet that it has lost its vote.
  */
@@ -108,15 +101,6 @@ async function handOverVote(
     // A member that has just joined may be connected to the leader only.
     if (members.every((id) => messages.isStopping(id))) return false
     return network.isConnected(raft.leader) || leadership.transfers.reachesMajority()
-  }
-  const couldLendVote = (): boolean => {
-    const { voters } = state.confState
-    const couldVote = (member: Member): boolean =>
-      !voters.includes(member.nodeId) &&
-      !fixedRoleOf(member) &&
-      network.isConnected(member.nodeId) &&
-      !messages.isStopping(member.nodeId)
-    return voters.includes(nodeId) && state.members.all().some(couldVote)
   }
   let insistUntilMs: number | undefined
   while (isUseful()) {
@@ -138,7 +122,7 @@ async function handOverVote(
       // The answer may be outdated: other voters have begun to stop since, or the leader was not yet
       // connected to a new member. So this node asks again, unless the leader keeps disagreeing.
       insistUntilMs ??= clock.nowMs() + INSIST_MS
-      if (!couldLendVote() || clock.nowMs() >= insistUntilMs) return
+      if (!membership.observer.seesSuccessor() || clock.nowMs() >= insistUntilMs) return
     }
     await sleep(clock, RETRY_SOON_MS)
   }

@@ -189,6 +189,7 @@ export class NodeServer {
         size,
         knownMembers: identity.members,
         wasRemoved: wasRemoved(identity),
+        isTakeover: options.isTakeover,
         nodeStatus: () => ({
           conflicts: timelines?.conflicts ?? [],
           functions: options.functions?.signatures.map(({ name }) => name) ?? [],

@@ -12,6 +12,7 @@ import type { Checkpointer } from './checkpoint/checkpointer.ts'
 import type { Repair } from './integrity/corruption-repair.ts'
 import type { Scrubber } from './integrity/disk-scrubber.ts'
 import type { ReadLeases } from './leases/read-leases.ts'
+import type { MemberObserver } from './membership/member-observer.ts'
 import { roleSettingsOf } from './membership/role-settings.ts'
 import type { SpareMode } from './membership/spare-mode.ts'
 import type { PeerNetwork } from './raft/peer-network.ts'
@@ -26,6 +27,7 @@ export interface StatusSources {
   readonly checkpointer: Checkpointer
   readonly snapshots: SnapshotExchange
   readonly repair: Repair
+  readonly observer: MemberObserver
   readonly spare: SpareMode
   readonly leases: ReadLeases
   readonly timing: RaftTiming
@@ -58,6 +60,7 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
     lastIndex,
     confState: sources.spare.view.confState,
     members: sources.spare.view.members.all(),
+    departedMembers: sources.observer.departed(),
     voterTarget: state.members.voterTarget,
     roleSettings: roleSettingsOf(state.members, sources.timing),
     roleChanges: withoutDatabases ? [] : state.members.roleChanges,

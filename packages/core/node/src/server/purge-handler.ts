@@ -20,7 +20,7 @@ export async function handlePurgeRequest(
       return { kind: 'done', value: { position: await clusterPurge.begin() } }
     case 'purge': {
       const advanceOwn = (): PurgeProgress => advance(replica, files, value.position.index)
-      const members = await clusterPurge.round(value.position, advanceOwn)
+      const members = await clusterPurge.round(value.position, value.expire ?? [], advanceOwn)
       return { kind: 'purgeReport', value: { members } }
     }
     case 'purgeNode': {

@@ -23,6 +23,8 @@ interface ActiveChannel {
   unansweredSinceMs: number | undefined
   /** Whether the channel is above its high-water mark. */
   full: boolean
+  /** Whether this end has aborted the channel. */
+  isGivenUp: boolean
 }
 
 export class PeerConnection implements DialledConnection {
@@ -111,7 +113,9 @@ export class PeerConnection implements DialledConnection {
   }
 
   reconnect(reason: string): void {
-    this.#current?.channel.abort(
+    if (this.#current === undefined) return
+    this.#current.isGivenUp = true
+    this.#current.channel.abort(
       new QuorumliteError(
         'UNAVAILABLE',
         `the connection to node ${this.nodeId} was aborted: ${reason}`,
@@ -158,6 +162,7 @@ export class PeerConnection implements DialledConnection {
       aliveAtMs: nowMs,
       unansweredSinceMs: undefined,
       full: false,
+      isGivenUp: false,
     }
     const old = this.#current
     const rival =
@@ -205,6 +210,7 @@ export class PeerConnection implements DialledConnection {
     this.clearQueue()
     this.#dialer.onLost()
     this.#options.events.onDisconnected?.(this.nodeId)
+    if (!which.isGivenUp) this.#options.events.onClosedByPeer?.(this.nodeId)
     if (this.#dialer.peer === undefined) this.#onUnused()
     else this.#dialer.redial()
   }

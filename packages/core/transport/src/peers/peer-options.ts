@@ -29,6 +29,8 @@ export interface PeerConnectionEvents {
   onConnected?(nodeId: number): void
   /** The connection was lost. Frames that were sent on it may be lost too. */
   onDisconnected?(nodeId: number): void
+  /** Called after `onDisconnected`, unless this end has given the connection up or replaced it. */
+  onClosedByPeer?(nodeId: number): void
   /**
    * The connection was lost and the redial was refused, so the node's process has ended. Called
    * repeatedly until the node is back.

@@ -18,6 +18,8 @@ export interface RaftFrame {
   readonly stalledMs?: number
   /** The sender is about to stop. */
   readonly isStopping?: boolean
+  /** A guest has recently taken the sender over, so its instance may be about to end. */
+  readonly mayBeLeaving?: boolean
   /** The sender wants the commit index without delay. */
   readonly awaitsCommits?: boolean
   /** For how much longer a read lease may last that the next leader has to wait for. */
@@ -31,10 +33,24 @@ export interface RaftFrame {
  * entries are not encoded: they follow from that of their message.
  */
 export function encodeRaftFrame(frame: RaftFrame): Uint8Array {
-  const { stalledMs = 0, isStopping = false, awaitsCommits = false, leaseGuardMs = 0 } = frame
+  const {
+    stalledMs = 0,
+    isStopping = false,
+    mayBeLeaving = false,
+    awaitsCommits = false,
+    leaseGuardMs = 0,
+  } = frame
   const messages = frame.messages.map(writeMessage)
   const lease = frame.lease && { body: frame.lease }
-  const fields = { messages, stalledMs, isStopping, awaitsCommits, leaseGuardMs, lease }
+  const fields = {
+    messages,
+    stalledMs,
+    isStopping,
+    mayBeLeaving,
+    awaitsCommits,
+    leaseGuardMs,
+    lease,
+  }
   return encodeMessage(pb.RaftFrame, fields)
 }
 
@@ -47,6 +63,7 @@ export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
     messages,
     stalledMs = 0,
     isStopping = false,
+    mayBeLeaving = false,
     awaitsCommits = false,
     leaseGuardMs = 0,
   } = frame
@@ -61,6 +78,7 @@ export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
         messages: messages.slice(start, end),
         stalledMs,
         isStopping,
+        mayBeLeaving,
         awaitsCommits,
         leaseGuardMs,
       }),
@@ -73,15 +91,14 @@ export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
 
 /** The data of the decoded entries are views of `bytes`, so copy whatever is kept. */
 export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
-  const { messages, stalledMs, isStopping, awaitsCommits, leaseGuardMs, lease } = decodeMessage(
-    pb.RaftFrame,
-    bytes,
-  )
+  const { messages, stalledMs, isStopping, mayBeLeaving, awaitsCommits, leaseGuardMs, lease } =
+    decodeMessage(pb.RaftFrame, bytes)
   const frame: { -readonly [Key in keyof RaftFrame]: RaftFrame[Key] } = {
     messages: messages.map(readMessage),
   }
   if (stalledMs) frame.stalledMs = stalledMs
   if (isStopping) frame.isStopping = isStopping
+  if (mayBeLeaving) frame.mayBeLeaving = mayBeLeaving
   if (awaitsCommits) frame.awaitsCommits = awaitsCommits
   if (leaseGuardMs) frame.leaseGuardMs = leaseGuardMs
   if (lease?.body) frame.lease = lease.body

@@ -141,15 +141,15 @@ export class LeadershipTransfer {
 
 /**
  * The other voters that are reachable and not stalled, the one with the highest match index first.
- * Those that would soon pass the leadership on come last: they are stopping, or hold a lent vote.
+ * Those that would soon pass the leadership on come last: they are stopping, or may be leaving.
  */
 export function votersByProgress({
   raft,
-  state: { confState, members },
+  state: { confState },
   messages,
 }: Pick<LeadershipTransferOptions, 'raft' | 'state' | 'messages'>): number[] {
   const rankOf = (id: number): number =>
-    messages.isStopping(id) ? 2 : members.get(members.get(id)?.holdsVoteOf ?? 0) ? 1 : 0
+    messages.isStopping(id) ? 2 : messages.mayBeLeaving(id) ? 1 : 0
   return raft
     .status()
     .peers.filter(

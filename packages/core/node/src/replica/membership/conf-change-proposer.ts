@@ -74,14 +74,14 @@ export class ConfChangeProposer {
   ): Promise<void> {
     const { state, clock } = this.#options
     const { voterTarget } = state.members
-    const { to: role, holdsVoteOf = 0 } =
-      assignments.find(({ nodeId }) => nodeId === record.nodeId) ?? {}
+    const { to: role } = assignments.find(({ nodeId }) => nodeId === record.nodeId) ?? {}
     const provisional = record.provisional && role !== 'voter'
     const member = {
       ...record,
       provisional,
       ...(role && { spare: role === 'spare' }),
-      ...(role === 'voter' && { holdsVoteOf, awaySinceMs: 0 }),
+      // A leader of release 0.5 would act on a `holdsVoteOf` that is left from an earlier vote.
+      ...(role === 'voter' && { holdsVoteOf: 0, awaySinceMs: 0 }),
     }
     const roleChanges = assignments.map(({ nodeId, to, reason }): RoleChange => {
       const known = state.members.get(nodeId)

@@ -8,6 +8,7 @@ import { type SpareModeOptions, SpareMode } from './spare-mode.ts'
 
 /** Changes the members and their roles on the leader, and follows this node's own role. */
 export interface Membership {
+  readonly observer: MemberObserver
   readonly changes: MembershipChanges
   readonly reconciler: MembershipReconciler
   readonly spare: SpareMode
@@ -68,6 +69,7 @@ export function createMembership(
   const reconciler = new MembershipReconciler({
     raft,
     state,
+    network,
     observer,
     changes,
     proposer,
@@ -100,5 +102,5 @@ export function createMembership(
     const unlisted = voters.filter((id) => !observer.isListed(state.members.require(id)))
     return peers.length > 1 && unlisted.length * 2 > voters.length ? unlisted : []
   }
-  return { changes, reconciler, spare, decommission, unlistedMajority, tick }
+  return { observer, changes, reconciler, spare, decommission, unlistedMajority, tick }
 }

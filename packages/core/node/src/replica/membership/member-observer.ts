@@ -7,7 +7,7 @@ import type { RaftMessageReceiver } from '../raft/message-receiver.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { WriteService } from '../writes/write-service.ts'
-import type { ObservedMember } from './role-assignment.ts'
+import { hasSuccessor, type ObservedMember } from './role-assignment.ts'
 
 export interface MemberObserverOptions {
   readonly raft: RawNode
@@ -64,6 +64,44 @@ export class MemberObserver {
   }
 
   /**
+   * Returns the members that do not answer and are not expected back, such as the former instances
+   * of a deployment: they have no vote, and no address of their own in `peers`. Empty on a follower,
+   * and without `peers`.
+   */
+  departed(): number[] {
+    const { raft, state, network } = this.#options
+    if (raft.role !== 'leader' || this.#entries.length === 0) return []
+    const { peers } = raft.status()
+    const { voters, votersOutgoing } = state.confState
+    const answers = (nodeId: number): boolean =>
+      network.isConnected(nodeId) &&
+      peers.some(({ id, recentlyActive }) => id === nodeId && recentlyActive)
+    return state.members
+      .all()
+      .filter(({ entry }) => !this.#entries.includes(entry))
+      .map(({ nodeId }) => nodeId)
+      .filter(
+        (id) =>
+          id !== raft.id && !voters.includes(id) && !votersOutgoing.includes(id) && !answers(id),
+      )
+  }
+
+  /** Whether this node votes, and is connected to a member that could take its vote. Works on any node. */
+  seesSuccessor(): boolean {
+    const { raft, state, network, messages } = this.#options
+    const members = state.members.all().map((member) => ({
+      nodeId: member.nodeId,
+      role: roleOf(member, state.confState.voters),
+      fixedRole: fixedRoleOf(member),
+      isListed: this.isListed(member),
+      isStopping: messages.isStopping(member.nodeId),
+      silentMs: network.isConnected(member.nodeId) ? 0 : Infinity,
+    }))
+    const self = members.find(({ nodeId }) => nodeId === raft.id)
+    return self?.role === 'voter' && hasSuccessor(self, members)
+  }
+
+  /**
    * Returns the members as this leader sees them, or nothing unless this node leads. Has to be
    * called at each tick.
    */
@@ -97,6 +135,8 @@ export class MemberObserver {
         isListed: this.isListed(member),
         hasOwnEntry: this.#entries.includes(member.entry),
         isStopping: answers && messages.isStopping(nodeId),
+        mayBeLeaving: messages.mayBeLeaving(nodeId),
+        isGone: messages.isGone(nodeId),
         awayMs: member.awaySinceMs && writes.term > 0 ? writes.logClockMs - member.awaySinceMs : 0,
         silentMs: answers ? 0 : Math.max(nowMs - heardMs, 1),
         isStalled: stalledMs > 0,

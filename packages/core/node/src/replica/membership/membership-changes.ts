@@ -139,10 +139,7 @@ export class MembershipChanges {
       const known = state.members.require(nodeId)
       const member = { ...known, ...toRoleFields(fixedRole) }
       if (role === 'auto' || role === roleOf(known, state.confState.voters)) {
-        // A vote that an operator has confirmed is no longer a lent one.
-        if (role === 'voter' && known.holdsVoteOf)
-          await this.#proposer.put({ ...member, holdsVoteOf: 0 })
-        else if (fixedRoleOf(known) !== fixedRole) await this.#proposer.put(member)
+        if (fixedRoleOf(known) !== fixedRole) await this.#proposer.put(member)
       } else if (role === 'voter') await this.#promote(member)
       else await this.#proposer.put(member, [{ nodeId, to: role, reason: REQUESTED }])
       await this.#proposer.waitUntilSpread()
@@ -162,6 +159,20 @@ export class MembershipChanges {
         await this.#proposer.put(members.require(this.#options.raft.id), [], { staysOut: nodeId })
       }
       await this.#proposer.waitUntilSpread()
+    })
+  }
+
+  /**
+   * Removes a member as if it had expired, so that its machine joins again without its data. Does
+   * nothing unless the member is one of `MemberObserver.departed`.
+   */
+  expire(nodeId: number, reason: string): Promise<void> {
+    return this.#run(async () => {
+      const { state, observer } = this.#options
+      await this.waitUntilHeardFromAll()
+      if (!observer.departed().includes(nodeId)) return
+      const removal = { nodeId, to: 'none', reason } as const
+      await this.#proposer.put(state.members.require(nodeId), [removal], { mayRejoin: true })
     })
   }
 

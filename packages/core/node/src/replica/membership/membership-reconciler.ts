@@ -4,17 +4,24 @@ import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { RaftTiming } from '../../api/options.ts'
 import { notLeader } from '../raft/not-leader.ts'
+import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { AdminQueue } from './admin-queue.ts'
 import { type ConfChangeProposer, WAIT_TIMEOUT_MS } from './conf-change-proposer.ts'
 import type { MemberObserver } from './member-observer.ts'
 import type { MembershipChanges } from './membership-changes.ts'
-import { findVoterToRelieve, planMembership, type MembershipStep } from './role-assignment.ts'
+import {
+  findVoterToRelieve,
+  planMembership,
+  type MembershipStep,
+  type ObservedMember,
+} from './role-assignment.ts'
 import { CONTACT_TIMEOUTS, roleSettingsOf } from './role-settings.ts'
 
 export interface MembershipReconcilerOptions {
   readonly raft: RawNode
   readonly state: StateMachine
+  readonly network: Pick<PeerNetwork, 'isConnected'>
   readonly observer: MemberObserver
   readonly changes: MembershipChanges
   readonly proposer: ConfChangeProposer
@@ -36,6 +43,8 @@ export class MembershipReconciler {
   readonly #options: MembershipReconcilerOptions
   #isChanging = false
   #nextResignMs = -Infinity
+  /** When this node last found that it does not lead. */
+  #followedAtMs = -Infinity
 
   constructor(options: MembershipReconcilerOptions) {
     this.#options = options
@@ -55,7 +64,7 @@ export class MembershipReconciler {
   }
 
   /**
-   * Resolves when the stopping voters have lent their votes, as far as other members can take them,
+   * Resolves when the stopping voters have handed over their votes, as far as other members can take them,
    * and a majority of the new voters knows that. The vote of the leader itself stays.
    *
    * @throws QuorumliteError NOT_LEADER; UNAVAILABLE if that takes long, and the call has to be repeated
@@ -81,10 +90,22 @@ export class MembershipReconciler {
     return transferLeadership()
   }
 
+  /** A new leader waits for the standbys, or it would give a vote to the first one instead of the best. */
+  #awaitsFirstAnswers(members: readonly ObservedMember[]): boolean {
+    const { network, clock, timing } = this.#options
+    if (clock.nowMs() - this.#followedAtMs >= timing.electionTimeoutMs) return false
+    return members.some(
+      ({ nodeId, role, isCurrent }) =>
+        role === 'standby' && !isCurrent && network.isConnected(nodeId),
+    )
+  }
+
   #plan(): MembershipStep | undefined {
     const { state, observer, size, clock, timing, limits } = this.#options
     const members = observer.observe()
+    if (members.length === 0) this.#followedAtMs = clock.nowMs()
     if (members.length === 0 || state.confState.votersOutgoing.length > 0) return undefined
+    if (this.#awaitsFirstAnswers(members)) return undefined
     const step = planMembership(members, {
       ...roleSettingsOf(state.members, timing),
       voters: state.members.voterTarget,

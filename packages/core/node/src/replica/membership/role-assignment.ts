@@ -1,12 +1,15 @@
 // Decides which role each member has, and which members are removed. The functions are pure;
 // `MembershipReconciler` executes their decisions.
+//
+// Votes belong on the members that are most likely to stay: see `transienceOf`. Members that `peers`
+// does not list hold votes only in their place, and get the majority only if they can take all votes.
 
 import type { FixedRole, Member, Role, RoleSettings } from '@quorumlite/wire'
 
 /** A member as the leader sees it. */
 export interface ObservedMember extends Pick<
   Member,
-  'nodeId' | 'entry' | 'provisional' | 'failureDomain' | 'holdsVoteOf' | 'awaySinceMs'
+  'nodeId' | 'entry' | 'provisional' | 'failureDomain' | 'awaySinceMs'
 > {
   readonly role: Role
   /**
@@ -21,6 +24,10 @@ export interface ObservedMember extends Pick<
   readonly hasOwnEntry?: boolean
   /** Whether the member answers, and has announced that it is about to stop. */
   readonly isStopping?: boolean
+  /** Whether a guest has recently taken the node over, so that its instance may be about to end. */
+  readonly mayBeLeaving?: boolean
+  /** Whether the member's process is known to have ended, as opposed to being silent. */
+  readonly isGone?: boolean
   /** Like `silentMs`, but it includes the silence that earlier leaders have recorded. */
   readonly awayMs?: number
   /** For how long the member has not answered this leader; 0 while it answers. */
@@ -56,8 +63,6 @@ export interface Assignment {
   /** `none` removes the member. */
   readonly to: Role | 'none'
   readonly reason: string
-  /** For a new voter: the value of `Member.holdsVoteOf`. */
-  readonly holdsVoteOf?: number | undefined
 }
 
 export type MembershipStep =
@@ -75,26 +80,29 @@ const ABSENCE_RECORD_RATIO = 1 / 60
 
 type Members = readonly ObservedMember[]
 type Plan = MembershipStep | undefined
+/** What a node knows about a member even if it does not lead. */
+type Presence = Pick<ObservedMember, 'role' | 'fixedRole' | 'isListed' | 'isStopping' | 'silentMs'>
 type InDomain = Pick<Member, 'failureDomain'>
 
 /**
  * Returns the next change of the members; undefined if none is needed or possible. No step lowers
  * the number of voters, or the number of voters that answer. Repairs come first. Mere improvements
- * wait until the members are stable, and no later step undoes them.
+ * wait until the new voter is stable, and no later step undoes them.
  */
 export function planMembership(members: Members, policy: MembershipPolicy): Plan {
   return (
     relieveStoppingVoter(members) ??
     addVoter(members, policy) ??
     replaceVoter(members, policy) ??
-    returnVote(members) ??
+    replaceGoneVoter(members) ??
     confirmArrival(members) ??
     removeObsolete(members, policy) ??
     addStandby(members, policy) ??
     spreadVoters(members) ??
+    settleVote(members) ??
     retireStandby(members, policy) ??
     recordAbsence(members, policy) ??
-    resignAsBorrower(members)
+    resignToSettleVote(members)
   )
 }
 
@@ -103,8 +111,14 @@ export function planMembership(members: Members, policy: MembershipPolicy): Plan
  * That is never the leader, which has to transfer its leadership first.
  */
 export function findVoterToRelieve(members: Members): ObservedMember | undefined {
-  if (candidatesFor(members, []).length === 0) return undefined
-  return withRole(members, 'voter').find(({ isStopping, isLeader }) => isStopping && !isLeader)
+  return withRole(members, 'voter').find(
+    (voter) => voter.isStopping && !voter.isLeader && hasSuccessor(voter, members),
+  )
+}
+
+/** Whether any member could take the vote of `voter`, now or after catching up. */
+export function hasSuccessor(voter: Presence, members: readonly Presence[]): boolean {
+  return members.some((next) => isCandidate(next) && mayTakeVote(next, voter, members))
 }
 
 /** Returns the member that makes room for a new one in a full cluster; undefined if all answer. */
@@ -118,21 +132,23 @@ export function findLongestAway(members: Members): ObservedMember | undefined {
 }
 
 /**
- * Returns the members that could become a voter in addition to `voters`, the best first. They are
- * sorted by how soon they can vote, and then by how few voters share their failure domain. Among
- * equals, those in `peers` come first, because they are more likely to keep their disks.
+ * Returns the members that could become a voter in addition to `voters`, the best first. Those that
+ * may be leaving come last. The others are sorted by how soon they can vote, and then by how few
+ * voters share their failure domain. Among equals, listed members come first, and then the newest,
+ * because a deployment ends the older ones.
  */
 export function candidatesFor(members: Members, voters: Members): ObservedMember[] {
   const delayOf = ({ role, isCurrent }: ObservedMember): number =>
     role === 'spare' ? 2 : isCurrent ? 0 : 1
   return members
-    .filter(({ role, fixedRole, silentMs }) => role !== 'voter' && !fixedRole && silentMs === 0)
-    .filter(({ isStopping }) => !isStopping)
+    .filter(isCandidate)
     .toSorted(
       (a, b) =>
+        Number(a.mayBeLeaving ?? 0) - Number(b.mayBeLeaving ?? 0) ||
         delayOf(a) - delayOf(b) ||
         sharing(a, voters) - sharing(b, voters) ||
-        Number(b.isListed) - Number(a.isListed),
+        Number(b.isListed) - Number(a.isListed) ||
+        b.nodeId - a.nodeId,
     )
 }
 
@@ -146,51 +162,78 @@ export function chooseSpread<T extends InDomain>(nodes: readonly T[], count: num
   return nodes.filter((node) => chosen.includes(node))
 }
 
-/** Lends the vote of a stopping member to one that stays. `returnVote` undoes this. */
-function relieveStoppingVoter(members: Members): Plan {
-  const voter = findVoterToRelieve(members)
-  if (!voter) return undefined
-  const others = withRole(members, 'voter').filter((other) => other !== voter)
-  const next = findLender(voter, members) ?? candidatesFor(members, others)[0]!
-  const isReturn = lendersOf(voter, members).includes(next)
-  return swap(voter, next, 'is stopping', isReturn ? next.holdsVoteOf : voter.nodeId)
+/** Ranks a member by how likely it is to disappear with its disk. */
+function transienceOf({ mayBeLeaving, isListed }: ObservedMember): number {
+  if (mayBeLeaving) return 2
+  return isListed ? 0 : 1
+}
+
+function canHoldVote({ fixedRole, silentMs, isStopping }: Presence): boolean {
+  return !fixedRole && silentMs === 0 && !isStopping
+}
+
+function isCandidate(member: Presence): boolean {
+  return member.role !== 'voter' && canHoldVote(member)
 }
 
 /**
- * Gives a lent vote back. Without this, a rolling restart would leave the votes on whichever members
- * happened to be standbys, although those may be instances that lose their disks.
+ * Listed members keep the majority of the votes even while they are down, so that they can start
+ * without the others. They give it up only if an operator takes the vote away, or if the others are
+ * enough to take all votes, as in a deployment that replaces every instance.
  */
-function returnVote(members: Members): Plan {
+function mayTakeVote(next: Presence, voter: Presence, members: readonly Presence[]): boolean {
+  if (next.isListed || !voter.isListed || voter.fixedRole) return true
+  const voters = members.filter(({ role }) => role === 'voter')
+  const majority = Math.floor(voters.length / 2) + 1
+  const endsListedMajority = voters.filter(({ isListed }) => isListed).length === majority
+  const unlisted = members.filter((member) => !member.isListed && canHoldVote(member))
+  return !endsListedMajority || unlisted.length >= voters.length
+}
+
+/** Returns the members that could take the vote of `voter`, the best first. */
+function successorsOf(voter: ObservedMember, members: Members): Members {
+  return candidatesFor(members, otherVoters(voter, members)).filter((next) =>
+    mayTakeVote(next, voter, members),
+  )
+}
+
+function relieveStoppingVoter(members: Members): Plan {
+  const voter = findVoterToRelieve(members)
+  const next = voter && successorsOf(voter, members)[0]
+  return next && swap(voter, next, 'is stopping')
+}
+
+/**
+ * Moves a vote to a member that is more likely to stay. Without this, a rolling restart would leave
+ * the votes on whichever members happened to be standbys, although those may lose their disks.
+ */
+function settleVote(members: Members): Plan {
   for (const voter of withRole(members, 'voter').filter(({ isLeader }) => !isLeader)) {
-    const lender = findLender(voter, members)
-    if (lender) return swap(voter, lender, 'has held its vote meanwhile', lender.holdsVoteOf)
+    const next = findBetterHolder(voter, members)
+    if (next) return swap(voter, next, voter.mayBeLeaving ? 'may be leaving' : 'is not in peers')
   }
   return undefined
 }
 
-function resignAsBorrower(members: Members): Plan {
-  const voters = withRole(members, 'voter')
-  const leader = voters.find(({ isLeader }) => isLeader)
-  const isCalm = voters.every(({ isCurrent, isStopping }) => isCurrent && !isStopping)
-  if (!leader || !isCalm || !findLender(leader, members)) return undefined
+function resignToSettleVote(members: Members): Plan {
+  const leader = withRole(members, 'voter').find(({ isLeader }) => isLeader)
+  if (!leader || !findBetterHolder(leader, members)) return undefined
   return { kind: 'resign', nodeId: leader.nodeId }
 }
 
-/** Returns the earliest holder of a lent vote that can take it back now. */
-function findLender(voter: ObservedMember, members: Members): ObservedMember | undefined {
-  const lenders = lendersOf(voter, members)
-  const candidates = candidatesFor(lenders, [])
-  return lenders.findLast((lender) => lender.isCurrent && candidates.includes(lender))
-}
-
-/** Returns the member that has lent a voter its vote, the one that had lent it to that, and so on. */
-function lendersOf(voter: ObservedMember, members: Members): ObservedMember[] {
-  const chain = [voter]
-  for (;;) {
-    const lender = members.find(({ nodeId }) => nodeId === chain.at(-1)!.holdsVoteOf)
-    if (!lender || chain.includes(lender)) return chain.slice(1)
-    chain.push(lender)
-  }
+/** The better holder is never in a more crowded failure domain, or `spreadVoters` would swap it back. */
+function findBetterHolder(voter: ObservedMember, members: Members): ObservedMember | undefined {
+  const isCalm = withRole(members, 'voter').every(
+    ({ isCurrent, isStopping }) => isCurrent && !isStopping,
+  )
+  if (!isCalm) return undefined
+  const others = otherVoters(voter, members)
+  const next = successorsOf(voter, members).find(
+    (candidate) =>
+      transienceOf(candidate) < transienceOf(voter) &&
+      sharing(candidate, others) <= sharing(voter, others),
+  )
+  return next?.isStable ? next : undefined
 }
 
 function addVoter(members: Members, policy: MembershipPolicy): Plan {
@@ -205,10 +248,9 @@ function addVoter(members: Members, policy: MembershipPolicy): Plan {
 }
 
 function replaceVoter(members: Members, policy: MembershipPolicy): Plan {
-  const voters = withRole(members, 'voter')
-  const othersOf = (voter: ObservedMember): Members => voters.filter((other) => other !== voter)
+  const voters = withRole(members, 'voter').filter((voter) => hasSuccessor(voter, members))
   const replace = (voter: ObservedMember, why: string): Plan => {
-    const candidates = candidatesFor(members, othersOf(voter))
+    const candidates = successorsOf(voter, members)
     const next =
       candidates.find(({ entry, isCurrent }) => isCurrent && entry === voter.entry) ?? candidates[0]
     return next && swap(voter, next, why)
@@ -218,9 +260,24 @@ function replaceVoter(members: Members, policy: MembershipPolicy): Plan {
   const lost = voters.find(({ silentMs }) => silentMs >= policy.replaceAfterMs)
   if (lost) return replace(lost, describeSilence(lost))
   const leaving = voters.find(
-    (voter) => voter.fixedRole && othersOf(voter).every(({ silentMs }) => silentMs === 0),
+    (voter) =>
+      voter.fixedRole && otherVoters(voter, members).every(({ silentMs }) => silentMs === 0),
   )
   return leaving && replace(leaving, 'hands over its vote')
+}
+
+/**
+ * Replaces a voter whose process has ended without waiting for `replaceAfterMs`, because the next one
+ * may end soon. It promotes no spare, since a mere restart would then cost a copy of all data.
+ */
+function replaceGoneVoter(members: Members): Plan {
+  for (const voter of withRole(members, 'voter').filter(({ isGone }) => isGone)) {
+    const next = withRole(successorsOf(voter, members), 'standby').find(
+      ({ isCurrent }) => isCurrent,
+    )
+    if (next) return swap(voter, next, 'has stopped running')
+  }
+  return undefined
 }
 
 function describeSilence({ isStalled, silentMs }: ObservedMember): string {
@@ -286,8 +343,9 @@ function spreadVoters(members: Members): Plan {
     voters,
   )
   if (!voter) return undefined
-  const next = candidatesFor(members, voters).find(
-    (candidate) => sharing(candidate, voters) + 1 < sharing(voter, voters),
+  const next = successorsOf(voter, members).find(
+    (candidate) =>
+      !candidate.mayBeLeaving && sharing(candidate, voters) + 1 < sharing(voter, voters),
   )
   return next?.isStable
     ? swap(voter, next, 'shares its failure domain with other voters')
@@ -308,15 +366,9 @@ function retireStandby(members: Members, { standbys, replaceAfterMs }: Membershi
   return assign(surplus, 'spare', 'the cluster has enough standbys')
 }
 
-function swap(
-  { nodeId }: ObservedMember,
-  next: ObservedMember,
-  why: string,
-  holdsVoteOf?: number,
-): Plan {
+function swap({ nodeId }: ObservedMember, next: ObservedMember, why: string): Plan {
   const replaces = { nodeId, to: 'standby', reason: `it ${why}` } as const
-  const step = promote(next, `it replaces node ${nodeId}, which ${why}`, replaces)
-  return step?.kind === 'assign' && holdsVoteOf ? { ...step, holdsVoteOf } : step
+  return promote(next, `it replaces node ${nodeId}, which ${why}`, replaces)
 }
 
 /** A node votes only when it has caught up, so a spare becomes a standby first. */
@@ -340,6 +392,10 @@ function isSuperseded(member: ObservedMember, members: Members, policy: Membersh
     ({ entry, silentMs }) => silentMs === 0 && entry === member.entry,
   )
   return holder !== undefined && !another && holder.isCurrent
+}
+
+function otherVoters(voter: ObservedMember, members: Members): Members {
+  return withRole(members, 'voter').filter((other) => other !== voter)
 }
 
 function withRole(members: Members, wanted: Role): Members {

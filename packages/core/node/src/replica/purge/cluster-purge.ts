@@ -6,6 +6,8 @@ import {
   type MemberPurge,
   QuorumliteError,
 } from '@quorumlite/wire'
+import type { MemberObserver } from '../membership/member-observer.ts'
+import type { MembershipChanges } from '../membership/membership-changes.ts'
 import { type PeerRequester, requestPeer } from '../raft/peer-request.ts'
 import type { SpareFeeds } from '../raft/spare-feeds.ts'
 import type { ReadConsistency } from '../reads/read-consistency.ts'
@@ -19,6 +21,8 @@ export interface ClusterPurgeOptions extends PeerRequester {
   readonly writes: WriteService
   readonly reads: ReadConsistency
   readonly spareFeeds: SpareFeeds
+  readonly observer: MemberObserver
+  readonly changes: MembershipChanges
 }
 
 /** How long a round waits for a member's answer, so that a silent one does not delay the others. */
@@ -48,12 +52,16 @@ export class ClusterPurge {
 
   /**
    * Tells all members to continue the purge, and resolves with their progress. `advanceOwn` does
-   * that for this node.
+   * that for this node. The departed members in `expire` are removed first.
    *
    * @throws QuorumliteError NOT_LEADER, TIMELINE_CHANGED, INVALID_ARGUMENT
    */
-  async round(position: LogPosition, advanceOwn: () => PurgeProgress): Promise<MemberPurge[]> {
-    const { state, writes, reads, spareFeeds } = this.#options
+  async round(
+    position: LogPosition,
+    expire: readonly number[],
+    advanceOwn: () => PurgeProgress,
+  ): Promise<MemberPurge[]> {
+    const { state, writes, reads, spareFeeds, observer, changes } = this.#options
     // This entry changes nothing. It shows that the list of members is current, and gives each of
     // them something to write to a new journal file.
     const value = { sessions: [], lowWatermarks: [] }
@@ -61,11 +69,14 @@ export class ClusterPurge {
     reads.assertSameTimeline(position)
     if (position.index > index)
       throw new QuorumliteError('INVALID_ARGUMENT', 'no purge has begun at this position')
+    for (const { nodeId } of state.members.all())
+      if (expire.includes(nodeId)) await changes.expire(nodeId, 'it has missed a purge')
     const ask = async ({ nodeId, name, spare }: Member): Promise<MemberPurge> => {
       const isOwn = nodeId === this.#options.nodeId
       const progress = isOwn ? advanceOwn() : await this.#askPeer(nodeId, position.index)
       if (spare && progress.needsLog) spareFeeds.renew(nodeId)
-      return { ...progress, nodeId, name }
+      const hasDeparted = progress.state === 'unreachable' && observer.departed().includes(nodeId)
+      return { ...progress, nodeId, name, hasDeparted }
     }
     return await Promise.all(state.members.all().map(ask))
   }

@@ -23,8 +23,15 @@ export interface RaftMessageReceiverOptions {
   readonly leases: { onFrame(from: number, frame: RaftFrame): void }
   readonly network: Pick<PeerNetwork, 'reconnect'>
   readonly clock: Clock
+  readonly isTakeover: boolean
   readonly onFailure: (cause: unknown) => void
 }
+
+/**
+ * A node that a guest has taken over may be leaving for this long. The guest is either a worker that
+ * outlives its service, or the next process of a reload, and only time tells these apart.
+ */
+const TAKEOVER_DOUBT_MS = 15 * 60_000
 
 /** Passes Raft messages of the other members to the Raft node. */
 export class RaftMessageReceiver {
@@ -34,9 +41,13 @@ export class RaftMessageReceiver {
   #isSpare: boolean | undefined
   readonly #stalledMs = new Map<number, number>()
   readonly #stopping = new Set<number>()
+  readonly #goneAtMs = new Map<number, number>()
+  readonly #maybeLeaving = new Set<number>()
+  readonly #startMs: number
 
   constructor(options: RaftMessageReceiverOptions) {
     this.#options = options
+    this.#startMs = options.clock.nowMs()
   }
 
   /** Calls `listener` after each message of the leader. */
@@ -83,9 +94,27 @@ export class RaftMessageReceiver {
     this.#stopping.add(nodeId)
   }
 
+  /** Whether a guest has recently taken a member's node over, according to its last frame. */
+  mayBeLeaving(nodeId: number): boolean {
+    const { raft, clock, isTakeover } = this.#options
+    if (nodeId !== raft.id) return this.#maybeLeaving.has(nodeId)
+    return isTakeover && clock.nowMs() - this.#startMs < TAKEOVER_DOUBT_MS
+  }
+
+  /** Whether the process of a member has ended, as opposed to being silent. */
+  isGone(nodeId: number): boolean {
+    return this.#options.clock.nowMs() >= (this.#goneAtMs.get(nodeId) ?? Infinity)
+  }
+
+  /** Lets a member count as gone after `delayMs`, until it connects again. */
+  noteGone(nodeId: number, delayMs: number): void {
+    this.#goneAtMs.set(nodeId, this.#options.clock.nowMs() + delayMs)
+  }
+
   /** A new connection may lead to a new run of the member, which is not stopping. */
   onConnected(nodeId: number): void {
     this.#stopping.delete(nodeId)
+    this.#goneAtMs.delete(nodeId)
   }
 
   onFrame(nodeId: number, frame: Uint8Array): void {
@@ -98,6 +127,8 @@ export class RaftMessageReceiver {
     if (decoded.isStopping) this.#stopping.add(nodeId)
     // Only frames with Raft messages repeat the announcement.
     else if (decoded.messages.length > 0) this.#stopping.delete(nodeId)
+    if (decoded.mayBeLeaving) this.#maybeLeaving.add(nodeId)
+    else if (decoded.messages.length > 0) this.#maybeLeaving.delete(nodeId)
     if (decoded.awaitsCommits) loop.demand.notePeer()
     leases.onFrame(nodeId, decoded)
     for (const message of decoded.messages) {

@@ -56,9 +56,14 @@ function registerRaft({ metrics, raft, state, published, clock, startMs }: Metri
   metrics.gauge('published_index', 'The log index that reads see.', () => published.index)
 }
 
-function registerPeers({ metrics, raft, state, network }: MetricSources): void {
-  const eachPeer = (read: (nodeId: number) => number | undefined): Reading =>
-    network.peers.map(({ nodeId }) => [{ peer: String(nodeId) }, read(nodeId)])
+function registerPeers({ metrics, raft, state, network, observer }: MetricSources): void {
+  // Former instances are left out, because they would raise alarms after each deployment.
+  const eachPeer = (read: (nodeId: number) => number | undefined): Reading => {
+    const departed = observer.departed()
+    return network.peers
+      .filter(({ nodeId }) => !departed.includes(nodeId))
+      .map(({ nodeId }) => [{ peer: String(nodeId) }, read(nodeId)])
+  }
   metrics.gauge('peer_connected', '1 if the peer is connected.', () =>
     eachPeer((nodeId) => Number(network.isConnected(nodeId))),
   )

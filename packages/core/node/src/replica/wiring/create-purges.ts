@@ -11,7 +11,7 @@ export function createPurges(
   parts: Pick<Replica, 'writes' | 'reads' | 'snapshots' | 'membership'>,
 ): Pick<Replica, 'clusterPurge' | 'nodePurge'> {
   const { writes, reads, snapshots } = parts
-  const { spare } = parts.membership
+  const { spare, observer, changes } = parts.membership
   return {
     clusterPurge: new ClusterPurge({
       nodeId,
@@ -21,6 +21,8 @@ export function createPurges(
       writes,
       reads,
       spareFeeds,
+      observer,
+      changes,
     }),
     nodePurge: new NodePurge({ state, storage, snapshots, retention, spare, clock, listSetAside }),
   }

@@ -15,6 +15,12 @@ import { type ReplicaCore, restoreCore } from './replica-core.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 
 /**
+ * A member that has closed its connection counts as gone unless it is back within this time. A
+ * container takes its name and its address with it, so that nothing refuses the next dial.
+ */
+const RECONNECT_MS = 500
+
+/**
  * Opens the replica of this node: restores the last checkpoint, replays the log and connects the
  * peers. `Replica.start` has to be called afterwards.
  * @throws the cause if the state on disk cannot be restored
@@ -96,8 +102,9 @@ async function startLoop({ options, core, requests, cluster, pages }: Parts): Pr
       const stalledMs = Math.ceil(requests.stalls.stall?.ms ?? 0)
       const leaseGuardMs = leases.beforeSend(messages)
       const isStopping = requests.messages.isStopping(options.nodeId)
+      const mayBeLeaving = requests.messages.mayBeLeaving(options.nodeId)
       const awaitsCommits = loop.demand.isOwn
-      const whole = { messages, stalledMs, isStopping, awaitsCommits, leaseGuardMs }
+      const whole = { messages, stalledMs, isStopping, mayBeLeaving, awaitsCommits, leaseGuardMs }
       for (const frame of encodeRaftFrames(whole)) network.send(to, frame)
     },
     sendSnapshot: (message) => snapshots.send(message),
@@ -143,7 +150,11 @@ async function connectPeers({
       raft.reportUnreachable(peer)
       pages.snapshots.onDisconnected(peer)
     },
-    onProcessGone: (peer) => cluster.leadership.detector.suspect(peer),
+    onClosedByPeer: (peer) => requests.messages.noteGone(peer, RECONNECT_MS),
+    onProcessGone: (peer) => {
+      requests.messages.noteGone(peer, 0)
+      cluster.leadership.detector.suspect(peer)
+    },
     onRefused: (peer, error) => {
       if (error.code === 'REMOVED') decommission.onRefused(peer, error.details.mayRejoin)
       else if (error.code === 'STORAGE_ID_MISMATCH') teardown.fail(error)
@@ -192,6 +203,7 @@ function createReplica(parts: Parts): Replica {
     repair,
     scrubber,
     spare: membership.spare,
+    observer: membership.observer,
     diskSpace,
     memory,
     stalls,

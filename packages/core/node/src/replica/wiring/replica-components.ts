@@ -80,7 +80,7 @@ function buildRequests(
   options: ReplicaOptions,
   core: ReplicaCore,
 ): RequestComponents {
-  const { network, disk, storage, openReader } = options
+  const { network, disk, storage, openReader, isTakeover } = options
   const { raft, state, sql, loop, published, checkpointer, diskSpace, blank } = core
   const { clock, random, timing, onFailure } = context
   const wake = (): void => loop.wake()
@@ -107,7 +107,15 @@ function buildRequests(
   const reader = new ReplicaReader({ sql, openReader, limits: context.limits, onFailure })
   const stalls = createStallDetector(context, core, { disk, storage }, databases)
   const leases = createReadLeases(context, options, core, { readIndexes, stalls, databases })
-  const messages = new RaftMessageReceiver({ raft, loop, leases, network, clock, onFailure })
+  const messages = new RaftMessageReceiver({
+    raft,
+    loop,
+    leases,
+    network,
+    clock,
+    isTakeover,
+    onFailure,
+  })
   return {
     databases,
     diskSpace,

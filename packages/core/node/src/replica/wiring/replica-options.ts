@@ -28,6 +28,8 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   readonly knownMembers: readonly KnownMember[]
   /** Whether an earlier run of this node has learned that it was removed from the cluster. */
   readonly wasRemoved: boolean
+  /** Whether a guest starts this node, because the process that ran it has ended. */
+  readonly isTakeover: boolean
   /** Returns the parts of the node's status that the replica does not know. */
   readonly nodeStatus: () => Pick<NodeStatus, 'conflicts' | 'functions' | 'functionsDigest'>
   /**

@@ -7,7 +7,7 @@ import { durationMs } from '../../option-parsers.ts'
 export const define: DefineCommand = (command, io, setExitCode) => {
   withConnection(command)
     .description(`Erases dropped databases and former versions of pages from the files of every
-member, in a fleet of all clusters, while writes continue. The exit code is 1 if a member has not purged; it is then safe to run
+member, in a fleet of all clusters, while writes continue. The exit code is 1 if a remaining member has not purged; it is then safe to run
 the command again. Deleted rows, the archive and copies need further steps: see docs/guides/erase-data.md.`)
     .option('--wait <DURATION>', 'the time for the whole purge (default: 10m)', durationMs)
     .action(async (options) => {
