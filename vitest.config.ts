@@ -67,7 +67,7 @@ const NIGHTLY_TESTS = [
   'test/integration/functions/threads.test.ts',
   'test/integration/http/{bank,budget,fleet,server,websocket}.test.ts',
   'test/integration/keys/processes.test.ts',
-  'test/integration/lifecycle/{bad-input,deployments,host-process,other-runtimes,ways-to-start}.test.ts',
+  'test/integration/lifecycle/{bad-input,deployments,host-process,other-runtimes,other-users,ways-to-start}.test.ts',
   'test/integration/limits/{configured-times,query-memory,turns}.test.ts',
   'test/integration/migrations/migrators.test.ts',
   'test/integration/monitoring/workers.test.ts',
@@ -92,7 +92,7 @@ const NIGHTLY_TESTS = [
   'test/unit/storage/{damage,write-numbers}.test.ts',
   'test/unit/transport/libp2p/floods.test.ts',
   'test/unit/wire/malformed.test.ts',
-  'test/upgrades/{archive,fleet-and-devices,mixed-cluster}.test.ts',
+  'test/upgrades/{archive,fleet-and-devices,mixed-cluster,shared-directory}.test.ts',
 ]
 
 /** Every other test file is in the project `slow`, or in `slow-isolated` if it cannot share a process. */

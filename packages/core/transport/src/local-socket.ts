@@ -1,8 +1,9 @@
 // Client streams between the processes of one machine. They are not encrypted, because they never
 // leave it. The handshake on them is the same as over the network.
 //
-// Any local user can listen on the socket while no node does, and could later pass a client's
-// handshake on to the next node. So a client first shows a key from the data directory. Each node
+// Any local user can connect to the socket. On some systems it can also listen there while no node
+// does, and could later pass a client's handshake on to the next node.
+// So a client first shows a key from the data directory. Each node
 // writes a new one after it has begun to listen, and a client reads it before it connects. A key
 // that reaches another listener is therefore already void.
 
@@ -38,7 +39,7 @@ export async function listenLocally(
 ): Promise<DirectorySocket | undefined> {
   const key = Buffer.from(randomBytes(16).toString('hex'))
   const file = join(dataDir, KEY_FILE)
-  const listening = await listenInDirectory(dataDir, PURPOSE, (socket) => {
+  const listening = await listenInDirectory(dataDir, PURPOSE, (socket, admit) => {
     const channel = toChannel(socket, '')
     channel.limitFrames(GREETING_BYTES_MAX)
     let client: Channel
@@ -46,6 +47,7 @@ export async function listenLocally(
       const shown = Buffer.from(socketKey ?? '')
       if (shown.length !== key.length || !timingSafeEqual(shown, key))
         throw new QuorumliteError('UNAVAILABLE', 'the node has started again meanwhile')
+      admit()
       client = createRelayedChannel(channel, clientPeer, clientAddress)
     }).then(
       () => accept(client),
@@ -68,7 +70,7 @@ export async function listenLocally(
     close()
     return undefined
   }
-  return { close }
+  return { ...listening, close }
 }
 
 /**
@@ -83,8 +85,7 @@ export async function dialLocally(
 ): Promise<Channel> {
   let socketKey: string
   try {
-    // This reads synchronously, because the service may keep libuv's pool busy.
-    socketKey = readFileSync(join(dataDir, KEY_FILE), 'utf8')
+    socketKey = readSocketKey(dataDir)
   } catch (cause) {
     throw new DialError('REFUSED', dataDir, CLIENT_PROTOCOL, cause)
   }
@@ -94,6 +95,14 @@ export async function dialLocally(
   const clientAddress = `(process ${process.pid})`
   await requestRelay(channel, { nodeId: 0, clientPeer, clientAddress, socketKey }, systemClock)
   return channel
+}
+
+/**
+ * Reads the key by which a process proves its access to the data directory. Throws if no node has
+ * written one. It reads synchronously, because the service may keep libuv's pool busy.
+ */
+export function readSocketKey(dataDir: string): string {
+  return readFileSync(join(dataDir, KEY_FILE), 'utf8')
 }
 
 function toChannel(socket: Socket, remotePeer: string): Channel {

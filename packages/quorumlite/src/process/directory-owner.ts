@@ -1,22 +1,25 @@
 // Decides which of the processes that have opened one data directory runs the node. That process,
 // the owner, listens on a socket of the directory. The others, its guests, stay connected to it: they
-// get the state of the node as lines of JSON, and notice at once when the owner ends.
+// get the state of the node as lines of JSON, and notice at once when the owner ends. A guest sends a
+// line break if it would take the node over, and a proof of its access to the directory.
 //
 // This only chooses a process. It is the lock of the storage that keeps two nodes from running.
 
+import { createHash } from 'node:crypto'
 import { rmdirSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import type { NodeHealth, NodeInfo, NodeOptions } from '@quorumlite/node'
 import {
   connectInDirectory,
   createDirectory,
+  type DirectorySocket,
   listenInDirectory,
   onAbort,
   systemClock,
   type Timer,
   withResolvers,
 } from '@quorumlite/runtime'
-import { toMultiaddr, withoutPeer } from '@quorumlite/transport'
+import { readSocketKey, toMultiaddr, withoutPeer } from '@quorumlite/transport'
 import { OptionError } from '@quorumlite/wire'
 import type { OpenOptions } from '../open-types.ts'
 
@@ -29,6 +32,8 @@ type ServiceOption = (typeof SERVICE_OPTIONS)[number]
 /** What an owner tells its guests. Any local user can read it, so it has no secrets and no data. */
 export interface OwnerState {
   readonly pid: number
+  /** Absent in release 0.5, which takes any data of a guest for its offer to take over. */
+  readonly acceptsProof?: true
   readonly options: NodeChoice
   /** Which of the options that make the node do more than serve SQL the owner has. */
   readonly services: readonly ServiceOption[]
@@ -46,7 +51,7 @@ const REPEAT_MS = 1_000
 const SILENCE_MS = 5_000
 const STARTING = { live: true, ready: false, leader: false, reason: 'the node is starting' }
 
-type FixedState = Pick<OwnerState, 'pid' | 'options' | 'services'>
+type FixedState = Pick<OwnerState, 'pid' | 'acceptsProof' | 'options' | 'services'>
 
 /** The right of this process to run the node of a directory. */
 export class Ownership {
@@ -60,7 +65,7 @@ export class Ownership {
   /** The guests, each with the line that it was sent last. */
   readonly #guests = new Map<Socket, string>()
   #created: readonly string[] = []
-  #stopListening: (() => void) | undefined
+  #socket: DirectorySocket | undefined
   #timer: Timer | undefined
 
   private constructor(fixed: FixedState) {
@@ -73,27 +78,32 @@ export class Ownership {
     const services = SERVICE_OPTIONS.filter((name) => options[name])
     const ownership = new Ownership({
       pid: process.pid,
+      acceptsProof: true,
       options: { peers, bootstrap, listen },
       services,
     })
     // If the directory cannot be used, the start of the node says why.
     ownership.#created = await createDirectory(dataDir).catch(() => [])
-    const socket = await listenInDirectory(dataDir, PURPOSE, (guest) => ownership.#accept(guest))
+    const socket = await listenInDirectory(dataDir, PURPOSE, (guest, admit) => {
+      awaitProof(guest, dataDir, admit)
+      ownership.#accept(guest)
+    })
     if (socket === 'taken') return undefined
-    if (socket !== 'unsupported') ownership.#stopListening = () => socket.close()
+    if (socket !== 'unsupported') ownership.#socket = socket
     return ownership
   }
 
   /** Lets another process run the node. To be called when the node has released its storage. */
   release(): void {
-    this.#stopListening?.()
-    this.#stopListening = undefined
+    this.#socket?.close()
+    this.#socket = undefined
     this.#timer?.cancel()
     for (const guest of this.#guests.keys()) guest.destroy()
   }
 
   /** As `release`, after a start that has failed. It leaves no empty directory behind. */
   abandon(): void {
+    this.#socket?.withdrawClaim()
     try {
       for (const path of this.#created) rmdirSync(path)
     } catch {
@@ -106,7 +116,10 @@ export class Ownership {
     this.#guests.set(guest, '')
     guest
       .on('close', () => this.#guests.delete(guest))
-      .on('data', () => this.#wanted.resolve())
+      .on('data', (data: Buffer) => {
+        if (!data.includes('\n')) return
+        this.#wanted.resolve()
+      })
       .unref()
     this.#sendNews()
   }
@@ -147,12 +160,21 @@ export async function followOwner(
   if (wouldTakeOver) socket.write('\n')
   let rest = ''
   let failure: unknown
+  let proof: string | undefined
   socket.setTimeout(SILENCE_MS).on('timeout', () => onState('silent'))
   socket.setEncoding('utf8').on('data', (text: string) => {
     const lines = (rest + text).split('\n')
     rest = lines.pop()!
     try {
-      for (const line of lines) onState(JSON.parse(line) as OwnerState)
+      for (const line of lines) {
+        const state = JSON.parse(line) as OwnerState
+        // The node has written its key by the time it has started.
+        if (state.acceptsProof && state.info && !proof) {
+          proof = readProof(dataDir)
+          if (proof) socket.write(proof)
+        }
+        onState(state)
+      }
     } catch (error) {
       failure = error
       socket.destroy()
@@ -184,4 +206,24 @@ export function assertSameNode(options: NodeOptions, owner: OwnerState): void {
   if (!option) return
   const problem = `differs from that of process ${owner.pid}, which runs the node of ${options.dataDir}. Give all processes of a machine the same options, and each node a directory of its own`
   throw new OptionError(option, problem)
+}
+
+/** Calls `admit` if the guest sends the proof. Each connection has one attempt. */
+function awaitProof(guest: Socket, dataDir: string, admit: () => void): void {
+  const check = (data: Buffer): void => {
+    const shown = data.toString().trim()
+    if (shown === '') return
+    guest.off('data', check)
+    if (shown === readProof(dataDir)) admit()
+  }
+  guest.on('data', check)
+}
+
+/** The proof is a hash of the node's socket key, so that it cannot open a client stream. */
+function readProof(dataDir: string): string | undefined {
+  try {
+    return createHash('sha256').update(readSocketKey(dataDir)).digest('hex')
+  } catch {
+    return undefined
+  }
 }

@@ -7,6 +7,7 @@ import { constants } from 'node:fs'
 import { open, readdir, rm } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
+import { listenInDirectory } from '@quorumlite/runtime'
 import { SyncError } from '../api/sync-error.ts'
 
 /** The flag of `open` that takes an exclusive lock, on macOS and the BSDs. */
@@ -42,9 +43,10 @@ async function lockBySockets(path: string): Promise<Unlock> {
     while (held.length > 0) await held.pop()?.()
   }
   try {
-    // In two containers, the same path may name different directories.
-    const { dev, ino } = await directory.stat({ bigint: true })
-    held.push(await listen(`\0quorumlite-sync-${dev}-${ino}`))
+    const socket = await listenInDirectory(path, 'device', (connection) => connection.destroy())
+    if (socket === 'taken') throw locked(path)
+    if (socket === 'unsupported') throw new Error('this system allows no local socket for the lock')
+    held.push(() => Promise.resolve(socket.close()))
     // The path of a socket has at most 107 bytes.
     const shortPath = `/proc/self/fd/${directory.fd}`
     const own = SOCKET_PREFIX + randomUUID()

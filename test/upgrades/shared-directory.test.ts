@@ -1,0 +1,44 @@
+// During a reload, processes of this build and of the previous release open the same directory.
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { open } from 'quorumlite'
+import { setDataAside } from 'quorumlite/admin'
+import { expect, onTestFinished, test } from 'vitest'
+import { directoryOfTest } from '../integration/lifecycle/hosting/service-process.ts'
+import { buildPreviousRelease } from './previous-release.ts'
+
+const release = buildPreviousRelease()
+
+test.runIf(release)('each release is a guest of the other, and takes its node over', async () => {
+  const options = { dataDir: directoryOfTest(), bootstrap: true, client: { timeoutMs: 60_000 } }
+  const startOld = async (sql: string) => {
+    const program = `import { open } from 'quorumlite'
+      const { db } = await open(${JSON.stringify(options)})
+      await db.execute('${sql}')
+      process.send('written')`
+    const child = spawn(process.execPath, ['--input-type=module', '--eval', program], {
+      cwd: release,
+      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+    })
+    const exited = once(child, 'exit')
+    const kill = async (): Promise<void> => {
+      child.kill('SIGKILL')
+      await exited
+    }
+    onTestFinished(kill)
+    expect(await Promise.race([once(child, 'message'), exited])).toContain('written')
+    return { kill }
+  }
+  const old = await startOld('create table t (v)')
+  await expect(setDataAside(options.dataDir)).rejects.toMatchObject({ code: 'STORAGE_LOCKED' })
+  await using upgraded = await open(options)
+  await upgraded.db.execute('insert into t values (1)')
+  await old.kill()
+  await expect.poll(() => upgraded.db.local.query('select v from t')).toEqual([{ v: 1 }])
+
+  await startOld('insert into t values (2)')
+  await upgraded.close()
+  await using guest = await open({ ...options, guest: true })
+  expect(await guest.db.query('select v from t')).toEqual([{ v: 1 }, { v: 2 }])
+})
