@@ -145,3 +145,40 @@ test('mistakes have their own errors, and change nothing', async () => {
   ])
   expect(await run(access.tokens())).toHaveLength(1)
 })
+
+const DAY_MS = 86_400_000
+
+test.each([
+  ['on a running node', 1],
+  ['at a start', 1],
+  ['at a failover', 3],
+])('a clock that leaps ahead %s deletes no token', async (when, nodes) => {
+  const { cluster, access, run, tokenFor } = await startTenants({ nodes })
+  const { clock } = cluster
+  const create = (days: number) =>
+    run(access.createToken('app', { expiresAt: new Date(clock.wallMs() + days * DAY_MS) }))
+  const find = async (id: string) => (await run(access.tokens())).find((it) => it.id === id)
+  await tokenFor('app', 'read', 'shop')
+  const { id, token } = await create(7)
+  const client = await cluster.connect({ token, secret: undefined })
+  await clock.advance(65_000)
+
+  clock.shiftWall(28 * DAY_MS)
+  const leader = await cluster.awaitLeader()
+  if (when !== 'on a running node') await cluster.stopNode(leader)
+  if (when === 'at a start') await cluster.startNode(leader)
+  await create(1)
+  await clock.advance(3000)
+  await create(1)
+  clock.shiftWall(-28 * DAY_MS)
+  expect(await find(id)).toBeDefined()
+  expect(await run(client.database('shop').query('select 1 as a'))).toEqual([{ a: 1 }])
+
+  // A time that lasts is believed.
+  clock.shiftWall(9 * DAY_MS)
+  await clock.advance(120_000)
+  const nowMs = clock.wallMs()
+  const last = await find((await create(1)).id)
+  expect(last?.createdAt.getTime()).toBeGreaterThanOrEqual(nowMs)
+  expect(await find(id)).toBeUndefined()
+})

@@ -112,10 +112,31 @@ describe('a cursor', () => {
     expect(valuesOf(await read({ after }))).toEqual([2])
     await cluster.clock.advance(5000)
     await write('insert into t values (3)')
-    await cluster.clock.advance(100)
+    await cluster.clock.advance(120_000)
     await write('insert into t values (4)')
     expect(await codeOf(readAll(db, { after }))).toBe('CURSOR_INVALID')
   })
+
+  test.each(['1m', '24h'] as const)(
+    'stays valid with a keep of %s when the clock leaps ahead, also under a new leader',
+    async (keep) => {
+      const { cluster, db, write, read, run } = await setUp()
+      const leapMs = 28 * 86_400_000
+      await run(enableChanges(db, { keep }))
+      const { cursor: after } = (await read({}))[0]!
+      for (const restarts of [false, true]) {
+        await write('insert into t values (null)')
+        cluster.clock.shiftWall(leapMs)
+        const leader = await cluster.awaitLeader()
+        if (restarts) await cluster.stopNode(leader).then(() => cluster.startNode(leader))
+        await write('insert into t values (null)')
+        await cluster.clock.advance(3000)
+        await write('insert into t values (null)')
+        cluster.clock.shiftWall(-leapMs)
+      }
+      expect(valuesOf(await read({ after }))).toHaveLength(6)
+    },
+  )
 
   const exported = async (db: Database): Promise<Buffer> => {
     const chunks = []

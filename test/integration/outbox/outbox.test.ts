@@ -290,12 +290,33 @@ test('an inbox forgets messages after `keep`, and not before', async () => {
   const { root, run, shop, add, start, send, settled } = await setUp()
   await run(
     root.execute(`insert into quorumlite_inbox values
-      ('old', 'a', unixepoch() - 7300), ('young', 'b', unixepoch() - 7100)`),
+      ('old', 'a', unixepoch() - 7400), ('young', 'b', unixepoch() - 7100),
+      ('recent', 'c', unixepoch() - 100)`),
   )
   await start({ add }, { keep: '2h' })
   await send(shop, 1)
   const sources = await settled(root, 'select source from quorumlite_inbox order by rowid')
-  expect(sources).toEqual(['young', 'shop'])
+  expect(sources).toEqual(['young', 'recent', 'shop'])
+})
+
+test('an inbox forgets nothing when the clock leaps ahead, also at a start and for a second time', async () => {
+  const { cluster, root, shop, add, start, send, settled } = await setUp()
+  const leapMs = 28 * 86_400_000
+  await start({ add }, { keep: '1h' })
+  let sent = 0
+  const deliver = async (): Promise<void> => {
+    await send(shop, ++sent)
+    expect(await settled(root, 'select count(*) from quorumlite_inbox')).toEqual([sent])
+  }
+  for (const restarts of [false, true]) {
+    await deliver()
+    await cluster.clock.advance(70_000)
+    cluster.clock.shiftWall(leapMs)
+    if (restarts) await cluster.stopNode(0).then(() => cluster.startNode(0))
+    await deliver()
+    await deliver()
+    cluster.clock.shiftWall(-leapMs)
+  }
 })
 
 test('close waits for the message in progress, and begins no other', async () => {

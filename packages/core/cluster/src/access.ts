@@ -35,6 +35,7 @@ export interface TokenInfo {
   /** The id of the token: 16 hex digits. It is not confidential, and appears in audit events. */
   readonly id: string
   readonly principal: string
+  /** It may be too early if the leader had just started or its clock had leapt: see the guarantees on clocks. */
   readonly createdAt: Date
   /** When the token expires, or null if it never does. */
   readonly expiresAt: Date | null

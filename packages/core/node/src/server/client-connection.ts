@@ -13,6 +13,7 @@ import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { Usage } from '../monitoring/principal-usage.ts'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
+import type { TokenClock } from './access/token-clock.ts'
 import { isAdministrative, type AuditLog } from './access/audit-log.ts'
 import { authorize } from './access/authorization.ts'
 import { SECRET_HOLDER, type Login } from './access/login-identity.ts'
@@ -60,6 +61,7 @@ export interface ClientConnectionOptions {
   readonly activity: ActivityHandler
   readonly archive: ArchiveMonitor
   readonly fleet: FleetHandler
+  readonly tokenClock: TokenClock
   /** Whether the client is in the process of this node. */
   readonly isInProcess: boolean
 }
@@ -106,6 +108,7 @@ export class ClientConnection implements ActiveClient {
     activity,
     archive,
     fleet,
+    tokenClock,
     isInProcess,
   }: ClientConnectionOptions) {
     this.startedMs = replica.clock.nowMs()
@@ -139,7 +142,7 @@ export class ClientConnection implements ActiveClient {
       replica.limits,
       replica.clock,
     )
-    this.#writes = new WriteHandler(replica, this.#uploads, quotas.sessions, login)
+    this.#writes = new WriteHandler(replica, this.#uploads, quotas.sessions, login, tokenClock)
     this.#reads = new ReadHandler(replica, quotas, login, fleet)
     this.#transactions = new TransactionHandler(
       replica,

@@ -28,6 +28,7 @@ import {
   isJoinToken,
 } from '../replica/state-machine/access-table.ts'
 import type { Database } from '../replica/state-machine/database-catalog.ts'
+import type { TokenClock } from './access/token-clock.ts'
 import { checkedAccessChange } from './access/check-access-change.ts'
 import type { DatabaseLoad } from './database-load.ts'
 import { checkedSizeLimit, invalid } from './request-validation.ts'
@@ -165,9 +166,9 @@ export function toLocateQuery({ state }: Replica, name: string): ClientRequestBo
  *
  * @throws QuorumliteError INVALID_ARGUMENT
  */
-export function checkedFleetChange(change: FleetChange, wallMs: number): FleetChange {
+export function checkedFleetChange(change: FleetChange, clock: TokenClock): FleetChange {
   const { kind, value } = change
-  if (kind === 'changeFleetAccess') return { kind, value: checkedAccessChange(value, wallMs) }
+  if (kind === 'changeFleetAccess') return { kind, value: checkedAccessChange(value, clock) }
   if (kind === 'createCopy' || kind === 'changePlacement') {
     checkDatabaseName(value.name)
     if (value.name === DIRECTORY_DATABASE) throw invalid('the directory stays in the home')

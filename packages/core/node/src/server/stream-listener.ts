@@ -13,6 +13,7 @@ import { type CallingThreadQueries, RequestMetrics } from '../monitoring/request
 import { Usage } from '../monitoring/principal-usage.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
+import { TokenClock } from './access/token-clock.ts'
 import type { AuditLog } from './access/audit-log.ts'
 import { Authenticator } from './access/authenticator.ts'
 import { answerJoinToken } from './access/answer-join-token.ts'
@@ -55,6 +56,7 @@ export class StreamListener {
   readonly #archive: ArchiveMonitor
   readonly #load: DatabaseLoad
   readonly #fleet: FleetHandler
+  readonly #tokenClock: TokenClock
   #nextStreamId: number
   #callingThreadQueries = 0
   #announced: ReadonlySet<string> = new Set()
@@ -83,6 +85,7 @@ export class StreamListener {
     this.#archive = new ArchiveMonitor({ clock, metrics, isLeader, onEvent: options.onEvent })
     this.#load = new DatabaseLoad(clock, options.readActiveMs ?? (() => 0))
     this.#fleet = new FleetHandler(replica, this.#load)
+    this.#tokenClock = new TokenClock(clock, replica.state)
     // Stream ids begin at a number that depends on the time. They are part of the activity ids that
     // `cancel` takes, and such an id must not name another client after a restart.
     this.#nextStreamId = 100_000 + (Math.floor(clock.wallMs()) % 800_000)
@@ -174,6 +177,7 @@ export class StreamListener {
       activity: this.#activity,
       archive: this.#archive,
       fleet: this.#fleet,
+      tokenClock: this.#tokenClock,
       isInProcess,
     }
     const connection = new ClientConnection(options)

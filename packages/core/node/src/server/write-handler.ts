@@ -12,6 +12,7 @@ import {
 import type { Replica } from '../replica/replica.ts'
 import type { Respond } from '../replica/writes/pending-writes.ts'
 import type { WriteOperation } from '../replica/writes/write-operation-types.ts'
+import type { TokenClock } from './access/token-clock.ts'
 import { checkedAccessChange } from './access/check-access-change.ts'
 import { authorizeWrite } from './access/authorization.ts'
 import type { Login } from './access/login-identity.ts'
@@ -45,13 +46,21 @@ export class WriteHandler {
   readonly #uploads: Uploads
   readonly #sessions: SessionOpener
   readonly #login: Login
+  readonly #tokenClock: TokenClock
   readonly #imports: ImportHandler
 
-  constructor(replica: Replica, uploads: Uploads, sessions: SessionOpener, login: Login) {
+  constructor(
+    replica: Replica,
+    uploads: Uploads,
+    sessions: SessionOpener,
+    login: Login,
+    tokenClock: TokenClock,
+  ) {
     this.#replica = replica
     this.#uploads = uploads
     this.#sessions = sessions
     this.#login = login
+    this.#tokenClock = tokenClock
     this.#imports = new ImportHandler(replica, uploads)
   }
 
@@ -123,11 +132,11 @@ export class WriteHandler {
       case 'changeAccess':
         return {
           kind: 'changeAccess',
-          change: checkedAccessChange(operation.value, this.#replica.clock.wallMs()),
+          change: checkedAccessChange(operation.value, this.#tokenClock),
           origin,
         }
       case 'changeFleet': {
-        const change = checkedFleetChange(operation.value, this.#replica.clock.wallMs())
+        const change = checkedFleetChange(operation.value, this.#tokenClock)
         return { kind: 'changeFleet', change, origin }
       }
       case 'putCommit':

@@ -2,6 +2,7 @@
 import {
   type CaptureSettings,
   CHANGES_TABLE,
+  clockDoubtMs,
   PAGE_BYTES,
   QuorumliteError,
   type TrimChangesRequest,
@@ -33,8 +34,6 @@ const DATABASE_SHARE = 1 / 4
  */
 const TRIMMED_ROWS = 256
 const TRIMMED_BYTES = 1024 * 1024
-/** The feed believes the time of a row when that row is older than this share of `keep`. */
-const DOUBT_SHARE = 1 / 100
 /** A row of this size fits into the root page of the empty table. */
 const ROOT_PAGE_BYTES = 3900
 
@@ -158,7 +157,7 @@ function expiryOf(
   nowMs: number,
   { keepMs }: CaptureSettings,
 ): number {
-  const doubtMs = keepMs * DOUBT_SHARE
+  const doubtMs = clockDoubtMs(keepMs)
   // The search waits until many rows are due, so that few commits pay for it.
   if (first[1] >= nowMs - keepMs - 2 * doubtMs) return -Infinity
   let trusted = first

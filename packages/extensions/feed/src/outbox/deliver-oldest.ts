@@ -7,7 +7,7 @@
 
 import type { Database, StatementInput } from '@quorumlite/client'
 import { mayBeCommitted } from '@quorumlite/client/internal'
-import { QuorumliteError } from '@quorumlite/wire'
+import { clockDoubtMs, QuorumliteError } from '@quorumlite/wire'
 import { mayPass } from '../reading/retrying-source.ts'
 import { PAYLOAD_BYTES_MAX } from './message.ts'
 
@@ -57,9 +57,25 @@ const DELETE = 'delete from quorumlite_outbox where id in (select value from jso
 const RECORD = 'insert into quorumlite_inbox (source, id) select ?, value from json_each(?)'
 const FIND_RECORDED = `select id from quorumlite_inbox
   where source = ? and id in (select value from json_each(?))`
-/** Each message deletes up to eight expired records, so an inbox shrinks without a timer. */
-const EXPIRE = `delete from quorumlite_inbox where received_at < unixepoch() - ? / 1000.0
-  and rowid in (select rowid from quorumlite_inbox order by rowid limit 8 * ?)`
+/**
+ * The time of the newest record that is at least ?3 ms old. It is found by a binary search, because
+ * the times have no index. The limit ends the search among rowids whose difference overflows.
+ */
+const TRUSTED_TIME = `with recursive search(low, high, time) as (
+    select (select min(rowid) from quorumlite_inbox), (select max(rowid) from quorumlite_inbox), null
+    union all
+    select iif(is_old, n + 1, low), iif(is_old, high, low + (high - low) / 2 - 1), iif(is_old, received_at, time)
+    from search cross join (
+      select rowid as n, received_at, received_at <= unixepoch() - ?3 / 1000.0 as is_old from quorumlite_inbox)
+    where low <= high and n = (select min(rowid) from quorumlite_inbox where rowid >= low + (high - low) / 2)
+    limit 66)
+  select time from search where low > high`
+/**
+ * Each of ?2 messages deletes up to eight records that are older than ?1 ms, so an inbox shrinks without
+ * a timer. Their age counts up to the trusted time, because the clock may just have leapt ahead.
+ */
+const EXPIRE = `delete from quorumlite_inbox where received_at < (${TRUSTED_TIME}) - ?1 / 1000.0
+  and rowid in (select rowid from quorumlite_inbox order by rowid limit 8 * ?2)`
 const ID_LENGTH_MAX = 64
 
 /**
@@ -171,12 +187,13 @@ class MessageBatch {
    */
   async #apply(run: readonly Message[]): Promise<void> {
     if (run.length === 0 || this.#hasEnded) return
+    const { keepMs } = this.#parts
     try {
       await this.#parts
         .database(run[0]!.database)
         .batch([
           { sql: RECORD, params: [this.#from, idsOf(run)] },
-          { sql: EXPIRE, params: [this.#parts.keepMs, run.length] },
+          { sql: EXPIRE, params: [keepMs, run.length, clockDoubtMs(keepMs)] },
           ...run.flatMap(({ statements }) => statements),
         ])
       this.#delivered.push(...run)

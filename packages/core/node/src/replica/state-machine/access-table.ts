@@ -236,7 +236,7 @@ export function encodePrincipal({ id, name, grants }: Principal): PrincipalState
   return { id, name, grants: [...grants].map(([database, role]) => ({ database, role })) }
 }
 
-const EXPIRED_RETENTION_MS = 24 * 3_600_000
+export const EXPIRED_RETENTION_MS: number = 24 * 3_600_000
 
 export function isExpired({ expiresAtMs }: TokenState, wallMs: number): boolean {
   return expiresAtMs > 0 && expiresAtMs <= wallMs

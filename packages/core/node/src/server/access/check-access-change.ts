@@ -8,6 +8,7 @@ import {
   looksLikeKey,
 } from '@quorumlite/wire'
 import { isExpired, isJoinToken } from '../../replica/state-machine/access-table.ts'
+import type { TokenClock } from './token-clock.ts'
 
 /** The latest time that a `Date` can hold. */
 const TIME_MS_MAX = 8.64e15
@@ -18,7 +19,7 @@ const TIME_MS_MAX = 8.64e15
  *
  * @throws QuorumliteError INVALID_ARGUMENT
  */
-export function checkedAccessChange(change: AccessChange, wallMs: number): AccessChange {
+export function checkedAccessChange(change: AccessChange, clock: TokenClock): AccessChange {
   const { kind, value } = change
   if (kind === 'revokeToken') {
     if (/^[0-9a-f]{16}$/.test(value.id)) return change
@@ -33,9 +34,9 @@ export function checkedAccessChange(change: AccessChange, wallMs: number): Acces
   if (kind !== 'createToken') return change
   if (value.claimedBy) throw invalid('a new token cannot be claimed already')
   if (value.expiresAtMs > TIME_MS_MAX) throw invalid('the expiry is not a valid time')
-  if (isExpired(value, wallMs))
+  if (isExpired(value, clock.wallMs()))
     throw invalid('the expiry is in the past, by the clock of the leader')
-  return { kind, value: { ...value, id: tokenIdOf(value), createdAtMs: Math.floor(wallMs) } }
+  return { kind, value: { ...value, id: tokenIdOf(value), createdAtMs: clock.creationMs() } }
 }
 
 function invalid(message: string): QuorumliteError {
