@@ -55,6 +55,7 @@ const NIGHTLY_TESTS = [
   'test/examples/{fastify-kysely,offline,tenants}.test.ts',
   'test/integration/archive/{clocks,counterparts,damage,diverged,embedded,hostile-objects,key-rotation,mishaps,packing}.test.ts',
   'test/integration/archive/{random,real-stores,single-archiver,start-and-stop,surroundings,total-loss,verification}.test.ts',
+  'test/integration/archive/succession/chains.test.ts',
   'test/integration/availability/{busy-client,hung-names,relay-over-tcp}.test.ts',
   'test/integration/bench/suites.test.ts',
   'test/integration/checkpoint/{memory-shortage,page-memory}.test.ts',
@@ -92,7 +93,7 @@ const NIGHTLY_TESTS = [
   'test/unit/storage/{damage,write-numbers}.test.ts',
   'test/unit/transport/libp2p/floods.test.ts',
   'test/unit/wire/malformed.test.ts',
-  'test/upgrades/{archive,fleet-and-devices,mixed-cluster,shared-directory}.test.ts',
+  'test/upgrades/{archive,automatic-restore,fleet-and-devices,mixed-cluster,shared-directory}.test.ts',
 ]
 
 /** Every other test file is in the project `slow`, or in `slow-isolated` if it cannot share a process. */

@@ -14,7 +14,7 @@ import type {
 } from '@quorumlite/client'
 import { seedDirectory } from '@quorumlite/node'
 import { AbortScope, systemClock } from '@quorumlite/runtime'
-import { COMMIT_HEADER, PAGE_BYTES } from '@quorumlite/wire'
+import { COMMIT_HEADER, PAGE_BYTES, TIMELINE_GAP } from '@quorumlite/wire'
 import { damaged } from '../../../packages/extensions/archive/dist/api/archive-error.js'
 import { hashPage, toChecksum } from '../../../packages/extensions/archive/dist/ltx/page-hash.js'
 import { PAGE_RECORD } from '../../../packages/extensions/archive/dist/objects/encoded-commit.js'
@@ -30,7 +30,6 @@ import { openStore } from '../../../packages/extensions/archive/dist/stores/open
 import { Condition } from '../../../packages/extensions/archive/dist/waiting.js'
 import { Rounds } from '../../../packages/extensions/archive/dist/write/catalog-rounds.js'
 import { LogWriter } from '../../../packages/extensions/archive/dist/write/segment-log-writer.js'
-import { TIMELINE_GAP } from '../../../packages/core/node/dist/replica/replica.js'
 
 export const KEEP_MS: number = 30 * 86_400_000
 const PRUNE_EVERY_MS = 6 * 3_600_000
@@ -89,8 +88,8 @@ export async function writeAgedArchive(
       if (second % 60 === 0) await round()
       if ((second * 1000) % PACKING.looseMs === 0) await packTimeline(layout)
       if ((second * 1000) % PRUNE_EVERY_MS !== 0) continue
-      const period = { nowMs: clock.wallMs(), keepMs: KEEP_MS, jumpMsMin: 600_000 }
-      rounds.setOldest((await pruneTimeline(layout, period, false)).oldest!)
+      const period = { nowMs: clock.wallMs(), keepMs: KEEP_MS, jumpMsMin: 600_000, leadMsMax: 0 }
+      rounds.setOldest((await pruneTimeline(layout, period)).oldest[0]!)
       progress(`writing day ${Math.ceil(second / 86_400)} of the archive`)
     }
     scope.abort()

@@ -26,6 +26,7 @@ export {
   type Duration,
   type Moment,
   type PruneOptions,
+  type ChosenTimeline,
   type PruneResult,
   type RestorableRange,
   type RestoredDatabase,

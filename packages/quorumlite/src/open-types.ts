@@ -76,8 +76,8 @@ export type EmbeddedDatabase = Database & { readonly local: LocalDatabase }
 export interface CloseResult {
   /**
    * Set, with the code ARCHIVE_INCOMPLETE, if the node has the option `archive` and the archive
-   * lacks acknowledged writes or could not be checked. The message says which. The nodes still have
-   * those writes.
+   * lacks acknowledged writes or could not be checked, or if another cluster was restored without
+   * them. The message says which. The nodes still have those writes.
    */
   readonly archiveError?: QuorumliteError
 }

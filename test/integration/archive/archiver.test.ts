@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { devNull } from 'node:os'
 import { join } from 'node:path'
-import { checkArchive, openArchive, type ArchiveProgress } from '@quorumlite/archive'
+import { Heartbeat, openArchive, type ArchiveProgress } from '@quorumlite/archive'
 import { clusterOf } from '@quorumlite/cluster'
 import { systemClock } from '@quorumlite/runtime'
 import { describe, expect, test } from 'vitest'
@@ -248,7 +248,7 @@ test('a node that writes to another place is reported', async () => {
   const world = await ArchivedCluster.start()
   const { cluster, s3 } = world
   const check = (url: string, node: string): Promise<void> =>
-    cluster.run(checkArchive(url, { ...s3.options, node }))
+    cluster.run(new Heartbeat(node, { url, ...s3.options }).beat())
   await check(s3.url, 'node-1')
   await check(s3.url.replace('bucket', 'bucket/own'), 'node-2')
   const archiver = await world.follow({ sharedWith: () => ['node-1', 'node-2'] })

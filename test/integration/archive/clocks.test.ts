@@ -70,3 +70,27 @@ test('a time that the log has twice is ambiguous', async () => {
     sha256: first!.sha256,
   })
 })
+
+test.each([28, -28])(
+  'a clock that is off by %i days for three seconds deletes nothing',
+  async (days) => {
+    const world = await ArchivedCluster.start()
+    /** An archiver applies retention at its start, if that seems to be overdue. */
+    const archiveBriefly = async (): Promise<Sample> => {
+      const archiver = await world.follow({ ltxEvery: '1s' })
+      const [sample] = await writeFor(world, 3)
+      await archiver.stop()
+      return sample!
+    }
+    const { clock } = world.cluster
+    const { position, sha256 } = await archiveBriefly()
+    for (const shift of [9, 9, 6, days, -days + 3]) {
+      clock.shiftWall(shift * 86_400_000)
+      await archiveBriefly()
+      await world.backup({ keep: '30d' })
+    }
+    expect(await world.restore(await world.open(), 'main', { at: position })).toMatchObject({
+      sha256,
+    })
+  },
+)

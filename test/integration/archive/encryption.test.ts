@@ -262,9 +262,9 @@ test.each([
     const error = await world.open(copy, given).catch((cause: unknown) => cause)
     expect(error).toBeInstanceOf(QuorumliteError)
     expect(error).toMatchObject({ code })
-    await expect(
-      checkArchive(copy.url, { ...copy.options, keys: given, node: 'n' }),
-    ).rejects.toMatchObject({ code })
+    await expect(checkArchive(copy.url, { ...copy.options, keys: given })).rejects.toMatchObject({
+      code,
+    })
     await expect(world.backup({ keys: given })).rejects.toMatchObject({ code })
     const archiver = await world.startArchiver({ keys: given })
     await cluster.until(() => archiver.status?.error?.code === code, code)

@@ -243,7 +243,10 @@ test('objects that are made to exhaust the reader are damage', async () => {
     for (;;) yield Buffer.alloc(1 << 16)
   }
   const file = { key, isSnapshot: true, minTxid: 1, maxTxid: Number.parseInt(key.slice(-20), 16) }
-  await expect(collect(decodeLtx(file, 1, endless()))).rejects.toThrow(/is altered after page/)
+  const pageCount = s3.objects.get(key)!.readUInt32BE(12)
+  await expect(collect(decodeLtx(file, pageCount, endless()))).rejects.toThrow(
+    /is altered after page/,
+  )
 })
 
 test('the catalog of the largest cluster is accepted, and one that would be refused is not written', async () => {

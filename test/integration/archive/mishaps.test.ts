@@ -17,6 +17,7 @@ import { temporaryDirectory } from './archived-cluster.ts'
 
 const ROUNDS = Number(process.env['QUORUMLITE_ARCHIVE_ROUNDS'] ?? 1)
 const STEPS = 40
+const TIMEOUTS = { closeTimeout: '2m', silenceTimeout: '1s' }
 const ROWS = "select group_concat(n, ' ') as rows from (select n from t order by n)"
 
 /** The content of the database after a write. No two writes of a test have the same. */
@@ -62,10 +63,14 @@ class World {
   }
 
   async job(archive: Partial<OpenOptions['archive']> = {}): Promise<void> {
-    const settings = { url: this.#url, ...this.#store, closeTimeout: '2m', ...archive }
+    const settings = { url: this.#url, ...this.#store, ...TIMEOUTS, ...archive }
     const ql = await this.#open({ archive: settings })
     const state = await this.#write(ql)
-    expect(await ql.close()).toEqual({})
+    const { archiveError } = await ql.close()
+    // An older disk may belong to a cluster that has got a successor since.
+    if (archiveError && this.log.includes('setBack'))
+      expect(archiveError.cause ?? archiveError.message).toMatchObject({ code: 'ARCHIVE_IN_USE' })
+    else expect(archiveError).toBeUndefined()
     this.#safe = state
     if (this.#hasAlteredObjects) return
     const folders = new Set(this.#s3.keys(/\/catalog\//).map((key) => key.split('/')[0]!))
@@ -125,7 +130,7 @@ class World {
     const hasHistory = this.#s3.keys(/^[\da-f]{32}-/).length > 0
     const ifExists = this.#random.pick(['refuse', 'restore', 'restore'] as const)
     this.log.push(ifExists)
-    const archive = { url: this.#url, ...this.#store, ifExists, closeTimeout: '2m' }
+    const archive = { url: this.#url, ...this.#store, ifExists, ...TIMEOUTS }
     const ql = await this.#open({ archive }).catch((error: unknown) => {
       if (!(error instanceof QuorumliteError) || !hasHistory) throw error
       if (ifExists === 'refuse') expect(error.code).toBe('ARCHIVE_IN_USE')

@@ -178,6 +178,82 @@ test('three nodes stop one by one, all refuse after the loss of their disks, and
   for (const ql of healed) expect(await valuesOf(ql)).toEqual([0, 1])
 })
 
+describe('a new instance with an empty disk', () => {
+  /** With this timeout, only an orderly close ends the wait. */
+  const RESTORE = { ifExists: 'restore', silenceTimeout: '1h' } as const
+
+  /** Starts an instance, and resolves when it says that it waits for `reason`. */
+  async function startWaiting(service: Service, reason: string, more: Partial<OpenOptions> = {}) {
+    const reasons: string[] = []
+    const dataDir = join(temporaryDirectory(), 'next')
+    const starting = service.start(RESTORE, {
+      dataDir,
+      onWaiting: (it) => reasons.push(it),
+      ...more,
+    })
+    await expect.poll(() => reasons.join()).toContain(reason)
+    return { starting }
+  }
+
+  test('waits until all processes of the old one have closed', async () => {
+    const service = new Service()
+    const [owner, guest] = [await service.start(RESTORE), await service.start(RESTORE)]
+    const { starting } = await startWaiting(service, 'A single instance has to stop')
+    for (const [value, ql] of [owner, guest].entries()) {
+      await insert(ql, value)
+      expect(await ql.close()).toEqual({})
+    }
+    await using next = await starting
+    expect(await valuesOf(next)).toEqual([0, 1])
+  })
+
+  test('is not ready before the archive can restore its writes', async () => {
+    const service = new Service()
+    const s3 = await service.useS3()
+    await service.runJob(1)
+    s3.fault = ({ method, key }) => (method === 'PUT' && key.endsWith('.ltx') ? '500' : undefined)
+    const { starting } = await startWaiting(service, 'uploading the restored databases')
+    s3.fault = () => undefined
+    await using next = await starting
+    expect(await service.restored(next.node.clusterId)).toEqual([1])
+  })
+
+  test('with joinOnly founds no cluster, but restores one whose nodes have all closed', async () => {
+    const service = new Service()
+    const addresses = await freeAddresses(6)
+    const [oldPeers, peers] = [addresses.slice(0, 3), addresses.slice(3)]
+    const waiting = await Promise.all(
+      peers.map((it) =>
+        startWaiting(service, 'the archive has none to restore', {
+          peers,
+          listen: [it],
+          joinOnly: true,
+        }),
+      ),
+    )
+    const old = await Promise.all(
+      oldPeers.map((it, i) =>
+        service.start(RESTORE, {
+          dataDir: join(service.dataDir, String(i)),
+          peers: oldPeers,
+          listen: [it],
+        }),
+      ),
+    )
+    for (const [i, ql] of old.entries()) {
+      if (i < 2) await insert(ql, i)
+      const abort = new AbortController()
+      const drill = await startWaiting(service, 'may still run', { signal: abort.signal })
+      abort.abort()
+      await expect(drill.starting).rejects.toMatchObject({ code: 'ABORTED' })
+      expect(await ql.close()).toEqual({})
+    }
+    const restored = await Promise.all(waiting.map(({ starting }) => starting))
+    onTestFinished(async () => void (await Promise.all(restored.map((ql) => ql.close()))))
+    for (const ql of restored) expect(await valuesOf(ql)).toEqual([0, 1])
+  })
+})
+
 describe('a node that stops', () => {
   test('archives the last write of a client in another process', async () => {
     const service = new Service()

@@ -18,6 +18,7 @@ import { PAGE_MEMORY_MUTANTS } from './page-memory.ts'
 import { PAGE_TABLE_MUTANTS } from './page-table.ts'
 import { RARE } from './rare.ts'
 import { RECOVERY_MUTANTS } from './recovery.ts'
+import { SUCCESSION_MUTANTS } from './succession.ts'
 import { SYNC_MUTANTS } from './sync.ts'
 import { TAKEOVER_MUTANTS } from './takeover.ts'
 import { MutantWorkspace, type Verdict } from './workspace.ts'
@@ -38,6 +39,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DEPLOYMENT_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...FLEET_MUTANTS,
+  ...SUCCESSION_MUTANTS,
   ...SYNC_MUTANTS,
   ...TAKEOVER_MUTANTS,
 ]

@@ -16,6 +16,7 @@ export { LOG_LEVELS, type LogFields, type Logger, type LogLevel } from './api/lo
 export type {
   BeforeFounding,
   FoundingContext,
+  FoundingDecision,
   LocalAccess,
   LocalAccessKey,
   LocalDatabases,

@@ -114,6 +114,15 @@ export async function openNode(
     health,
     metrics,
     whenReady: (signal?: AbortSignal) => monitor.whenReady(signal),
+    holdReadiness: (reason: string) => {
+      const hold = monitor.holdReadiness(reason)
+      return {
+        [Symbol.dispose]: () => {
+          hold[Symbol.dispose]()
+          log.onHealth(monitor.health)
+        },
+      }
+    },
     announceStop: () => {
       monitor.beginStop()
       announceStop()
@@ -153,17 +162,19 @@ async function startNode(
   const onWaiting = (reason: string): void =>
     onHealth({ live: true, ready: false, leader: false, reason })
   let fillDirectory: (() => Promise<void>) | undefined
-  const assertMayFound = async (isFounder: boolean): Promise<void> => {
+  const askToFound = async (isFounder: boolean): Promise<string | undefined> => {
     const scratchDirectory = join(resolved.dataDir, SEED_SCRATCH_DIRECTORY)
-    fillDirectory = await beforeFounding?.({
+    const decision = await beforeFounding?.({
       isFounder,
       onWaiting,
       emit: onEvent,
       scratchDirectory,
     })
-    if (fillDirectory) throw new QuorumliteError('ABORTED', 'the directory is filled first')
+    if (decision?.kind !== 'fill') return decision?.kind === 'wait' ? decision.reason : undefined
+    fillDirectory = decision.fill
+    throw new QuorumliteError('ABORTED', 'the directory is filled first')
   }
-  const listeners = { signal, onHealth, onEvent, assertMayFound }
+  const listeners = { signal, onHealth, onEvent, askToFound }
   const start = (): Promise<Node> =>
     options.threads === 'inline'
       ? openInlineNode(resolved, undefined, listeners)
@@ -185,7 +196,7 @@ async function startNode(
   }
   // The health server continues meanwhile, so that a supervisor does not take the node for dead.
   await fillDirectory()
-  return start()
+  return startNode(options, resolved, monitor, log, onEvent, beforeFounding)
 }
 
 // The modules of replica, storage and SQL are only needed in the workers. The functions below load

@@ -263,3 +263,10 @@ export const TERM_STARTS_MAX = 256
  * So an archive can tell the successors of a cluster from unrelated ones.
  */
 export const CLUSTER_FAMILY_BYTES = 8
+
+/**
+ * A new timeline raises the log index, the term and the id counters by this much, past all values
+ * that the lost nodes may have used. The id of a session is a log index, so a client of the old
+ * timeline cannot receive the results of a client of the new one.
+ */
+export const TIMELINE_GAP: number = 2 ** 32

@@ -24,9 +24,9 @@ export interface ArchiveSettings extends Pick<
    * history of another one, as after the loss of all disks.
    *
    * - `'refuse'` (default): the start fails with ARCHIVE_IN_USE.
-   * - `'restore'`: one node restores the latest state, and the others join it. They wait for a
-   *   store that is down. With an empty archive they found an empty cluster, so this can always be
-   *   set.
+   * - `'restore'`: one node restores the latest state, and the others join it. They wait until the
+   *   former cluster has closed or has been silent for `silenceTimeout`, and for a store that is
+   *   down. With an empty archive they found an empty cluster, unless they have `joinOnly`.
    * - `'start-anew'`: they found an empty cluster, which is archived beside the other one. Set it
    *   for one start only. That also ends the error ARCHIVE_IN_USE in the status of a running
    *   cluster.
@@ -37,6 +37,13 @@ export interface ArchiveSettings extends Pick<
    * reached the archive. Default: all tokens end, as in any restore.
    */
   readonly keepTokens?: boolean | undefined
+  /**
+   * With `ifExists: 'restore'`: how long a cluster that has not closed must give no sign of life
+   * before it is restored. Every node writes a heartbeat to the store six times in this period. A
+   * shorter one restarts a crashed service sooner, but takes a cluster for dead that is cut off from
+   * its store for that long, which forks the history. At least 1 s; default: `'30s'`.
+   */
+  readonly silenceTimeout?: api.Duration | undefined
   /** How long a node that stops waits until the archive has its last commits. Default: `'10s'`. */
   readonly closeTimeout?: api.Duration | undefined
 }
@@ -103,6 +110,10 @@ const SETTINGS: OptionRules<ArchiveSettings> = {
   ...ARCHIVER,
   ifExists: rule.oneOf('refuse', 'restore', 'start-anew'),
   keepTokens: boolean,
+  silenceTimeout: rule.where(
+    "a duration from 1 s, such as '30s'",
+    (value) => interval.accepts(value) && durationMsOf(value) >= 1_000,
+  ),
   closeTimeout: interval,
 }
 const STORE = {
@@ -126,6 +137,7 @@ type Call =
   | 'readCluster'
   | 'verify'
   | 'prune'
+  | 'choose'
   | 'decrypt'
   | 'retireKey'
 
@@ -154,7 +166,6 @@ export const RULES: Readonly<Record<Call, OptionRule>> = {
   check: rule.object<api.CheckOptions>({
     ...STORE,
     singleArchiver: boolean,
-    node: rule.where('letters, digits, dots and dashes', (it) => /^\w[\w.-]*$/.test(it as string)),
     signal,
   }),
   list: rule.object<api.TimelineOptions & { signal: unknown }>({ timeline: text, signal }),
@@ -166,6 +177,10 @@ export const RULES: Readonly<Record<Call, OptionRule>> = {
     keep: rule.required(keep),
     dryRun: boolean,
     timeline: text,
+    signal,
+  }),
+  choose: rule.object<api.TimelineOptions & { signal: unknown }>({
+    timeline: rule.required(text),
     signal,
   }),
   decrypt: rule.object<api.DecryptOptions>({
@@ -200,4 +215,8 @@ export function intervalsOf(settings: ArchiveSettings, prefix = ''): Intervals {
   const { keep = DEFAULT_KEEP, verifyEvery = '1d' } = settings
   const verifyEveryMs = verifyEvery === 'never' ? Infinity : parseDuration(verifyEvery)
   return { everyMs, ltxEveryMs, keepMs: parseDuration(keep), verifyEveryMs }
+}
+
+export function silenceTimeoutMsOf(settings: Pick<ArchiveSettings, 'silenceTimeout'>): number {
+  return parseDuration(settings.silenceTimeout ?? '30s')
 }

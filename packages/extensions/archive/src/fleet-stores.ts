@@ -9,9 +9,12 @@ import type { ArchivedDatabase } from './api/results.ts'
 import { checkKeys, checkNewestKeys, claimArchive } from './encryption/check-keys.ts'
 import { acceptSuccession, hasSuccession } from './objects/histories.ts'
 import { describeTimeline, locate, openTimelines } from './read/select-timeline.ts'
-import { deleteTimeline, MANUAL_JUMP_MS_MIN, type Period, pruneTimeline } from './retention.ts'
+import { deleteHistory, pruneTimeline } from './retention.ts'
+import { manualPeriod, type Period } from './retention-period.ts'
 import type { ObjectStore } from './stores/object-store.ts'
 import { openStore } from './stores/open-store.ts'
+import { readHistory } from './succession/history-marks.ts'
+import { Lineage } from './succession/lineage.ts'
 
 export interface ClusterStore {
   readonly store: ObjectStore
@@ -78,6 +81,7 @@ export async function joinFleetArchive(
 /**
  * Applies retention to the clusters that were drained, since they have no archiver any more. Their
  * last state has no database, so the whole history is deleted when that state is `keepMs` old.
+ * They record no times any more, so `period.nowMs` has to be a time that the home has confirmed.
  */
 export async function pruneDrainedClusters(
   url: string,
@@ -91,6 +95,8 @@ export async function pruneDrainedClusters(
     return []
   })
   for (const { store } of others) {
+    for (const history of (await Lineage.read(store)).all)
+      if (history.state === 'expired') await deleteHistory(history)
     for (const reader of await openTimelines(store)) {
       const { databases, ranges } = await describeTimeline(reader)
       const isOfFleet = databases.some(({ placement }) => placement) || (await hasSuccession(store))
@@ -98,8 +104,12 @@ export async function pruneDrainedClusters(
       const idleMs = period.nowMs - ranges.at(-1)!.to.timeMs
       // An empty cluster that still runs marks its archive as idle, and applies retention itself.
       if (idleMs < Math.min(period.jumpMsMin, period.keepMs)) continue
-      if (idleMs >= period.keepMs) await deleteTimeline(reader.layout)
-      else await pruneTimeline(reader.layout, { ...period, jumpMsMin: MANUAL_JUMP_MS_MIN }, false)
+      if (idleMs >= period.keepMs) await deleteHistory(await readHistory(reader.layout))
+      else
+        await pruneTimeline(reader.layout, {
+          ...manualPeriod(period.nowMs, period.keepMs),
+          leadMsMax: Infinity,
+        })
     }
   }
 }

@@ -14,11 +14,15 @@ import {
   locate,
   describeTimeline,
   openTimelines,
+  requireOneTimeline,
   requireTimelines,
 } from './read/select-timeline.ts'
 import { verifyArchive } from './read/verify-archive.ts'
-import { MANUAL_JUMP_MS_MIN, pruneTimeline } from './retention.ts'
+import { pruneTimeline } from './retention.ts'
+import { manualPeriod } from './retention-period.ts'
 import { openStore } from './stores/open-store.ts'
+import { Lineage } from './succession/lineage.ts'
+import { chooseHistory } from './succession/link-history.ts'
 
 /**
  * Opens the archive at `url`, as it was given to the archiver, and checks that it can be listed,
@@ -49,7 +53,9 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
     checkOptions(given, rule)
     using scope = new AbortScope(given.signal)
     const { signal } = scope
-    return await work(await openStores(url, options, signal), { ...given, clock, signal })
+    // These calls write no segments, so they also work on a store without conditional writes.
+    const settings = { ...options, singleArchiver: true }
+    return await work(await openStores(url, settings, signal), { ...given, clock, signal })
   }
 
   using opening = new AbortScope()
@@ -109,23 +115,29 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
       }),
     prune: (given) =>
       call(given, RULES.prune, async (stores, { keep, timeline, dryRun = false }) => {
-        const period = {
-          nowMs: clock.wallMs(),
-          keepMs: parseDuration(keep),
-          jumpMsMin: MANUAL_JUMP_MS_MIN,
-        }
+        const period = manualPeriod(clock.wallMs(), parseDuration(keep))
         let objects = 0
         const oldest: ArchivedState[] = []
-        const readers = (await withTimeline(stores, timeline)).map((it) =>
-          requireTimelines(it, timeline),
-        )
-        for (const { layout } of (await Promise.all(readers)).flat()) {
-          const pruned = await pruneTimeline(layout, period, dryRun)
-          if (!dryRun) await packTimeline(layout)
-          objects += pruned.objects
-          if (pruned.oldest) oldest.push(layout.stateAt(pruned.oldest))
+        for (const store of await withTimeline(stores, timeline)) {
+          const layouts = (await requireTimelines(store, timeline)).map((it) => it.layout)
+          const lineage = timeline ? undefined : await Lineage.read(store)
+          // A history that another one follows is pruned together with that one.
+          const links = layouts.flatMap((layout) => lineage?.linksOf(layout) ?? [])
+          const followed = new Set(links.map((it) => it.kind === 'follows' && it.predecessor))
+          for (const layout of layouts.filter(({ id }) => !followed.has(id))) {
+            const pruned = await pruneTimeline(layout, period, { lineage, isDryRun: dryRun })
+            objects += pruned.objects
+            oldest.push(...pruned.oldest)
+          }
+          for (const layout of dryRun ? [] : layouts) await packTimeline(layout)
         }
         return { objects, oldest }
+      }),
+    choose: (timeline, given = {}) =>
+      call({ ...given, timeline }, RULES.choose, async (stores) => {
+        const [store = stores[0].store] = await withTimeline(stores, timeline)
+        const { layout } = await requireOneTimeline(store, timeline)
+        return { timeline: layout.id, replaced: await chooseHistory(layout) }
       }),
   }
 }

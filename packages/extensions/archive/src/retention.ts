@@ -1,28 +1,41 @@
 // Retention: deletes the objects that no state after a given time needs. Catalogs are deleted
 // first, so that an interruption leaves only objects that no catalog refers to. The next run
-// deletes those. The same objects are deleted whether they are loose or in packs.
+// deletes those. The same objects are deleted whether they are loose or in packs. A history
+// counts as one with those that it follows, so `keep` holds across restores.
 
 import { unlessDamaged } from './api/archive-error.ts'
-import type { Moment } from './api/results.ts'
+import type { ArchivedState, Moment, PruneResult } from './api/results.ts'
+import { listBelow } from './encryption/stored-headers.ts'
 import { readCatalog, type ArchiveCatalog } from './objects/catalog.ts'
-import { Layout, ltxFileOf, type CatalogName } from './objects/object-layout.ts'
+import {
+  Layout,
+  ltxFileOf,
+  type CatalogListing,
+  type CatalogName,
+} from './objects/object-layout.ts'
 import { positionOf } from './objects/pack.ts'
 import { prunePacks, type Expiry } from './objects/pack-writer.ts'
+import { type Age, measureAge, type Period } from './retention-period.ts'
 import { readBytes } from './stores/object-store.ts'
+import { deleteHeartbeats } from './succession/heartbeat.ts'
+import { type History, readHistory, writeLink, writeMark } from './succession/history-marks.ts'
+import type { Lineage } from './succession/lineage.ts'
 import { collect, mapAhead } from './waiting.ts'
 
-export interface Period {
-  readonly nowMs: number
-  readonly keepMs: number
-  /**
-   * An interval without a catalog or an idle mark that is longer than this, and than `keepMs`, is
-   * taken for the jump of a wrong clock. It does not count towards the age of a state.
-   */
-  readonly jumpMsMin: number
+interface PruneOptions {
+  /** If given, the histories that the timeline follows are pruned with it, and finally deleted. */
+  readonly lineage?: Lineage | undefined
+  readonly isDryRun?: boolean
 }
 
-/** The value of `jumpMsMin` when no archiver runs, since manual backups may be months apart. */
-export const MANUAL_JUMP_MS_MIN: number = 365 * 86_400_000
+type MarkPeriod = Pick<Period & Age, 'keepMs' | 'confirmedMs'>
+
+/** All catalogs and idle marks of a history. `loose` has the keys of those that are in no pack. */
+interface Listed extends CatalogListing {
+  readonly layout: Layout
+  readonly loose: ReadonlySet<string>
+}
+
 const KEYS_PER_CALL = 1_000
 
 /** What a catalog and all later ones need. */
@@ -35,20 +48,82 @@ export interface Needs {
   readonly snapshotTxidOf: (databaseId: number) => number
 }
 
+/** Prunes a timeline. The last entry of `oldest` in the result is that of `layout`. */
 export async function pruneTimeline(
-  { store, id }: Layout,
+  layout: Layout,
   period: Period,
-  isDryRun: boolean,
-): Promise<{ readonly objects: number; readonly oldest: Moment | undefined }> {
+  { lineage, isDryRun = false }: PruneOptions = {},
+): Promise<PruneResult & Pick<Age, 'confirmedMs'>> {
+  const ancestors = lineage?.ancestorsOf([layout], ['follows']) ?? []
+  const layouts = [...ancestors.map((it) => it.layout), layout]
+  const line = await collect(mapAhead(layouts, layout.store.concurrency, listAll))
+  const { expiredCatalogs, confirmedMs } = measureAge(line, period)
+  // The last expired catalog stays, since the oldest state that has to be kept builds on it.
+  let floor = expiredCatalogs - 1
+  let expiredHistories = 0
+  for (const { catalogs } of line) {
+    if (floor < catalogs.length) break
+    floor -= catalogs.length
+    expiredHistories++
+  }
+  const expired = ancestors.slice(0, expiredHistories)
+  let objects = lineage ? await deleteAncestors(layout, expired, lineage, isDryRun) : 0
+  const oldest: ArchivedState[] = []
+  for (const [i, listed] of line.slice(expiredHistories).entries()) {
+    const pruned =
+      i === 0 && floor >= 0
+        ? await pruneBefore(listed, floor, { keepMs: period.keepMs, confirmedMs }, isDryRun)
+        : { objects: 0, oldest: listed.catalogs[0] }
+    objects += pruned.objects
+    if (pruned.oldest) oldest.push(listed.layout.stateAt(pruned.oldest))
+  }
+  return { objects, oldest, confirmedMs }
+}
+
+async function listAll({ store, id }: Layout): Promise<Listed> {
   // A layout of its own keeps the tables of all packs out of the memory of a running archiver.
   const layout = new Layout(store, id)
   const listing = await layout.listAuthenticCatalogs()
-  const { catalogs, idleMarks } = listing
-  const loose = new Set(catalogs.map((name) => layout.catalog(name)))
-  for (const mark of idleMarks) loose.add(layout.idleMark(mark))
+  const loose = new Set(listing.catalogs.map((name) => layout.catalog(name)))
+  for (const mark of listing.idleMarks) loose.add(layout.idleMark(mark))
   await layout.addPackedCatalogs(listing)
-  const floor = lastOlderThan(catalogs, idleMarks, period)
-  if (floor < 0) return { objects: 0, oldest: catalogs[0] }
+  return { ...listing, layout, loose }
+}
+
+/** Deletes `ancestors`, and the rest of those whose deletion was interrupted. Counts the objects. */
+async function deleteAncestors(
+  own: Layout,
+  ancestors: readonly History[],
+  lineage: Lineage,
+  isDryRun: boolean,
+): Promise<number> {
+  const interrupted = lineage.all.filter((it) => it.state === 'expired' && it.layout.id !== own.id)
+  const expired = new Set([...interrupted, ...ancestors])
+  if (expired.size === 0) return 0
+  if (!isDryRun) {
+    // A history that one of them has replaced is kept, and must not become the latest one again.
+    for (const link of ancestors.flatMap(({ layout }) => lineage.linksOf(layout)))
+      if (link.kind === 'replaces') await writeLink(own, link)
+    const gone = new Set([...expired].map(({ layout }) => layout.clusterId))
+    for (const { layout } of lineage.open) gone.delete(layout.clusterId)
+    await deleteHeartbeats(own.store, ({ clusterId }) => gone.has(clusterId))
+  }
+  let objects = 0
+  for (const history of expired) {
+    const hasResumed = (await readHistory(history.layout)).resumptions > history.resumptions
+    if (!hasResumed) objects += await deleteHistory(history, isDryRun)
+  }
+  return objects
+}
+
+/** Deletes what the catalogs of a history from the array index `floor` on do not need. */
+async function pruneBefore(
+  { layout, catalogs, idleMarks, loose }: Listed,
+  floor: number,
+  period: MarkPeriod,
+  isDryRun: boolean,
+): Promise<{ readonly objects: number; readonly oldest: Moment }> {
+  const { store } = layout
   const needs = await readNeeds(layout, catalogs.slice(floor), catalogs)
   const oldest = catalogs.find(({ generation }) => generation >= needs.generation)!
   let objects = 0
@@ -145,47 +220,27 @@ export async function* segmentsBefore(
   yield keys
 }
 
-/**
- * Stores a loose copy of the oldest catalog. A listing then shows where the archive begins, also to
- * release 0.4, which knows no packs, and would leave the earlier ranges out of its catalogs.
- */
+/** Stores a loose copy of the oldest catalog, so that a writer finds it without reading a pack. */
 async function unpack({ store, objects }: Layout, key: string): Promise<void> {
   const bytes = await readBytes(objects, key).catch(unlessDamaged)
   if (bytes) await store.create(key, bytes, { replace: true })
 }
 
 /**
- * Returns the array index of the last catalog that is at least `keepMs` old, or -1. An idle cluster
- * gets no new catalogs, so only its idle marks show that the time has really passed.
- */
-function lastOlderThan(
-  catalogs: readonly Moment[],
-  idleMarks: readonly Moment[],
-  { nowMs, keepMs, jumpMsMin }: Period,
-): number {
-  let [ageMs, laterMs] = [0, nowMs]
-  const goBackTo = (timeMs: number): void => {
-    if (Math.abs(laterMs - timeMs) <= Math.max(keepMs, jumpMsMin)) ageMs += laterMs - timeMs
-    laterMs = timeMs
-  }
-  const marks = [...idleMarks]
-  return catalogs.findLastIndex(({ index, timeMs }) => {
-    while (marks.length > 0 && marks.at(-1)!.index >= index) goBackTo(marks.pop()!.timeMs)
-    goBackTo(timeMs)
-    return ageMs >= keepMs
-  })
-}
-
-/**
  * Returns the idle marks that can be deleted. A restore needs only the last mark of each index.
- * `lastOlderThan` needs enough of the others that no interval between them looks like the jump of a
- * clock.
+ * `measureAge` needs the recent ones, and enough of the others that no interval between them looks
+ * like the jump of a clock.
  */
-function obsoleteMarks(marks: readonly Moment[], oldest: Moment, { keepMs }: Period): Moment[] {
+function obsoleteMarks(
+  marks: readonly Moment[],
+  oldest: Moment,
+  { keepMs, confirmedMs }: MarkPeriod,
+): Moment[] {
   let keptMs = -Infinity
   return marks.filter(({ index, timeMs }, i) => {
     const next = marks[i + 1]
     if (index < oldest.index) return true
+    if (timeMs >= confirmedMs) return false
     // At the oldest index, only the last mark is needed, because no earlier catalog is left whose
     // age would matter.
     if (index === next?.index && (index === oldest.index || next.timeMs - keptMs <= keepMs / 2))
@@ -200,18 +255,21 @@ export function firstSegmentOf({ segment, databases }: ArchiveCatalog): number {
   return databases.reduce((first, { base }) => Math.min(first, base.segment), segment)
 }
 
-/** Deletes all objects of a timeline. Its catalogs go last, so that the next run finds what is left. */
-export async function deleteTimeline({ store, id }: Layout): Promise<void> {
-  const deleteFolder = async (folder: string): Promise<void> => {
-    const names = await collect(store.list(folder))
-    const folders = names.filter((name) => name.endsWith('/'))
-    for (const name of folders.toSorted(
-      (a, b) => Number(a === 'catalog/') - Number(b === 'catalog/'),
-    ))
-      await deleteFolder(folder + name)
-    const keys = names.filter((name) => !name.endsWith('/')).map((name) => folder + name)
-    for (let at = 0; at < keys.length; at += KEYS_PER_CALL)
-      await store.delete(keys.slice(at, at + KEYS_PER_CALL))
-  }
-  await deleteFolder(`${id}/`)
+/**
+ * Deletes all objects of a history, and resolves with their number. A mark is written first and
+ * deleted last, so that readers ignore what an interruption leaves, and the next run deletes it.
+ */
+export async function deleteHistory(history: History, isDryRun = false): Promise<number> {
+  const { layout, resumptions } = history
+  const { store, id } = layout
+  const mark = `expired-${resumptions}` as const
+  const keys = (await collect(listBelow(store, `${id}/`))).filter((key) => key !== `${id}/${mark}`)
+  if (isDryRun) return keys.length
+  // Credentials that cannot delete fail here, before the history is hidden from readers.
+  await store.delete([`${id}/${mark}.check`])
+  await writeMark(layout, mark)
+  for (let at = 0; at < keys.length; at += KEYS_PER_CALL)
+    await store.delete(keys.slice(at, at + KEYS_PER_CALL))
+  await store.delete([`${id}/${mark}`])
+  return keys.length
 }

@@ -1,7 +1,13 @@
-// The work of the option `archive` on one node: it checks the store, and archives while the node
-// leads.
+// The work of the option `archive` on one node: it checks the store, writes its heartbeat there, and
+// archives while the node leads.
 
-import { checkArchive, type DrainPlan, joinFleetArchive } from '@quorumlite/archive'
+import {
+  checkArchive,
+  type DrainPlan,
+  Heartbeat,
+  heartbeatNameOf,
+  joinFleetArchive,
+} from '@quorumlite/archive'
 import { type Client, type ConnectOptions } from '@quorumlite/client'
 import { fleetStateOf, nodeRequestsOf } from '@quorumlite/client/internal'
 import {
@@ -12,7 +18,13 @@ import {
   systemClock,
   whenAborted,
 } from '@quorumlite/runtime'
-import { type ArchiveCheck, type NodeStatus, OptionError, QuorumliteError } from '@quorumlite/wire'
+import {
+  type ArchiveCheck,
+  type NodeStatus,
+  OptionError,
+  QuorumliteError,
+  throwIfAborted,
+} from '@quorumlite/wire'
 import { type LocalNode, withLocalClient } from '../process/in-process-transport.ts'
 import { type ServiceContext, type ServiceStop, stopOf } from '../process/service.ts'
 import { ROLE_CHECK_MS, whileLeading } from '../process/while-leading.ts'
@@ -56,8 +68,12 @@ export async function runLeaderArchiver(
   using _listener = onAbort(signal, () => ended.abortAfter(systemClock, stopOf(signal).drainMs))
   const { secret, archive } = task
   const login = { secret, signal: ended.signal, timeoutMs: 60_000, waitForMajority: true }
+  // The heartbeat needs no client, because a node without a majority still has data to protect.
+  const name = heartbeatNameOf(options.node.info)
+  using heartbeat = new Heartbeat(name, archive, (until) => prepareStore(archive, until))
+  void heartbeat.run()
   await withLocalClient(options.node, login, async (client) => {
-    const checked = checkStore(client, options, ended.signal)
+    const checked = checkStore(client, heartbeat, options, ended.signal)
     // Nothing may be written below the URL of a fleet without the keys of its home.
     const problem = archive.member && (await checked)
     if (await awaitConfirmation(client, options)) {
@@ -66,7 +82,16 @@ export async function runLeaderArchiver(
       await archiveWhileLeading(client, options)
     }
     await checked
+    const { drainMs, isHandedOver } = stopOf(signal)
+    if (drainMs > 0 && !isHandedOver) await heartbeat.close(client.members.map((it) => it.nodeId))
   })
+}
+
+async function prepareStore(archive: NodeArchiveOptions, signal: AbortSignal): Promise<void> {
+  const { url, member, singleArchiver } = archive
+  const store = { ...storeOptionsOf(archive), singleArchiver, signal }
+  if (member) await joinFleetArchive(member.url, member.cluster, store)
+  await checkArchive(url, store)
 }
 
 /**
@@ -76,22 +101,22 @@ export async function runLeaderArchiver(
  */
 async function checkStore(
   client: Client,
+  heartbeat: Heartbeat,
   { node, archive, signal: stop }: LeaderArchiverOptions,
   ended: AbortSignal,
 ): Promise<string | undefined> {
   // The archiver of a fleet's member depends on the check, so a stop lets that finish.
   const signal = archive.member ? ended : new AbortScope(stop, ended).signal
-  const { nodeId, clusterId } = node.info
-  const name = `node-${nodeId}-${clusterId}`
+  const { nodeId } = node.info
   const report = (check: ArchiveCheck): Promise<boolean> =>
     sendReport(client, nodeId, { status: undefined, check })
   await report({ name: '', error: '' })
-  const { url, member, singleArchiver } = archive
-  const store = { ...storeOptionsOf(archive), singleArchiver, signal }
+  const { member } = archive
   const attempt = async (): Promise<ArchiveCheck> => {
-    if (member) await joinFleetArchive(member.url, member.cluster, store)
-    await checkArchive(url, { ...store, node: name })
-    return { name, error: '' }
+    using scope = new AbortScope(signal)
+    await Promise.race([heartbeat.beat(), whenAborted(scope.signal)])
+    throwIfAborted(signal)
+    return { name: heartbeat.name, error: '' }
   }
   for (let failures = 1; ; failures++) {
     const check = await attempt().catch((error: unknown) => ({
@@ -144,6 +169,7 @@ async function archiveWhileLeading(
     ifExists,
     keepTokens: _keepTokens,
     closeTimeout: _closeTimeout,
+    silenceTimeout: _silenceTimeout,
     member: _member,
     ...settings
   } = archive

@@ -2,11 +2,11 @@
 
 import { checkArchiveOptions } from '@quorumlite/archive'
 import type { BeforeFounding, MonitoredNode, NodeOptions } from '@quorumlite/node'
-import { type LogPosition, parseDuration, QuorumliteError } from '@quorumlite/wire'
+import { parseDuration, QuorumliteError } from '@quorumlite/wire'
 import { keepRunning, runService } from '../process/run-service.ts'
 import { secretOf, type ServiceStop } from '../process/service.ts'
 import type { NodeArchiveOptions } from './archive-options.ts'
-import { checkArchiveBeforeFounding } from './check-before-founding.ts'
+import { FoundingCheck, type StartOptions } from './founding-check.ts'
 import type { ArchiverTask } from './leader-archiver.ts'
 
 const CLOSE_TIMEOUT = '10s'
@@ -15,7 +15,8 @@ const EXIT_MS = 5_000
 
 /** Runs the archiver beside a node, and restarts it whenever it fails. */
 export class NodeArchiver {
-  readonly beforeFounding: BeforeFounding
+  readonly beforeFounding: BeforeFounding = (context) => this.#founding.decide(context)
+  readonly #founding: FoundingCheck
   readonly #task: ArchiverTask
   readonly #stopping = new AbortController()
   #node: MonitoredNode | undefined
@@ -27,13 +28,10 @@ export class NodeArchiver {
    *
    * @throws OptionError
    */
-  constructor(
-    archive: NodeArchiveOptions,
-    options: Pick<NodeOptions, 'dataDir' | 'secret' | 'signal'>,
-  ) {
+  constructor(archive: NodeArchiveOptions, options: StartOptions & Pick<NodeOptions, 'secret'>) {
     const { url, member: _member, ...settings } = archive
     checkArchiveOptions({ ...settings, url: typeof url === 'string' ? '.' : url })
-    this.beforeFounding = checkArchiveBeforeFounding(archive, options)
+    this.#founding = new FoundingCheck(archive, options)
     this.#task = { archive, secret: secretOf(options) }
   }
 
@@ -51,6 +49,7 @@ export class NodeArchiver {
       onFailure,
     )
     this.#node = node
+    void this.#founding.finish(node)
     this.#running = running.then(() => undefined, toIncomplete)
     // After a failure of the node there is no drain. The other nodes archive what it has
     // acknowledged, or it does so itself after its restart.
@@ -62,14 +61,15 @@ export class NodeArchiver {
    * `closeTimeout` of the archive, and stops the thread. If the archive still lacks any, it reports
    * that as the event `archiveFailed`, and resolves with the error ARCHIVE_INCOMPLETE.
    */
-  async close(drainMs: number, position?: LogPosition): Promise<QuorumliteError | undefined> {
+  async close({ drainMs, ...stop }: ServiceStop): Promise<QuorumliteError | undefined> {
     const node = this.#node!
     const { signal } = this.#stopping
     if (!signal.aborted) await node.endRemoteWrites(drainMs)
     const hasFailed = signal.aborted
     const timeoutMs = parseDuration(this.#task.archive.closeTimeout ?? CLOSE_TIMEOUT)
-    this.#stopping.abort({ drainMs: timeoutMs, position } satisfies ServiceStop)
+    this.#stopping.abort({ ...stop, drainMs: timeoutMs } satisfies ServiceStop)
     const error = (await this.#running) ?? (hasFailed ? toIncomplete(await node.failed) : undefined)
+    await this.#founding.close()
     if (error) node.emit({ kind: 'archiveFailed', message: `${error.message}. ${error.hint}` })
     return error
   }
@@ -77,7 +77,7 @@ export class NodeArchiver {
   /** Stops the thread without waiting for the archive. */
   async abort(): Promise<void> {
     this.#stopping.abort()
-    await this.#running
+    await Promise.all([this.#running, this.#founding.close()])
   }
 }
 

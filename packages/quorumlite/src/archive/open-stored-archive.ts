@@ -18,6 +18,7 @@ export async function openStoredArchive(url: string, store?: StoreOptions): Prom
       return result
     },
     prune: (options) => archive.prune(options),
+    choose: (timeline, options) => archive.choose(timeline, options),
     open: (name, options = {}) => openPastDatabase(archive, name, options),
     restoreCluster: (options) => restoreCluster((read) => archive.readCluster(read), options),
   }

@@ -1,4 +1,9 @@
-import type { ArchivedCluster, ArchivedState, ReadClusterOptions } from '@quorumlite/archive'
+import type {
+  ArchivedCluster,
+  ArchivedState,
+  AutomaticRestore,
+  ReadClusterOptions,
+} from '@quorumlite/archive'
 import type { Page, StoredDatabase } from '@quorumlite/client'
 import { type Seed, seedDirectory } from '@quorumlite/node'
 import { createEngine, type Engine } from '@quorumlite/sqlite'
@@ -47,13 +52,13 @@ export interface RestoredCluster extends ArchivedState {
 }
 
 /**
- * Implements `Archive.restoreCluster`. `isAtStart` is true if a starting node restores its own
+ * Implements `Archive.restoreCluster`. `automatic` is given if a starting node restores its own
  * directory.
  */
 export async function restoreCluster(
   read: (options: ReadClusterOptions) => Promise<ArchivedCluster>,
   { dataDir, withoutPrincipals, keepTokens, withoutFleet, ...options }: RestoreClusterOptions,
-  isAtStart = false,
+  automatic?: AutomaticRestore,
 ): Promise<RestoredCluster> {
   checkOption('dataDir', dataDir, rule.required(rule.text))
   checkOption('withoutPrincipals', withoutPrincipals, rule.boolean)
@@ -79,7 +84,8 @@ export async function restoreCluster(
   using engine = await createEngine()
   const seed = toSeed(source, engine, { withoutPrincipals, keepTokens, withoutFleet })
   const newClusterId = await seedDirectory(dataDir, seed, {
-    isAtStart,
+    isAtStart: automatic !== undefined,
+    beforeCommit: async (id) => automatic?.link(source, id),
     signal: options.signal,
     onProgress: ({ pages, pagesTotal }) => advance('stored', pages / pagesTotal),
   }).catch((cause: unknown) => {
@@ -106,18 +112,20 @@ export function toSeed(
       const content = { pageCount, checksum, family, pagesMax, sequence: 0, createdIndex: index }
       return { id, name, ...content, ...(placement && { placement }) }
     }),
-    isInFleet:
-      !withoutFleet &&
-      databases.some(
-        ({ name, placement }) =>
-          (placement && placement.identity !== NO_IDENTITY) || name === DIRECTORY_DATABASE,
-      ),
+    isInFleet: !withoutFleet && isInFleet(databases),
     databasePagesMax: source.databasePagesMax,
     policy: source.policy,
     principals: withoutPrincipals ? [] : source.principals,
     tokens: keepTokens ? source.tokens : [],
     readPages: (id) => withUsableHeader(source.readPages(id), engine),
   }
+}
+
+export function isInFleet(databases: readonly StoredDatabase[]): boolean {
+  return databases.some(
+    ({ name, placement }) =>
+      (placement && placement.identity !== NO_IDENTITY) || name === DIRECTORY_DATABASE,
+  )
 }
 
 /**

@@ -64,6 +64,7 @@ export class Ownership {
   #repeatedMs = 0
   /** The guests, each with the line that it was sent last. */
   readonly #guests = new Map<Socket, string>()
+  readonly #successors = new WeakSet<Socket>()
   #created: readonly string[] = []
   #socket: DirectorySocket | undefined
   #timer: Timer | undefined
@@ -93,6 +94,11 @@ export class Ownership {
     return ownership
   }
 
+  /** Whether a guest is connected now that would take the node over. */
+  get isWanted(): boolean {
+    return [...this.#guests.keys()].some((guest) => this.#successors.has(guest))
+  }
+
   /** Lets another process run the node. To be called when the node has released its storage. */
   release(): void {
     this.#socket?.close()
@@ -118,6 +124,7 @@ export class Ownership {
       .on('close', () => this.#guests.delete(guest))
       .on('data', (data: Buffer) => {
         if (!data.includes('\n')) return
+        this.#successors.add(guest)
         this.#wanted.resolve()
       })
       .unref()

@@ -72,17 +72,21 @@ async function startAsOwner(
   const gateway =
     http && (await (await import('../gateway/node-gateway.ts')).serveNodeGateway(http, options))
   const writers = [gateway, fleet?.agent].filter((service) => service !== undefined)
+  const own = { ...nodeOptions, ...fleet?.layout.node }
+  // A restore founds no empty cluster, so `joinOnly` allows it. The archiver's hook then keeps the
+  // node from founding one.
+  const mayRestore = archive?.ifExists === 'restore' && own.joinOnly === true && own.peers?.length
   const opening = openNode(
-    { ...nodeOptions, ...fleet?.layout.node },
+    mayRestore ? { ...own, joinOnly: false } : own,
     archiver?.beforeFounding,
     isTakeover,
   )
   const node = await opening.catch(async (cause: unknown) => {
-    await gateway?.close(0)
+    await Promise.all([gateway?.close(0), archiver?.abort()])
     throw cause
   })
-  for (const service of writers) await service.attach(node)
   archiver?.attach(node)
+  for (const service of writers) await service.attach(node)
   const httpUrl = gateway?.url
   ownership.describe = () => ({ health: node.health(), info: node.info, httpUrl })
   const started = new NodeProcess(node, { writers, archiver, httpUrl, ownership })
@@ -131,7 +135,11 @@ export class NodeProcess {
     this.node.announceStop()
     await Promise.all([client?.close({ drainMs }), ...writers.map((it) => it.close(drainMs))])
     // The archiver stops after all that writes, so that it uploads the last writes of this process.
-    const archiveError = await archiver?.close(drainMs, client?.position)
+    const archiveError = await archiver?.close({
+      drainMs,
+      position: client?.position,
+      isHandedOver: ownership?.isWanted,
+    })
     await this.node.stop(options).finally(() => ownership?.release())
     return archiveError ? { archiveError } : {}
   }

@@ -27,6 +27,8 @@ export interface ServiceStop {
   readonly drainMs: number
   /** The last write of this process, which the node may not have applied yet. */
   readonly position?: LogPosition | undefined
+  /** Whether another process of this machine is waiting to run the node next. */
+  readonly isHandedOver?: boolean | undefined
 }
 
 /** Reads the `ServiceStop` with which a signal was aborted. Any other reason allows no drain. */

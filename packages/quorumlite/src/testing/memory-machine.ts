@@ -158,6 +158,7 @@ export class MemoryMachine {
       emit,
       health: () => monitor.health,
       metrics: createMetricsReader(node, monitor),
+      holdReadiness: (reason: string) => monitor.holdReadiness(reason),
       whenReady: () => monitor.whenReady(),
       announceStop: () => {
         monitor.beginStop()

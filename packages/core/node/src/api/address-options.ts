@@ -18,7 +18,8 @@ export interface AddressOptions {
   /**
    * The node joins a running cluster, and never founds one. Set this after the first deployment,
    * wherever new instances begin with empty disks: if they see only each other at first, they would
-   * otherwise found a second cluster. See docs/guides/deployment.md. Default: false.
+   * otherwise found a second cluster. The archive's option `ifExists: 'restore'` still restores a
+   * cluster that has ended. See docs/guides/deployment.md. Default: false.
    */
   readonly joinOnly?: boolean
   /**

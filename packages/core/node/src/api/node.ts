@@ -90,6 +90,8 @@ export interface MonitoredNode extends Node {
    * @throws the cause if the node fails; QuorumliteError CLOSED if it is stopped, ABORTED
    */
   whenReady(signal?: AbortSignal): Promise<void>
+  /** Reports the node as not ready, for this reason, until the result is disposed. */
+  holdReadiness(reason: string): Disposable
 }
 
 /**
@@ -227,12 +229,18 @@ export interface FoundingContext {
   readonly scratchDirectory: string
 }
 
+export type FoundingDecision =
+  | { readonly kind: 'found' }
+  /** The node keeps looking for a cluster to join, and asks again soon. */
+  | { readonly kind: 'wait'; readonly reason: string }
+  /**
+   * Only for the founder. The node releases its directory, calls `fill`, and starts again. If the
+   * directory is still empty then, it asks again.
+   */
+  | { readonly kind: 'fill'; readonly fill: () => Promise<void> }
+
 /**
  * A hook that is called, perhaps several times, when all listed nodes have empty directories and
- * are about to found a cluster. If it rejects, the start fails. On the node that would found the
- * cluster, it may resolve with a function that fills the data directory. The node then releases the
- * directory, calls that function, and starts again.
+ * are about to found a cluster. If it rejects, the start fails.
  */
-export type BeforeFounding = (
-  context: FoundingContext,
-) => Promise<(() => Promise<void>) | undefined>
+export type BeforeFounding = (context: FoundingContext) => Promise<FoundingDecision>

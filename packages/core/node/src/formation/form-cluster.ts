@@ -39,9 +39,9 @@ export interface FormationOptions {
   /**
    * Rejects if no cluster may be founded. Every listed node calls it when it has found all others
    * empty, and only afterwards tells them that it is ready. `isFounder` is true if this node is
-   * about to found the cluster.
+   * about to found the cluster. It resolves with a reason if the founder has to wait.
    */
-  readonly assertMayFound: (isFounder: boolean) => Promise<void>
+  readonly askToFound: (isFounder: boolean) => Promise<string | undefined>
 }
 
 const PAUSE_MIN_MS = 50
@@ -60,9 +60,7 @@ export async function formCluster(options: FormationOptions): Promise<NodeIdenti
   const startMs = clock.nowMs()
   let waiting = { reason: '', sinceMs: 0 }
   while (!signal?.aborted) {
-    const step = await plan(options)
-    if (step.kind === 'found') await options.assertMayFound(true)
-    else if (step.kind === 'wait' && step.isReady) await assertMayBeFounded(options)
+    const step = await approve(await plan(options), options)
     const outcome =
       step.kind === 'wait' ? step : await claim(options, step, clock.nowMs() - startMs)
     if ('nodeId' in outcome) {
@@ -81,17 +79,36 @@ export async function formCluster(options: FormationOptions): Promise<NodeIdenti
   throw startAborted(waiting.reason)
 }
 
-/**
- * Checks that another node may found a cluster with this one. After a refusal, this node still
- * answers the next surveys of the others before it ends. They then refuse for the same reason,
- * instead of waiting for a node that does not answer.
- */
-async function assertMayBeFounded({ assertMayFound, caller }: FormationOptions): Promise<void> {
+/** Returns the step, or a wait if it leads to a new cluster that must not be founded yet. */
+async function approve(
+  step: FormationStep,
+  { askToFound, caller }: FormationOptions,
+): Promise<FormationStep> {
+  const isFounder = step.kind === 'found'
+  if (!isFounder && !(step.kind === 'wait' && step.isReady)) return step
   try {
-    await assertMayFound(false)
+    const reason = await askToFound(isFounder)
+    return reason ? wait(reason, true) : step
   } catch (error) {
-    await sleep(caller.clock, 2 * PAUSE_MAX_MS)
+    // This node still answers the next surveys of the others before it ends. They then refuse for
+    // the same reason, instead of waiting for a node that does not answer.
+    if (!isFounder) await sleep(caller.clock, 2 * PAUSE_MAX_MS)
     throw error
+  }
+}
+
+/** Waits until a node without peers may found its cluster. @throws as `formCluster` */
+export async function waitToFoundAlone({
+  askToFound,
+  caller,
+  signal,
+  onWaiting,
+}: FormationOptions): Promise<void> {
+  let reported: string | undefined
+  for (let reason; (reason = await askToFound(true)); reported = reason) {
+    if (reason !== reported) onWaiting(reason)
+    await sleep(caller.clock, PAUSE_MIN_MS, signal)
+    if (signal?.aborted) throw startAborted(reason)
   }
 }
 

@@ -5,11 +5,12 @@ import { createHash } from 'node:crypto'
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import {
   decodeReplicatedState,
+  TIMELINE_GAP,
   timelineOf,
   type TimelineStage,
   type TimelineState,
 } from '@quorumlite/wire'
-import { TIMELINE_GAP, type Replica } from '../replica/replica.ts'
+import type { Replica } from '../replica/replica.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 
 /**

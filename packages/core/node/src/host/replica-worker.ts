@@ -42,8 +42,8 @@ export type HostCommand =
   | { readonly kind: 'countQueries'; readonly queries: CallingThreadQueries }
   /** Answers the report `openBlocks`. `error` is the error of LevelDB if opening has failed. */
   | { readonly kind: 'blocksOpened'; readonly error?: { message: string; code: unknown } }
-  /** Answers the report `mayFound`. `refusal` is undefined if the node may found a cluster. */
-  | { readonly kind: 'foundingDecided'; readonly refusal: Failure | undefined }
+  /** Answers the report `mayFound`, with a refusal, a reason to wait, or undefined if it may. */
+  | { readonly kind: 'foundingDecided'; readonly obstacle: FoundingObstacle }
   /** Calls `Node.endRemoteWrites`. The worker answers with the report `remoteWritesEnded`. */
   | { readonly kind: 'endRemoteWrites'; readonly drainMs: number }
   /** Ends the wait for other nodes. */
@@ -121,11 +121,12 @@ export function startReplicaWorker({
     const error = await new Promise<object | undefined>((resolve) => (onBlocksOpened = resolve))
     if (error) throw Object.assign(new Error(), error)
   }
-  let onFoundingDecided: (refusal: Failure | undefined) => void = () => undefined
-  const assertMayFound = async (isFounder: boolean): Promise<void> => {
+  let onFoundingDecided: (obstacle: FoundingObstacle) => void = () => undefined
+  const askToFound = async (isFounder: boolean): Promise<string | undefined> => {
     host.post({ kind: 'mayFound', isFounder })
-    const refusal = await new Promise<Failure | undefined>((done) => (onFoundingDecided = done))
-    if (refusal) throw failureToError(refusal)
+    const obstacle = await new Promise<FoundingObstacle>((done) => (onFoundingDecided = done))
+    if (typeof obstacle === 'object') throw failureToError(obstacle)
+    return obstacle
   }
   const openStorage = () => openNodeStorage(options, openInHost)
   const platform = {
@@ -140,7 +141,7 @@ export function startReplicaWorker({
     port,
     {
       signal: starting.signal,
-      assertMayFound,
+      askToFound,
       onFailure: fail,
       onHealth: (health) => host.post({ kind: 'health', health }),
       onApplied: (state) => timeline.update(state.timelineId),
@@ -159,7 +160,7 @@ export function startReplicaWorker({
 
   async function handle(command: HostCommand): Promise<void> {
     if (command.kind === 'blocksOpened') return onBlocksOpened(command.error)
-    if (command.kind === 'foundingDecided') return onFoundingDecided(command.refusal)
+    if (command.kind === 'foundingDecided') return onFoundingDecided(command.obstacle)
     if (command.kind === 'acceptConnections') {
       const connect = (request: ConnectRequest): void =>
         void handle({ kind: 'connect', ...request })
@@ -209,3 +210,5 @@ function readerOpener({ functions }: ResolvedNodeOptions): OpenReader {
     return engine
   }
 }
+
+type FoundingObstacle = Failure | string | undefined

@@ -252,9 +252,8 @@ class WorkerNode implements Node {
   }
 
   async #decideFounding(isFounder: boolean): Promise<void> {
-    const decided = this.#listeners.assertMayFound?.(isFounder)
-    const refusal = await decided?.then(() => undefined, errorToFailure)
-    this.#hostPort.postMessage([{ kind: 'foundingDecided', refusal } satisfies HostCommand])
+    const obstacle = await this.#listeners.askToFound?.(isFounder).catch(errorToFailure)
+    this.#hostPort.postMessage([{ kind: 'foundingDecided', obstacle } satisfies HostCommand])
   }
 
   async #openBlocks(location: string): Promise<OpenBlocks | undefined> {

@@ -9,7 +9,7 @@ import {
 } from '@quorumlite/wire'
 import { type ResolvedNodeOptions, FIRST_KEY_GENERATION, KEY_FILE } from '../api/options.ts'
 import { assertNoOtherCluster } from '../formation/recovered-start.ts'
-import { formCluster, type FormationOptions } from '../formation/form-cluster.ts'
+import { formCluster, waitToFoundAlone, type FormationOptions } from '../formation/form-cluster.ts'
 import {
   createFounding,
   ensureFirstCheckpoint,
@@ -132,8 +132,8 @@ export function withRecordedPort(listen: readonly string[], { identity }: NodeSt
 }
 
 async function foundAlone(formation: FormationOptions): Promise<NodeIdentity> {
-  const { discovery, storage, caller, assertMayFound } = formation
-  await assertMayFound(true)
+  const { discovery, storage, caller } = formation
+  await waitToFoundAlone(formation)
   const self = { ...discovery.self, ...toRoleFields(undefined) }
   const founding = createFounding([self], discovery.foundingVersion, caller.random)
   const identity = toFounderIdentity(founding, self)

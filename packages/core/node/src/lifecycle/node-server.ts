@@ -47,8 +47,8 @@ export interface NodeServerEvents {
   readonly onApplied?: (state: StateMachine) => void
   readonly onEvent?: NodeEventListener
   readonly onHealth?: (health: NodeHealth) => void
-  /** Lets the host refuse the founding of a cluster: see `FormationOptions`. */
-  readonly assertMayFound?: ((isFounder: boolean) => Promise<void>) | undefined
+  /** Lets the host refuse or delay the founding of a cluster: see `FormationOptions`. */
+  readonly askToFound?: ((isFounder: boolean) => Promise<string | undefined>) | undefined
   /** Aborts the start while the node waits for other nodes. */
   readonly signal?: AbortSignal | undefined
 }
@@ -138,9 +138,9 @@ export class NodeServer {
     await discovery.listen()
     const onWaiting = (reason: string): void =>
       onHealth({ live: true, ready: false, leader: false, reason })
-    const assertMayFound = async (isFounder: boolean): Promise<void> => {
+    const askToFound = async (isFounder: boolean): Promise<string | undefined> => {
       if (!options.bootstrap) await platform.assertMayFound?.(options)
-      await events.assertMayFound?.(isFounder)
+      return events.askToFound?.(isFounder)
     }
     const formation = {
       caller,
@@ -150,7 +150,7 @@ export class NodeServer {
       joinOnly,
       signal,
       onWaiting,
-      assertMayFound,
+      askToFound,
     }
     const identity = await establishIdentity(formation, options)
     if (awaitsFirstStart(storage)) {

@@ -19,6 +19,9 @@ export class HealthMonitor {
   readonly #onWaiting: ((reason: string) => void) | undefined
   readonly #waiters = new Set<() => void>()
   #health: NodeHealth = { live: true, ready: false, leader: false, reason: 'the node is starting' }
+  /** The health as the node itself has reported it. */
+  #reported: NodeHealth = this.#health
+  #holdReason: string | undefined
   #ended: Error | undefined
   #isStopping = false
   #reportTimer: Timer | undefined
@@ -34,9 +37,19 @@ export class HealthMonitor {
 
   update(health: NodeHealth): void {
     if (this.#ended) return
-    this.#set(
-      this.#isStopping ? { ...health, ready: false, reason: 'the node is stopping' } : health,
-    )
+    this.#reported = health
+    const reason = this.#isStopping ? 'the node is stopping' : health.ready && this.#holdReason
+    this.#set(reason ? { ...health, ready: false, reason } : health)
+  }
+
+  /** Implements `MonitoredNode.holdReadiness`. */
+  holdReadiness(reason: string): Disposable {
+    const hold = (next: string | undefined): void => {
+      this.#holdReason = next
+      this.update(this.#reported)
+    }
+    hold(reason)
+    return { [Symbol.dispose]: () => hold(undefined) }
   }
 
   /**
@@ -45,7 +58,7 @@ export class HealthMonitor {
    */
   beginStop(): void {
     this.#isStopping = true
-    this.update(this.#health)
+    this.update(this.#reported)
   }
 
   /** Records that the node has failed or stopped. */

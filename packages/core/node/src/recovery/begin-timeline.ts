@@ -7,6 +7,7 @@ import {
   decodeReplicatedState,
   encodeReplicatedState,
   TIMELINE_FORKS_MAX,
+  TIMELINE_GAP,
   TIMELINE_RANDOM_BYTES,
   timelineNumber,
   timelineOf,
@@ -17,7 +18,6 @@ import {
   hashContent,
   isUnused,
 } from '../formation/timeline-state.ts'
-import { TIMELINE_GAP } from '../replica/replica.ts'
 import { isJoinToken } from '../replica/state-machine/access-table.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { installState, setOnlyVoter, type InstallOptions } from '../lifecycle/install-state.ts'

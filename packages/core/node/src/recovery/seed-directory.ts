@@ -11,9 +11,10 @@ import {
   QuorumliteError,
   type ReplicatedState,
   type RoleSettings,
+  TIMELINE_GAP,
 } from '@quorumlite/wire'
 import { CLUSTER_ID_BYTES } from '../formation/founding-state.ts'
-import { FOUNDING_TERM, TIMELINE_GAP } from '../replica/replica.ts'
+import { FOUNDING_TERM } from '../replica/replica.ts'
 import { AccessTable } from '../replica/state-machine/access-table.ts'
 import { DatabaseCatalog } from '../replica/state-machine/database-catalog.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
@@ -68,6 +69,11 @@ export interface SeedOptions extends InstallOptions {
    * such a restore is interrupted, the node is allowed to start, and then restores again.
    */
   readonly isAtStart?: boolean | undefined
+  /**
+   * Called with the id of the new cluster when its data is complete, but no node can start on it
+   * yet. If it rejects, the directory stays as after an interruption.
+   */
+  readonly beforeCommit?: ((clusterId: string) => Promise<void>) | undefined
 }
 
 /**
@@ -98,6 +104,7 @@ export async function seedDirectory(
   const { peerId } = await loadOrCreateIdentity(join(dataDir, KEY_FILE))
   const storage = await openStorage({ location })
   const clusterId = await seedStorage(storage, peerId, seed, options).finally(() => storage.close())
+  await options.beforeCommit?.(clusterId)
   // The unused storage is renamed before it is deleted. A crash during a deletion in place would
   // leave a storage that looks damaged.
   const discarded = join(dataDir, DISCARDED_DIRECTORY)

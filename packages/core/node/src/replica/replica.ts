@@ -21,13 +21,6 @@ import type { WriteService } from './writes/write-service.ts'
 /** The term of a cluster's first checkpoint. No node is ever the leader in this term. */
 export const FOUNDING_TERM = 1
 
-/**
- * A new timeline raises the log index, the term and the id counters by this much, past all values
- * that the lost nodes may have used. The id of a session is a log index, so a client of the old
- * timeline cannot receive the results of a client of the new one.
- */
-export const TIMELINE_GAP: number = 2 ** 32
-
 /** The member of the Raft cluster on this node. `openReplica` builds it, the server uses it. */
 export interface Replica {
   readonly nodeId: number

@@ -10,6 +10,7 @@ import type {
 import type {
   ArchivedCluster,
   ArchivedTimeline,
+  ChosenTimeline,
   PruneResult,
   RestoredDatabase,
   VerifyResult,
@@ -90,4 +91,19 @@ export interface Archive {
    * await archive.prune({ keep: '30d' })
    */
   prune(options: PruneOptions): Promise<PruneResult>
+
+  /**
+   * Makes one timeline the latest one, after the history at this URL has forked. Restores take it
+   * from then on, also automatic ones. The other timelines are kept until you delete their folders.
+   * Stop their clusters first, because one that still runs forks the history again.
+   *
+   * @param timeline its id in `list`, or the beginning of that
+   * @throws ArchiveError NOT_IN_ARCHIVE if no timeline matches; ARCHIVE_AMBIGUOUS if several do
+   * @example
+   * const { replaced } = await archive.choose('5f1c09')
+   */
+  choose(
+    timeline: string,
+    options?: { readonly signal?: AbortSignal | undefined },
+  ): Promise<ChosenTimeline>
 }

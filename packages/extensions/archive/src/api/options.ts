@@ -106,9 +106,10 @@ export interface ArchiverOptions extends StoreOptions, WriterOptions {
    */
   readonly startAnew?: boolean | undefined
   /**
-   * Returns the names that the running nodes have passed to `checkArchive`. If the store lacks one
-   * of these names, the status has the error ARCHIVE_NOT_SHARED. The function is called once in
-   * each `ltxEvery`.
+   * Returns the names of the heartbeats that the running nodes have written. If the store lacks one
+   * of them, the status has the error ARCHIVE_NOT_SHARED. It is called once in each `ltxEvery`.
+   *
+   * @internal
    */
   readonly sharedWith?: (() => Promise<readonly string[]> | readonly string[]) | undefined
   /**
@@ -152,11 +153,6 @@ export interface BackupOptions extends StoreOptions, ProgressOptions {
 }
 
 export interface CheckOptions extends StoreOptions, WriterOptions {
-  /**
-   * A name that only this node has, of letters, digits, dots and dashes: see `sharedWith` of the
-   * archiver.
-   */
-  readonly node?: string | undefined
   readonly signal?: AbortSignal | undefined
 }
 
@@ -202,8 +198,9 @@ export interface VerifyOptions extends TimelineOptions, ProgressOptions, Scratch
 
 export interface PruneOptions extends TimelineOptions {
   /**
-   * Every state within this period before now remains restorable, and so does the last state of
-   * each timeline.
+   * Every state within this period before now remains restorable, and so does the latest state. A
+   * clock may be wrong, so the period ends at most an hour after a time that the archive recorded
+   * at least a 24th of the period ago.
    */
   readonly keep: Duration
   /** Counts the objects that would be deleted, and deletes nothing. */

@@ -197,3 +197,10 @@ export interface PruneResult {
   /** For each timeline, the oldest state that stays. */
   readonly oldest: readonly ArchivedState[]
 }
+
+export interface ChosenTimeline {
+  /** The folder of the timeline that is now the latest one. */
+  readonly timeline: string
+  /** The folders of the timelines that no longer compete with it. */
+  readonly replaced: readonly string[]
+}

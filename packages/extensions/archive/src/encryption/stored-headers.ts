@@ -5,6 +5,7 @@ import { unlessMissing } from '../api/archive-error.ts'
 import { ACCEPTED_FOLDER, NODES_FOLDER, TIMELINE_ID } from '../objects/object-layout.ts'
 import { folderOf, PACKS_FOLDER } from '../objects/pack.ts'
 import { readBytes, type ObjectStore } from '../stores/object-store.ts'
+import { collect, mapAhead } from '../waiting.ts'
 import { CIPHER_HEADER_BYTES, parseHeader, type ObjectHeader } from './object-cipher.ts'
 import { README_BYTES_MAX, README_KEY, sealOf } from './readme-object.ts'
 
@@ -48,16 +49,16 @@ export async function readHeader(
  * README.txt is lost.
  */
 export async function sampleHeaders(store: ObjectStore): Promise<StoredHeader[]> {
-  const samples: StoredHeader[] = []
-  for await (const folder of store.list('')) {
-    if (!isInTimeline(folder)) continue
-    const end = samples.length + SAMPLES_PER_TIMELINE
+  const sample = async (folder: string): Promise<StoredHeader[]> => {
+    const samples: StoredHeader[] = []
     for await (const key of listBelow(store, folder)) {
       const stored = await readHeader(store, key)
-      if (stored && samples.push(stored) === end) break
+      if (stored && samples.push(stored) === SAMPLES_PER_TIMELINE) break
     }
+    return samples
   }
-  return samples
+  const folders = (await collect(store.list(''))).filter(isInTimeline)
+  return (await collect(mapAhead(folders, store.concurrency, sample))).flat()
 }
 
 /**
@@ -69,7 +70,12 @@ export async function* listEncryptedKeys(store: ObjectStore): AsyncGenerator<str
     if (isEncryptedKey(folder)) yield* listBelow(store, folder)
 }
 
-async function* listBelow(store: ObjectStore, folder: string, depth = 0): AsyncGenerator<string> {
+/** Lists the keys of all objects in a folder and below it. */
+export async function* listBelow(
+  store: ObjectStore,
+  folder: string,
+  depth = 0,
+): AsyncGenerator<string> {
   const hasPacks = folder === folderOf(folder)
   for await (const name of store.list(folder)) {
     // S3 allows empty names, `.` and `..`. In a path or a URL they would lead to another folder.

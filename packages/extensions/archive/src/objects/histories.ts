@@ -1,8 +1,5 @@
-// One URL can have several histories, each in a folder of its own. A recovery or a restore
-// continues an earlier history on purpose, so the later folder simply succeeds it. Two other kinds
-// of history often result from a mistake, and are called foreign: the history of an unrelated
-// cluster, and that of the same cluster after it was started from older copies of its disks. The
-// archiver reports a foreign history until an operator has accepted it.
+// One URL can have several histories, each in a folder of its own. succession/lineage.ts orders
+// them. An archiver reports the history of an unrelated cluster until an operator has accepted it.
 
 import { unlessDamaged } from '../api/archive-error.ts'
 import { readBytes, type ObjectStore } from '../stores/object-store.ts'
@@ -21,20 +18,6 @@ export async function listHistories(store: ObjectStore): Promise<Layout[]> {
 /** Whether two folders have histories of one timeline that have diverged. */
 export function areBranches(a: Layout, b: Layout): boolean {
   return a.clusterId === b.clusterId && a.timelineId === b.timelineId && a.branch !== b.branch
-}
-
-/** Returns the histories that are foreign to `own` and were not accepted, also damaged ones. */
-export async function findForeignHistories(own: Layout): Promise<Layout[]> {
-  const foreign: Layout[] = []
-  for (const other of await listHistories(own.store)) {
-    if (
-      !areBranches(own, other) &&
-      (other.family === own.family || (await hasSuccession(own.store)))
-    )
-      continue
-    if (!(await isAccepted(own, other))) foreign.push(other)
-  }
-  return foreign
 }
 
 /** Records in the store that an operator knows of both histories. */
@@ -60,6 +43,7 @@ export async function isAccepted(a: Layout, b: Layout): Promise<boolean> {
 /**
  * The name of the object that records the acceptance of two histories. For unrelated clusters it
  * names their families, so that it also covers the clusters that are later restored from them.
+ * Release 0.5 has written such objects for two branches, too.
  */
 function acceptanceKey(a: Layout, b: Layout): string {
   const names = a.family === b.family ? [a.id, b.id] : [a.family, b.family]

@@ -43,10 +43,7 @@ interface Identified {
 }
 
 export const TIMELINE_ID: RegExp = /^[0-9a-f]{32}-[0-9a-f]{32}(-[1-9]\d{0,5})?$/
-/**
- * Each node writes its name into this folder, so that the archiver can tell whether all nodes use
- * the same store.
- */
+/** The folder of the heartbeats of nodes, and of their claims: see succession/heartbeat.ts. */
 export const NODES_FOLDER = 'nodes/'
 /** The objects here record that an operator knows of two histories: see histories.ts. */
 export const ACCEPTED_FOLDER = 'accepted/'

@@ -6,31 +6,44 @@ import { ArchiveError, isDamage, unlessDamaged } from '../api/archive-error.ts'
 import type { RestoreOptions } from '../api/options.ts'
 import { describeMoment, parseRestorePoint } from '../api/parse-time.ts'
 import type { ArchivedDatabase, ArchivedTimeline, Moment, RestorableRange } from '../api/results.ts'
-import { areBranches, hasSuccession, isAccepted, listHistories } from '../objects/histories.ts'
+import { areBranches, hasSuccession } from '../objects/histories.ts'
 import type { Layout } from '../objects/object-layout.ts'
 import { clip, isStaged, lifetimesOf } from '../objects/lifetimes.ts'
 import { readSegment } from '../objects/segment.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
+import type { Link } from '../succession/history-marks.ts'
+import { Lineage } from '../succession/lineage.ts'
+import { collect, mapAhead } from '../waiting.ts'
 import { locateTime } from './ambiguous-times.ts'
 import { PastState, type Target } from './past-state.ts'
 import { TimelineReader } from './timeline-reader.ts'
 
-/** Opens the timelines that match `wanted` and have a catalog, oldest first. */
-export async function openTimelines(store: ObjectStore, wanted = ''): Promise<TimelineReader[]> {
-  const readers: TimelineReader[] = []
-  const layouts = await listHistories(store)
+/** Opens the timelines that match `wanted` and have a catalog, each before its successors. */
+export async function openTimelines(
+  store: ObjectStore,
+  wanted = '',
+  known?: Lineage,
+): Promise<TimelineReader[]> {
+  const lineage = known ?? (await Lineage.read(store))
+  const ended = lineage.ancestorsOf(lineage.latest.map(({ layout }) => layout))
+  const layouts = [...new Set([...ended, ...lineage.all])]
+    .filter(({ state }) => state === 'archived')
+    .map(({ layout }) => layout)
   // An exact match has priority, because the id of a timeline is also a prefix of the ids of its
   // branches.
   const named = layouts.filter(({ id }) => id === wanted)
-  for (const layout of named.length > 0 ? named : layouts) {
-    if (!isNamed(layout.id, wanted)) continue
-    const reader = await TimelineReader.open(layout)
-    if (reader.catalogs.length > 0) readers.push(reader)
-  }
+  const matches = named.length > 0 ? named : layouts.filter(({ id }) => isNamed(id, wanted))
+  const opened = await collect(
+    mapAhead(matches, store.concurrency, (it) => TimelineReader.open(it)),
+  )
+  const readers = opened.filter(({ catalogs }) => catalogs.length > 0)
   // A cluster's first timeline has the same id as the cluster, so a match of the timeline id has
   // priority over matches of the cluster id.
   const exact = readers.filter(({ layout }) => wanted && layout.timelineId.startsWith(wanted))
-  return (exact.length > 0 ? exact : readers).toSorted((a, b) => startMs(a) - startMs(b))
+  // Descent does not order the sides of a fork, or unrelated clusters.
+  const rank = (reader: TimelineReader): number =>
+    lineage.hasEnded(reader.layout) ? 0 : startMs(reader)
+  return (exact.length > 0 ? exact : readers).toSorted((a, b) => rank(a) - rank(b))
 }
 
 /**
@@ -41,13 +54,24 @@ export async function openTimelines(store: ObjectStore, wanted = ''): Promise<Ti
 export async function requireTimelines(
   store: ObjectStore,
   wanted?: string,
+  lineage?: Lineage,
 ): Promise<TimelineReader[]> {
-  const readers = await openTimelines(store, wanted)
+  const readers = await openTimelines(store, wanted, lineage)
   if (readers.length > 0) return readers
   const what = wanted ? `no timeline ${wanted}` : 'no archive, or none whose first round has ended'
   throw new ArchiveError('NOT_IN_ARCHIVE', `${store.urlOf('')} has ${what}`, {
     hint: "Name the URL that the archiver was given. 'quorumlite archive list' shows the timelines.",
   })
+}
+
+/** @throws ArchiveError NOT_IN_ARCHIVE, ARCHIVE_AMBIGUOUS unless exactly one timeline matches */
+export async function requireOneTimeline(
+  store: ObjectStore,
+  wanted: string,
+): Promise<TimelineReader> {
+  const readers = await requireTimelines(store, wanted)
+  if (readers[0] && readers.length === 1) return readers[0]
+  throw ambiguous(`${readers.length} timelines could be meant`, await spansOf(readers))
 }
 
 /**
@@ -60,8 +84,9 @@ export async function locate(
   options: RestoreOptions,
   nowMs: number,
 ): Promise<{ readonly reader: TimelineReader; readonly target: Target }> {
-  const { reader, target } = await chooseTimeline(store, options, nowMs)
-  if (!options.timeline) await checkSuccessors(reader, target)
+  const lineage = await Lineage.read(store)
+  const { reader, target } = await chooseTimeline(store, lineage, options, nowMs)
+  if (!options.timeline) await checkSuccessors(reader, target, lineage)
   if (target.timeMs === undefined) return { reader, target }
   const clockSteps = (await lastStateOf(reader).catch(unlessDamaged))?.clockSteps ?? []
   return { reader, target: await locateTime(reader, clockSteps, target.timeMs, nowMs) }
@@ -69,6 +94,7 @@ export async function locate(
 
 async function chooseTimeline(
   store: ObjectStore,
+  lineage: Lineage,
   { at, timeline }: RestoreOptions,
   nowMs: number,
 ): Promise<{ readonly reader: TimelineReader; readonly target: Target }> {
@@ -79,7 +105,7 @@ async function chooseTimeline(
     : { ...(position && { index: position.index }) }
   const own = position?.timelineId
   const ownId = own && (typeof own === 'string' ? own : Buffer.from(own).toString('hex'))
-  let readers = await requireTimelines(store, ownId || timeline)
+  let readers = await requireTimelines(store, ownId || timeline, lineage)
   if (ownId && timeline) {
     const named = readers.filter(({ layout }) => isNamed(layout.id, timeline))
     if (named.length === 0)
@@ -88,19 +114,44 @@ async function chooseTimeline(
     readers = exact.length > 0 ? exact : named
   }
   if (readers.length === 1) return { reader: readers[0]!, target }
-  const families = new Set(readers.map(({ layout }) => layout.family))
+  const latest = readers.filter(({ layout }) => !lineage.hasEnded(layout))
+  const families = new Set(latest.map(({ layout }) => layout.family))
   if (families.size > 1 && !(await hasSuccession(store)))
-    throw ambiguous('the archive has unrelated clusters', await spansOf(readers))
+    throw ambiguous('the archive has unrelated clusters', await spansOf(latest))
   const key = target.index === undefined ? 'timeMs' : 'index'
-  // The latest state is ambiguous if another timeline was written after the last one began.
-  const wanted = target[key] ?? startMs(readers.at(-1)!)
+  const wanted = target[key]
+  if (wanted !== undefined)
+    return { reader: await findTimelineAt(readers, lineage, key, wanted), target }
+  // The latest history may have lost its catalogs, which `checkSuccessors` then reports.
+  const isLost = !timeline && latest.length === 0 && lineage.latest.length > 0
+  const reader = isLost ? readers.at(-1) : latest[0]
+  if (reader && latest.length <= 1) return { reader, target }
+  const sides = await spansOf(latest.length > 0 ? latest : readers)
+  throw ambiguous(
+    `the history has forked, and ${sides.length} timelines could be the latest`,
+    sides,
+  )
+}
+
+/** Finds the timeline that has a log index or a time, or else the nearest one. */
+async function findTimelineAt(
+  readers: readonly TimelineReader[],
+  lineage: Lineage,
+  key: keyof Moment,
+  wanted: number,
+): Promise<TimelineReader> {
   const begun = readers.filter((reader) => reader.catalogs[0]![key] <= wanted)
   const spans = await spansOf(begun)
   const hasState = ({ to }: Span): boolean => to[key] >= wanted
   const chosen = spans.find(hasState) ?? spans.at(-1)
   // A timeline that ran at the same time as the chosen one may be meant even if its log ends
   // earlier, since its cluster may be idle or lost.
-  const rivals = spans.filter((span) => hasState(span) || isConcurrent(span, chosen!))
+  const isBeside = (span: Span): boolean =>
+    chosen !== undefined &&
+    isConcurrent(span, chosen) &&
+    !succeeds(lineage, span.reader, chosen.reader, ['follows']) &&
+    !succeeds(lineage, chosen.reader, span.reader, ['follows'])
+  const rivals = spans.filter((span) => hasState(span) || isBeside(span))
   if (rivals.length > 1) throw ambiguous(`${rivals.length} timelines could be meant`, rivals)
   const reader = chosen?.reader ?? readers[0]!
   // Branches reuse the same log indexes, so an index is ambiguous. The later branch also lacks
@@ -108,11 +159,22 @@ async function chooseTimeline(
   // accepted that.
   for (const other of key === 'index' ? readers : begun) {
     if (!areBranches(reader.layout, other.layout)) continue
-    if (key === 'timeMs' && (await isAccepted(reader.layout, other.layout))) continue
+    if (key === 'timeMs' && succeeds(lineage, reader, other)) continue
     const problem = 'the cluster was started from older copies of its disks, and has two histories'
     throw ambiguous(problem, await spansOf(readers.filter((it) => it === reader || it === other)))
   }
-  return { reader, target }
+  return reader
+}
+
+function succeeds(
+  lineage: Lineage,
+  later: TimelineReader,
+  earlier: TimelineReader,
+  kinds?: readonly Link['kind'][],
+): boolean {
+  return lineage
+    .ancestorsOf([later.layout], kinds)
+    .some(({ layout }) => layout.id === earlier.layout.id)
 }
 
 async function spansOf(readers: readonly TimelineReader[]): Promise<Span[]> {
@@ -128,7 +190,7 @@ function ambiguous(problem: string, spans: readonly Span[]): ArchiveError {
       `${reader.layout.id} from ${describeMoment(from)} to ${describeMoment(to)}`,
   )
   return new ArchiveError('ARCHIVE_AMBIGUOUS', `${problem}: ${choices.join(', ')}`, {
-    hint: "Choose one with the option 'timeline' (--timeline). 'quorumlite archive list' shows their databases.",
+    hint: "'quorumlite archive list' shows their databases. Restore one with the option 'timeline' (--timeline), or make one the latest with 'quorumlite archive choose URL TIMELINE', which also lets nodes restore by themselves.",
   })
 }
 
@@ -138,21 +200,28 @@ function ambiguous(problem: string, spans: readonly Span[]): ArchiveError {
  *
  * @throws ArchiveError ARCHIVE_DAMAGED if such a timeline had begun by the target's time
  */
-async function checkSuccessors(reader: TimelineReader, target: Target): Promise<void> {
+async function checkSuccessors(
+  reader: TimelineReader,
+  target: Target,
+  lineage: Lineage,
+): Promise<void> {
   const { timeMs = Infinity } = target
-  const { store, id: own } = reader.layout
-  for (const layout of await listHistories(store)) {
+  const own = reader.layout.id
+  const earlier = new Set(lineage.ancestorsOf([reader.layout]))
+  for (const { layout } of lineage.all.filter(
+    (it) => it.state === 'archived' && !earlier.has(it),
+  )) {
     // If the target is a log index, only a branch of the chosen timeline could be meant instead.
     if (target.index !== undefined && !areBranches(layout, reader.layout)) continue
     if (layout.id === own || (await layout.hasCatalog())) continue
     const began = await firstMomentOf(layout)
-    if (!began || began.timeMs < startMs(reader) || began.timeMs > timeMs) continue
-    const key = layout.catalogPattern(began.index)
-    const message = `${key} is missing: the later timeline ${layout.id} has lost its catalogs, or its first round has not ended`
+    if (began && began.timeMs > timeMs) continue
+    const key = layout.catalogPattern(began?.index ?? 0)
+    const message = `${key} is missing: the timeline ${layout.id}, which may be later, has no catalogs`
     throw new ArchiveError('ARCHIVE_DAMAGED', message, {
       objects: [key],
       nearest: { before: await endOf(reader) },
-      hint: `To restore the timeline before it, pass the option 'timeline' (--timeline ${own}).`,
+      hint: `To restore the timeline before it, pass the option 'timeline' (--timeline ${own}). 'quorumlite archive choose URL ${own}' makes that one the latest for good.`,
     })
   }
 }

@@ -30,7 +30,7 @@ export class TimelineReader {
   readonly #copies = new Map<Segment, ObjectStore>()
 
   /**
-   * The name of the first catalog orders the timelines, so it is authenticated. A forged name among
+   * The name of the first catalog says where a timeline begins, so it is authenticated. A forged name among
    * the later ones is noticed when a restore reads it. Catalogs before `fromIndex` are left out.
    *
    * @throws ArchiveError ARCHIVE_DAMAGED if the timeline has catalogs, and none is authentic

@@ -5,11 +5,11 @@ import type { VerifyResult } from '../api/results.ts'
 import { EncryptedStore } from '../encryption/encrypted-store.ts'
 import { decodeLtx } from '../ltx/ltx-decoder.ts'
 import type { CatalogEntry } from '../objects/catalog.ts'
-import { listHistories } from '../objects/histories.ts'
 import type { LtxFile } from '../objects/object-layout.ts'
 import { readWholeSegment, type Segment } from '../objects/segment.ts'
 import { firstSegmentOf } from '../retention.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
+import { Lineage } from '../succession/lineage.ts'
 import { mapAhead } from '../waiting.ts'
 import { readCluster, selectAll } from './read-cluster.ts'
 import { Restorer, withNearest } from './restorer.ts'
@@ -60,7 +60,10 @@ export async function verifyArchive(store: ObjectStore, options: Options): Promi
  * verification would skip it silently.
  */
 async function checkCatalogsExist(store: ObjectStore): Promise<void> {
-  for (const layout of await listHistories(store)) {
+  const lineage = await Lineage.read(store)
+  for (const { layout, state } of lineage.all) {
+    // An interrupted first round has lost nothing, and restores take the history before it.
+    if (state === 'expired' || (state === 'unfinished' && lineage.hasEnded(layout))) continue
     if (await layout.hasCatalog()) continue
     const message = `the timeline ${layout.id} cannot be restored: it has lost its catalogs, or its first round has not ended`
     throw new ArchiveError('ARCHIVE_DAMAGED', message, {

@@ -10,7 +10,7 @@ export interface CreateOptions {
   readonly bytesMax?: number
   /**
    * Overwrites an existing object atomically. Readers rely on objects that never change, so this is
-   * only for repairs: the new content has to mean the same as the old content did, or should have.
+   * only for heartbeats, and for repairs whose content means what the old content did, or should have.
    */
   readonly replace?: boolean
 }

@@ -10,17 +10,19 @@ import type { ArchiverOptions } from '../api/options.ts'
 import type { ArchiverStatus } from '../api/results.ts'
 import { intervalsOf, RULES, type Intervals } from '../check-options.ts'
 import { pruneDrainedClusters } from '../fleet-stores.ts'
-import { accept, areBranches, findForeignHistories } from '../objects/histories.ts'
-import type { Layout } from '../objects/object-layout.ts'
 import { PACKING, packTimeline } from '../packing.ts'
 import { pruneTimeline } from '../retention.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 import { openStore } from '../stores/open-store.ts'
+import { deleteHeartbeats } from '../succession/heartbeat.ts'
+import { Lineage } from '../succession/lineage.ts'
+import { beginHistory } from '../succession/link-history.ts'
 import { Condition, pause } from '../waiting.ts'
 import { checkShared, checkStore } from './check-store.ts'
 import { drain, type DrainPlan, type Writers } from './drain-on-stop.ts'
 import { LogWriter } from './segment-log-writer.ts'
 import { chooseFolder, HistoryDiverged } from './history-divergence.ts'
+import { HistoryWatch } from './history-watch.ts'
 import { Rounds } from './catalog-rounds.ts'
 import { probeCluster, type TimelineContext } from './timeline-context.ts'
 import { Verifier } from './background-verifier.ts'
@@ -48,6 +50,8 @@ const PRUNES_PER_KEEP = 24
 const PRUNE_EVERY_MS_MAX = 6 * 3_600_000
 /** Packing begins this long after a start, so that it does not compete with catching up. */
 const FIRST_PACKING_MS = 5_000
+/** The archiver looks for other histories at least this often. */
+const HISTORIES_EVERY_MS_MAX = 30_000
 
 /** After each scheduled round, the archiver checks that the files of this many databases exist. */
 const LISTED_PER_ROUND = 4
@@ -120,7 +124,9 @@ class Archiver {
   #failures = 0
   /** The tasks that the credentials do not allow. Another process is expected to do them. */
   readonly #refused = new Set<Task>()
-  #timeline: Writers | undefined
+  #timeline: (Writers & { readonly histories: HistoryWatch }) | undefined
+  /** The running or the last pass of retention. */
+  #pruning: Promise<unknown> | undefined
   /**
    * The folders that turned out to contain another history while this archiver wrote to them. They
    * are not chosen again.
@@ -181,22 +187,27 @@ class Archiver {
     const again = (): Promise<Catalog> => probeCluster(client, source)
     const layout = await this.#retry('start', signal, async () => {
       await checkStore(store)
-      return chooseFolder(store, { present: await again(), again }, this.#diverged)
+      const present = await again()
+      const chosen = await chooseFolder(store, { present, again }, this.#diverged)
+      await beginHistory(chosen, present.position.index)
+      return chosen
     })
     const changes = new Condition(clock, signal)
     const context = { client, layout, clock, signal, changes, source, written }
     const log = new LogWriter(context)
     const rounds = new Rounds(context, log)
     const verifier = new Verifier(context, rounds)
-    this.#timeline = { layout, log, rounds }
-    await this.#checkHistories(context)
+    const histories = new HistoryWatch(context, this.#options.startAnew ?? false)
+    this.#timeline = { layout, log, rounds, histories }
+    await this.#attempt('histories', signal, () => histories.check())
     return [
+      this.#watchHistories(context, histories),
       this.#passOnChanges(changes, progress, rounds),
       this.#retry('follow', signal, () => log.follow(() => this.#errors.delete('follow'))),
       this.#writeSegments(context, log),
       this.#writeRounds(context, log, rounds, verifier),
       this.#watchSharing(context),
-      this.#pruneAndPack(context, rounds),
+      this.#pruneAndPack(context, rounds, histories),
       this.#verify(context, rounds, verifier),
     ]
   }
@@ -241,10 +252,8 @@ class Archiver {
       const filesMax = isScheduled ? filesPerRound : 0
       const catalog = await this.#retry('round', signal, () => rounds.run({ filesMax, keepMs }))
       if (catalog) dueMs = nextMs
-      if (catalog && isScheduled) {
+      if (catalog && isScheduled)
         await this.#attempt('exist', signal, () => verifier.checkExistence(LISTED_PER_ROUND))
-        await this.#checkHistories(context)
-      }
       // `isUrgent` is polled, because evaluating it after each commit would cost more than the
       // delay is worth.
       do await changes.until(() => rounds.isRequested, Math.min(everyMs, 1_000))
@@ -264,16 +273,17 @@ class Archiver {
     }
   }
 
-  /**
-   * Reports foreign histories in the status, or accepts them with `startAnew`. The archiver
-   * continues in either case, since the new commits need protection too.
-   */
-  #checkHistories({ layout, signal }: TimelineContext): Promise<void> {
-    return this.#attempt('histories', signal, async () => {
-      const foreign = await findForeignHistories(layout)
-      if (foreign.length > 0 && !this.#options.startAnew) throw inUse(layout, foreign)
-      for (const other of foreign) await accept(layout, other)
-    })
+  async #watchHistories(
+    { signal, clock }: TimelineContext,
+    histories: HistoryWatch,
+  ): Promise<never> {
+    const everyMs = Math.min(this.#intervals.ltxEveryMs, HISTORIES_EVERY_MS_MAX)
+    for (;;) {
+      // A failure of the store stays in the status until the next check, so that follows sooner.
+      const isRetry = this.#errors.get('histories')?.retryable
+      await pause(Math.min(everyMs, isRetry ? RETRY_BACKOFF.maxMs : Infinity), clock, signal)
+      await this.#attempt('histories', signal, () => histories.check())
+    }
   }
 
   async #watchSharing({ layout, signal, clock }: TimelineContext): Promise<void> {
@@ -288,24 +298,17 @@ class Archiver {
 
   /**
    * Runs retention and packing in turns, so that packing does not copy what retention is deleting.
-   * A start does neither at once, unless retention is overdue.
+   * A start does neither at once, unless retention is overdue or has earlier histories to look at.
    */
-  async #pruneAndPack(context: TimelineContext, rounds: Rounds): Promise<never> {
+  async #pruneAndPack(
+    context: TimelineContext,
+    rounds: Rounds,
+    histories: HistoryWatch,
+  ): Promise<never> {
     const { layout, signal, clock, changes } = context
     const { keepMs, ltxEveryMs } = this.#intervals
     const everyMs = Math.max(ltxEveryMs, Math.min(keepMs / PRUNES_PER_KEEP, PRUNE_EVERY_MS_MAX))
-    let previousMs = clock.wallMs()
-    const prune = async (): Promise<void> => {
-      const period = { nowMs: clock.wallMs(), keepMs, jumpMsMin: 10 * ltxEveryMs }
-      const { oldest } = await pruneTimeline(layout, period, false)
-      if (oldest) rounds.setOldest(oldest)
-      // A drained cluster has no times of its own that would reveal a jump of this clock. So its age
-      // counts only up to an earlier reading of the clock.
-      const earlier = { ...period, nowMs: previousMs }
-      previousMs = period.nowMs
-      if (period.nowMs - earlier.nowMs >= ltxEveryMs)
-        await pruneDrainedClusters(this.#options.url, this.#options, earlier, signal)
-    }
+    const prune = (): Promise<void> => (this.#pruning = this.#prune(context, rounds))
     /** Resolves with the time at which the task is due again. */
     const run = async (task: Task, work: () => Promise<void>, pauseMs: number): Promise<number> => {
       await changes.until(() => !rounds.isBridging)
@@ -320,7 +323,9 @@ class Archiver {
       return clock.nowMs() + (this.#errors.has(task) ? ltxEveryMs : pauseMs)
     }
     await changes.until(() => !rounds.isBridging)
-    const ageMs = Math.abs(clock.wallMs() - rounds.oldest!.timeMs)
+    const ageMs = histories.hasPredecessors
+      ? Infinity
+      : Math.abs(clock.wallMs() - rounds.oldest!.timeMs)
     let pruneMs =
       keepMs === Infinity ? Infinity : clock.nowMs() + everyMs - Math.max(0, ageMs - keepMs)
     for (let packMs = clock.nowMs() + FIRST_PACKING_MS; ;) {
@@ -329,6 +334,29 @@ class Archiver {
         packMs = await run('pack', () => packTimeline(layout), PACKING.looseMs)
       await pause(Math.max(0, Math.min(pruneMs, packMs) - clock.nowMs()), clock, signal)
     }
+  }
+
+  async #prune({ client, layout, signal, clock }: TimelineContext, rounds: Rounds): Promise<void> {
+    const { keepMs, ltxEveryMs } = this.#intervals
+    const period = { nowMs: clock.wallMs(), keepMs, jumpMsMin: 10 * ltxEveryMs, leadMsMax: 0 }
+    const lineage = await Lineage.read(layout.store)
+    const { oldest, confirmedMs } = await pruneTimeline(layout, period, { lineage })
+    const own = oldest.find(({ timeline }) => timeline === layout.id)
+    if (own) rounds.setOldest(own)
+    await pruneDrainedClusters(
+      this.#options.url,
+      this.#options,
+      { ...period, nowMs: confirmedMs },
+      signal,
+    )
+    // A node with a higher id than all members may have joined since the client got their list.
+    const members = client.members.map(({ nodeId }) => nodeId)
+    const isRemoved = (nodeId: number): boolean =>
+      !members.includes(nodeId) && nodeId < Math.max(...members)
+    await deleteHeartbeats(
+      layout.store,
+      (it) => it.clusterId === layout.clusterId && isRemoved(it.nodeId),
+    )
   }
 
   /** Waits for the caller's signal, and then until the acknowledged writes are in the store. */
@@ -341,7 +369,15 @@ class Archiver {
     const error = (): QuorumliteError | undefined =>
       WRITING_TASKS.map((task) => this.#errors.get(task)).find(Boolean)
     const plan = this.#role.planDrain?.() ?? { drainMs }
-    await drain({ client, store, clock, signal, changes, writers, error }, plan)
+    // Without this, a cluster that runs only briefly would neither prune nor notice its successor.
+    const finish = async (): Promise<void> => {
+      await Promise.allSettled([this.#timeline?.histories.check(), this.#pruning])
+    }
+    await drain({ client, store, clock, signal, changes, writers, error, finish }, plan)
+    const fork = this.#timeline?.histories.fork
+    if (!fork || plan.drainMs === 0) return
+    const message = `the last commits are archived, but no restore takes them by itself: ${fork.message}`
+    throw new QuorumliteError('ARCHIVE_INCOMPLETE', message, { cause: fork, hint: fork.hint })
   }
 
   async #tick({ signal }: AbortScope): Promise<never> {
@@ -433,13 +469,4 @@ function describeRepair(damage: QuorumliteError): QuorumliteError {
   const hint =
     "The archiver writes again what the latest state needs. Earlier states may be lost: 'quorumlite archive verify' names them. Make sure that no lifecycle rule deletes objects."
   return new QuorumliteError(damage.code, damage.message, { cause: damage, hint })
-}
-
-function inUse(own: Layout, foreign: readonly Layout[]): QuorumliteError {
-  const branch = foreign.find((other) => areBranches(own, other))
-  const message = branch
-    ? `${branch.id} has writes that this cluster lacks: it was started from older copies of its disks, or a copy of it uses the same URL. Its own history is in ${own.id}`
-    : `${own.store.urlOf('')} also has the history of another cluster: ${foreign[0]!.id}`
-  const hint = `Both can be restored, with the option 'timeline' (--timeline). If this cluster has the right data, start it once with the archive's option ifExists: 'start-anew' (--archive-if-exists start-anew, or 'archive run --start-anew').`
-  return new QuorumliteError('ARCHIVE_IN_USE', message, { hint })
 }

@@ -8,8 +8,11 @@ import type { ArchiveCatalog } from '../objects/catalog.ts'
 import { isTenant } from '../objects/lifetimes.ts'
 import type { Layout } from '../objects/object-layout.ts'
 import { packTimeline } from '../packing.ts'
-import { MANUAL_JUMP_MS_MIN, pruneTimeline } from '../retention.ts'
+import { pruneTimeline } from '../retention.ts'
+import { manualPeriod } from '../retention-period.ts'
 import { openStore } from '../stores/open-store.ts'
+import { Lineage } from '../succession/lineage.ts'
+import { beginHistory } from '../succession/link-history.ts'
 import { Condition } from '../waiting.ts'
 import { checkStore } from './check-store.ts'
 import { LogWriter } from './segment-log-writer.ts'
@@ -69,13 +72,14 @@ export async function backup(
   do {
     layout = await chooseFolder(store, probe, diverged)
     diverged.add(layout.id)
+    await beginHistory(layout, probe.present.position.index)
     catalog = await writeInto({ client, layout, clock, source, written }, options).catch(
       (error: unknown) => (error instanceof HistoryDiverged ? undefined : Promise.reject(error)),
     )
   } while (!catalog)
   if (options.keep !== undefined) {
-    const period = { nowMs: clock.wallMs(), keepMs: parseDuration(options.keep) }
-    await pruneTimeline(layout, { ...period, jumpMsMin: MANUAL_JUMP_MS_MIN }, false)
+    const period = manualPeriod(clock.wallMs(), parseDuration(options.keep))
+    await pruneTimeline(layout, period, { lineage: await Lineage.read(store) })
     await packTimeline(layout)
   }
   const { index, timeMs, databases } = catalog

@@ -11,6 +11,7 @@ import {
   type Verification,
 } from '../objects/catalog.ts'
 import type { CatalogName } from '../objects/object-layout.ts'
+import { writeMark } from '../succession/history-marks.ts'
 import { collect, mapAhead } from '../waiting.ts'
 import type { LogWriter } from './segment-log-writer.ts'
 import { LtxUpload } from './ltx-upload.ts'
@@ -64,6 +65,7 @@ export class Rounds {
   #renewed = new Set<number>()
   #damage: ArchiveError | undefined
   #isRequested = true
+  #isMarkedRestorable = false
 
   constructor(context: TimelineContext, log: LogWriter) {
     this.#context = context
@@ -163,12 +165,14 @@ export class Rounds {
     const hasVerified = this.verification !== parent?.verification
     const hasNews = isNew || this.#unnamed.size > 0 || !!damage || hasVerified
     if (hasNews && !(await this.#writeCatalog(head))) return undefined
+    if (!this.#isMarkedRestorable) await writeMark(layout, 'restorable')
+    this.#isMarkedRestorable = true
     if (this.#damage === damage) this.#damage = undefined
     this.#isRequested = false
     this.#context.changes.notify()
     // Without an idle mark, a reader could not tell an idle cluster from an archiver that has
-    // stopped.
-    if (askedMs > head.timeMs && !isStale) {
+    // stopped. The time is taken from the catalog, since a cluster without an entry reports its clock.
+    if (askedMs > (this.#catalog ?? head).timeMs && !isStale) {
       const key = layout.idleMark({ index: head.position.index, timeMs: askedMs })
       await createObject(this.#context, key, new Uint8Array(0))
     }

@@ -25,7 +25,6 @@ export async function checkArchive(url: string, options: CheckOptions = {}): Pro
   const store = openStore(url, options, scope.signal)
   await checkStore(store)
   await checkNewestKeys(store)
-  if (options.node) await store.create(NODES_FOLDER + options.node, new Uint8Array(0))
 }
 
 /**

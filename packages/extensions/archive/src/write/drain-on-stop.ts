@@ -41,6 +41,8 @@ export interface Drained {
   readonly writers: () => Writers | undefined
   /** Returns the error that currently keeps the archiver from writing, if any. */
   readonly error: () => QuorumliteError | undefined
+  /** Work that gets the rest of the time, once the archive has been found to lack nothing. */
+  readonly finish: () => Promise<void>
 }
 
 export interface Writers {
@@ -122,6 +124,7 @@ class Drain {
     // A requested round may still finish, because only a round replaces aged snapshots. An archiver
     // that runs only briefly would otherwise never replace them.
     await changes.until(() => !writers()?.rounds.isRequested || !!error())
+    await this.#archiver.finish()
   }
 
   fail(cause: unknown = this.#archiver.error() ?? this.#readError): never {

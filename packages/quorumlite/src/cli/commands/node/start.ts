@@ -240,6 +240,11 @@ QUORUMLITE_JOIN_TOKEN_FILE. The command line has priority.`)
       'if all nodes are empty, and the archive has an earlier cluster: refuse (default), restore, or start-anew',
       oneOf(['refuse', 'restore', 'start-anew'] as const),
     )
+    .option(
+      '--archive-silence-timeout <DURATION>',
+      'how long such a restore waits for a sign of life from a cluster that has not closed (default: 30s)',
+      duration,
+    )
     .option('--archive-keep-tokens', 'the tokens of clients stay valid after such a restore')
     .option(
       '--archive-close-timeout <DURATION>',
@@ -287,6 +292,7 @@ function toArchiveOptions(options: StartFlags): ArchiveOptions | undefined {
     verifyEvery: options.archiveVerifyEvery,
     ifExists: options.archiveIfExists,
     keepTokens: options.archiveKeepTokens,
+    silenceTimeout: options.archiveSilenceTimeout,
     closeTimeout: options.archiveCloseTimeout,
     keys: options.archiveKeys,
     singleArchiver: options.singleArchiver,

@@ -105,6 +105,7 @@ ${URL_HELP}`)
       for (const state of result.oldest)
         io.out(`timeline ${state.timeline} stays restorable from ${describeMoment(state)}`)
     })
+  defineChoose(command.command('choose'), io, isJson)
   defineKeys(command.command('keys'), io, isJson)
   defineDecrypt(command.command('decrypt'), io, isJson)
 }
@@ -119,6 +120,25 @@ function nothingToList(timeline: string | undefined): QuorumliteError {
     : 'no archive, or none whose first round has ended'
   const hint = 'Name the URL that the archiver was given, without the folder of a timeline.'
   return new QuorumliteError('NOT_IN_ARCHIVE', `this URL has ${what}`, timeline ? {} : { hint })
+}
+
+function defineChoose(command: Command, io: CommandIo, isJson: () => boolean): void {
+  command
+    .summary('makes one timeline the latest, after the history has forked')
+    .description(`Makes one timeline the latest, after the history has forked. Restores take it from then on, also
+those of nodes that start empty. Nothing is deleted. Stop the clusters of the other timelines first,
+because one that still runs forks the history again.`)
+    .argument('<URL>')
+    .argument('<TIMELINE>', "its id in 'archive list', or the beginning of that")
+    .option('--keys <FILE>', KEYS_HELP, keyFile)
+    .action(async (url, timeline, { keys }) => {
+      const result = await (
+        await openArchive(url, { keys })
+      ).choose(timeline, { signal: io.signal })
+      if (isJson()) return io.out(toJson(result))
+      io.out(`timeline ${result.timeline} is the latest`)
+      for (const id of result.replaced) io.out(`timeline ${id} is kept until you delete its folder`)
+    })
 }
 
 function defineRun(command: Command, io: CommandIo, isJson: () => boolean): void {

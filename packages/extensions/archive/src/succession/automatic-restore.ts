@@ -1,0 +1,210 @@
+// The steps by which an empty node succeeds the cluster in its archive, for `ifExists: 'restore'`:
+//
+// 1. It waits until that cluster, and any node with a claim, has closed or has been silent.
+// 2. It takes the next claim.
+// 3. It restores the latest state beside its data directory.
+// 4. It checks that nothing has changed since step 1, and links its history to the restored state.
+// 5. It starts, and gives the claim up when its history has a catalog.
+//
+// The link counts only from that catalog on, so a node can be killed after any step. No step stops
+// another cluster. If one was only cut off, its next upload voids the link: see lineage.ts.
+
+import assert from 'node:assert'
+import { AbortScope, backoffMs, type Clock, systemClock } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { StoreOptions } from '../api/options.ts'
+import type { ArchivedState } from '../api/results.ts'
+import { type ArchiveSettings, intervalsOf, silenceTimeoutMsOf } from '../check-options.ts'
+import { listHistories } from '../objects/histories.ts'
+import { Layout, NODES_FOLDER } from '../objects/object-layout.ts'
+import type { ObjectStore } from '../stores/object-store.ts'
+import { openStore } from '../stores/open-store.ts'
+import { pause } from '../waiting.ts'
+import { checkStore } from '../write/check-store.ts'
+import { holdsClaim, type LatestClaim, readLatestClaim, takeClaim } from './claim.ts'
+import { BEATS_PER_TIMEOUT, type Heartbeat } from './heartbeat.ts'
+import { linkTo, writeLink } from './history-marks.ts'
+import { Lineage } from './lineage.ts'
+import { linkToUnfinished } from './link-history.ts'
+import { readSignsOfLife, type SignsOfLife } from './signs-of-life.ts'
+
+/** What an empty node has to do next. */
+export type RestoreStep =
+  | { readonly kind: 'wait'; readonly reason: string }
+  | {
+      /** With `found`, the archive has nothing to restore. */
+      readonly kind: 'restore' | 'found'
+      /** False if the former cluster has only fallen silent, so its last writes may be lost. */
+      readonly hasClosed: boolean
+    }
+
+/** The result of one look at the store. */
+interface Observation {
+  readonly claim: LatestClaim
+  readonly folders: string
+  readonly lineage: Lineage
+  readonly signs: SignsOfLife
+  readonly atMs: number
+  /** For how long this node has seen no change. */
+  readonly silentMs: number
+}
+
+const LOOK_EVERY_MS_MAX = 1_000
+const CATALOG_BACKOFF = { firstMs: 20, maxMs: 2_000 }
+/** A cluster without heartbeats counts as dead when this many of its rounds are overdue. */
+const ROUNDS_MISSED = 2.5
+/** A waiting node writes this object, to find out whether the store would take a heartbeat. */
+const PROBE_KEY = `${NODES_FOLDER}waiting`
+
+export class AutomaticRestore {
+  readonly #options: ArchiveSettings & StoreOptions
+  readonly #clock: Clock
+  readonly #scope = new AbortScope()
+  readonly #store: ObjectStore
+  readonly #timeoutMs: number
+  #seen: Observation | undefined
+  #claim: Heartbeat | undefined
+  /** Set when a cluster has written although it seemed to have ended. Only silence counts then. */
+  #wasMistaken = false
+
+  /** @throws QuorumliteError INVALID_ARGUMENT for a wrong URL */
+  constructor(options: ArchiveSettings & StoreOptions) {
+    this.#options = options
+    this.#clock = options.clock ?? systemClock
+    this.#store = openStore(options.url, options, this.#scope.signal)
+    this.#timeoutMs = silenceTimeoutMsOf(options)
+  }
+
+  /**
+   * Looks at the store, at most about once a second, and claims nothing. Call it again and again,
+   * since only the time in which this node has looked counts as silence.
+   *
+   * @throws QuorumliteError the errors of the store, after which the silence begins again
+   */
+  async look(): Promise<RestoreStep> {
+    await this.release()
+    const previous = this.#seen
+    const everyMs = Math.min(LOOK_EVERY_MS_MAX, this.#timeoutMs / BEATS_PER_TIMEOUT / 2)
+    if (previous && this.#clock.nowMs() - previous.atMs < everyMs) return this.#decide(previous)
+    this.#seen = undefined
+    this.#seen = await this.#observe(previous)
+    return this.#decide(this.#seen)
+  }
+
+  /** Claims the succession, after `look` has ended the wait. False if another node was faster. */
+  async claim(): Promise<boolean> {
+    const seen = this.#seen
+    assert(seen && !this.#claim && this.#decide(seen).kind !== 'wait')
+    this.#seen = undefined
+    this.#claim = await takeClaim(this.#store, seen.claim, this.#options, this.#scope.signal)
+    if (this.#claim) this.#seen = seen
+    return this.#claim !== undefined
+  }
+
+  /**
+   * Links the history of the new cluster to the restored state. The restored directory must not
+   * become usable before this has succeeded.
+   *
+   * @throws QuorumliteError ARCHIVE_UNAVAILABLE, also if another node has written meanwhile
+   */
+  async link(restored: ArchivedState, newClusterId: string): Promise<void> {
+    const store = this.#store
+    assert(this.#seen && this.#claim)
+    const { lineage, signs } = this.#seen
+    const predecessor = lineage.get({ id: restored.timeline })
+    const { fingerprint } = await readSignsOfLife(store, lineage.open)
+    if (!predecessor || fingerprint !== signs.fingerprint) {
+      this.#wasMistaken = true
+      throw interrupted('another cluster has written to the archive during the restore')
+    }
+    if (!(await holdsClaim(store, this.#claim)))
+      throw interrupted('another node has taken over the restore')
+    const layout = this.#firstFolderOf(newClusterId)
+    await writeLink(layout, linkTo(predecessor, 'follows', restored.index))
+    await linkToUnfinished(layout, lineage.open)
+  }
+
+  /**
+   * Waits until the cluster that this node has begun can be restored, and gives the claim up.
+   * Without a claim, it resolves at once.
+   *
+   * @throws QuorumliteError ABORTED after `close`
+   */
+  async finish(clusterId: string): Promise<void> {
+    const layout = this.#firstFolderOf(clusterId)
+    // The archiver reports a store that fails.
+    for (let looks = 1; this.#claim && !(await layout.hasCatalog().catch(() => false)); looks++)
+      await pause(backoffMs(looks, CATALOG_BACKOFF), this.#clock, this.#scope.signal)
+    await this.release()
+  }
+
+  /** Gives the claim up, if this node has one. If the store fails, the claim expires instead. */
+  async release(): Promise<void> {
+    if (!this.#claim) return
+    await this.#claim.close()
+    this.#claim = undefined
+    this.#seen = undefined
+  }
+
+  /** Aborts all calls, and gives the claim up. */
+  close(): Promise<void> {
+    this.#scope.abort()
+    return this.release()
+  }
+
+  async #observe(previous: Observation | undefined): Promise<Observation> {
+    const store = this.#store
+    if (previous) await store.create(PROBE_KEY, new Uint8Array(0), { replace: true })
+    else await checkStore(store)
+    // The claim is read first. All that its holder has written before giving it up is then visible.
+    const claim = await readLatestClaim(store)
+    const folders = (await listHistories(store)).map(({ id }) => id).join()
+    const isSameLine =
+      previous?.folders === folders && JSON.stringify(previous.claim) === JSON.stringify(claim)
+    // An unfinished history can get its first catalog at any time, which changes the lineage.
+    const isSettled = isSameLine && !(await hasNewCatalog(previous.lineage))
+    const lineage = isSettled ? previous.lineage : await Lineage.read(store)
+    const signs = await readSignsOfLife(store, lineage.open)
+    const atMs = this.#clock.nowMs()
+    const seen = { claim, folders, lineage, signs, atMs, silentMs: 0 }
+    if (!isSettled || signs.fingerprint !== previous.signs.fingerprint) return seen
+    // A long interval counts only in part, since the store may have hung for the other nodes, too.
+    const watchedMs = Math.min(atMs - previous.atMs, this.#timeoutMs / BEATS_PER_TIMEOUT)
+    return { ...seen, silentMs: previous.silentMs + watchedMs }
+  }
+
+  #decide({ claim, lineage, signs, silentMs }: Observation): RestoreStep {
+    const isClaimed = claim.number > 0 && !claim.beat?.closedAmong
+    const hasClosed = signs.unclosed.length === 0
+    const timeoutMs = Math.max(
+      this.#timeoutMs,
+      isClaimed ? (claim.beat?.timeoutMs ?? 0) : 0,
+      signs.timeoutMs,
+      signs.lacksHeartbeats ? ROUNDS_MISSED * intervalsOf(this.#options).ltxEveryMs : 0,
+    )
+    if ((hasClosed && !isClaimed && !this.#wasMistaken) || silentMs >= timeoutMs) {
+      const isEmpty = lineage.all.every(({ state }) => state !== 'archived')
+      return { kind: isEmpty ? 'found' : 'restore', hasClosed }
+    }
+    const silence = `has given no sign of life for ${Math.ceil(timeoutMs / 1000)} s`
+    const reason = isClaimed
+      ? `another node has begun to start a cluster from the archive. This node waits until that cluster has closed, or ${silence}`
+      : `the cluster in the archive (${signs.unclosed[0] ?? 'which has written again'}) may still run. This node restores it when it has closed, or ${silence}. A single instance has to stop before its successor can become ready. For a drill, use 'quorumlite restore'`
+    return { kind: 'wait', reason }
+  }
+
+  /** The first timeline of a cluster has the id of the cluster. */
+  #firstFolderOf(clusterId: string): Layout {
+    return new Layout(this.#store, `${clusterId}-${clusterId}`)
+  }
+}
+
+async function hasNewCatalog({ open }: Lineage): Promise<boolean> {
+  for (const { state, layout } of open)
+    if (state === 'unfinished' && (await layout.hasCatalog())) return true
+  return false
+}
+
+function interrupted(message: string): QuorumliteError {
+  return new QuorumliteError('ARCHIVE_UNAVAILABLE', message, { hint: 'The node tries again.' })
+}

@@ -1,0 +1,164 @@
+// A heartbeat is an object that a process replaces again and again, to show that it runs. It has no
+// time in it: a reader measures with its own clock for how long the content has stayed the same.
+
+import { AbortScope, type Clock, sleep, systemClock, systemRandom } from '@quorumlite/runtime'
+import { unlessDamaged } from '../api/archive-error.ts'
+import type { StoreOptions, WriterOptions } from '../api/options.ts'
+import { type ArchiveSettings, silenceTimeoutMsOf } from '../check-options.ts'
+import { COUNT, decodeDocument, encodeDocument } from '../objects/json-document.ts'
+import { array, object, optional, text } from '../objects/json-shape.ts'
+import { NODES_FOLDER } from '../objects/object-layout.ts'
+import { type ObjectStore, readBytes } from '../stores/object-store.ts'
+import { openStore } from '../stores/open-store.ts'
+
+export type HeartbeatOptions = StoreOptions &
+  WriterOptions &
+  Pick<ArchiveSettings, 'url' | 'silenceTimeout'>
+
+/** The content of a heartbeat. */
+export interface Beat {
+  /** A random id of the writer. */
+  readonly writer: string
+  readonly count: number
+  /** The writer's `silenceTimeout`, since that of a reader may be shorter. */
+  readonly timeoutMs: number
+  /** Set when the writer has stopped in order, to the ids of the members that its cluster had. */
+  readonly closedAmong?: readonly number[] | undefined
+}
+
+export interface NodeName {
+  readonly nodeId: number
+  /** The id of the cluster, in hexadecimal. */
+  readonly clusterId: string
+}
+
+/** So many beats in a row have to fail before a process counts as dead. */
+export const BEATS_PER_TIMEOUT = 6
+/** If the last beat takes longer than this, a successor has to wait for the timeout instead. */
+const CLOSE_MS = 3_000
+const NODE_NAME = /^node-(\d+)-([\da-f]{32})$/
+const BEAT = object<Beat>({
+  writer: text(/^[\da-f]{32}$/),
+  count: COUNT,
+  timeoutMs: COUNT,
+  closedAmong: optional(array(COUNT, 1_000)),
+})
+
+/** Writes one heartbeat. Disposing it stops the beats, and leaves the object as a crash would. */
+export class Heartbeat implements Disposable {
+  /** The name of the object below `nodes/`. */
+  readonly name: string
+  readonly #key: string
+  readonly #writer = Buffer.from(systemRandom.bytes(16)).toString('hex')
+  readonly #scope = new AbortScope()
+  readonly #options: HeartbeatOptions
+  readonly #clock: Clock
+  readonly #timeoutMs: number
+  readonly #prepare: ((signal: AbortSignal) => Promise<void>) | undefined
+  #store: ObjectStore | undefined
+  #count = 0
+  #closedAmong: Beat['closedAmong']
+  #closing: Promise<void> | undefined
+  /** The beat that is being written. Only one is at a time, so that none overtakes the last one. */
+  #writing: Promise<void> | undefined
+
+  /** Nothing is written until `prepare` has succeeded once. */
+  constructor(
+    name: string,
+    options: HeartbeatOptions,
+    prepare?: (signal: AbortSignal) => Promise<void>,
+  ) {
+    this.name = name
+    this.#key = NODES_FOLDER + name
+    this.#options = options
+    this.#clock = options.clock ?? systemClock
+    this.#timeoutMs = silenceTimeoutMsOf(options)
+    this.#prepare = prepare
+  }
+
+  /** Writes the first beat, unless the object exists. `isOwn` tells whether it did. */
+  async createIfAbsent(store: ObjectStore): Promise<void> {
+    await store.create(this.#key, this.#encode())
+  }
+
+  isOwn(beat: Beat | undefined): boolean {
+    return beat?.writer === this.#writer
+  }
+
+  /** Beats until this object is closed or disposed. After a failure, the next beat tries again. */
+  async run(): Promise<void> {
+    const { signal } = this.#scope
+    while (!signal.aborted && !this.#closedAmong) {
+      await this.beat().catch(() => undefined)
+      await sleep(this.#clock, this.#timeoutMs / BEATS_PER_TIMEOUT, signal)
+    }
+  }
+
+  /** @throws the errors of `prepare` and of the store */
+  beat(): Promise<void> {
+    return (this.#writing ??= this.#write().finally(() => (this.#writing = undefined)))
+  }
+
+  /** Tries to record that the process has stopped in order. It never rejects. */
+  close(members: readonly number[] = []): Promise<void> {
+    this.#closedAmong ??= members
+    return (this.#closing ??= this.#writeLast())
+  }
+
+  [Symbol.dispose](): void {
+    this.#scope.abort()
+  }
+
+  async #writeLast(): Promise<void> {
+    using _scope = this.#scope.abortAfter(this.#clock, CLOSE_MS)
+    await this.#writing?.catch(() => undefined)
+    await this.beat().catch(() => undefined)
+  }
+
+  async #write(): Promise<void> {
+    const { signal } = this.#scope
+    if (!this.#store) await this.#prepare?.(signal)
+    this.#store ??= openStore(this.#options.url, this.#options, signal)
+    await this.#store.create(this.#key, this.#encode(), { replace: true })
+  }
+
+  #encode(): Uint8Array {
+    const beat: Beat = {
+      writer: this.#writer,
+      count: this.#count++,
+      timeoutMs: Math.ceil(this.#timeoutMs),
+      closedAmong: this.#closedAmong,
+    }
+    return encodeDocument(this.#key, beat)
+  }
+}
+
+/** Resolves with undefined if the object is missing or damaged, or empty as in release 0.5. */
+export function readBeat(store: ObjectStore, name: string): Promise<Beat | undefined> {
+  const key = NODES_FOLDER + name
+  return readBytes(store, key)
+    .then((bytes) => decodeDocument(key, bytes, BEAT))
+    .catch(unlessDamaged)
+}
+
+export function heartbeatNameOf({ nodeId, clusterId }: NodeName): string {
+  return `node-${nodeId}-${clusterId}`
+}
+
+/** Lists the nodes that have a heartbeat in the store. */
+export async function listNodes(store: ObjectStore): Promise<NodeName[]> {
+  const nodes: NodeName[] = []
+  for await (const name of store.list(NODES_FOLDER)) {
+    const [, nodeId, clusterId] = NODE_NAME.exec(name) ?? []
+    if (clusterId) nodes.push({ nodeId: Number(nodeId), clusterId })
+  }
+  return nodes
+}
+
+export async function deleteHeartbeats(
+  store: ObjectStore,
+  isGone: (node: NodeName) => boolean,
+): Promise<void> {
+  const gone = (await listNodes(store)).filter(isGone)
+  await store.delete(gone.map((node) => NODES_FOLDER + heartbeatNameOf(node)))
+}

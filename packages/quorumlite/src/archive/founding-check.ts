@@ -1,0 +1,176 @@
+// After the loss of all disks, a supervisor starts the nodes with their usual options. They would
+// found an empty cluster, and the service would continue without its data. So nodes that are about
+// to found a cluster first look at their archive, and then do what its option `ifExists` says.
+
+import {
+  type ArchiveProgress,
+  AutomaticRestore,
+  describeMoment,
+  findHistories,
+  openArchive,
+} from '@quorumlite/archive'
+import type {
+  FoundingContext,
+  FoundingDecision,
+  MonitoredNode,
+  NodeOptions,
+} from '@quorumlite/node'
+import { AbortScope, onAbort, sleep, systemClock } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import { type NodeArchiveOptions, storeOptionsOf } from './archive-options.ts'
+
+export type StartOptions = Pick<NodeOptions, 'dataDir' | 'joinOnly' | 'signal'>
+
+/** A store that does not answer in this time does not keep a new cluster from being founded. */
+const CHECK_MS = 10_000
+const RETRY_MS = 2_000
+/**
+ * Progress is reported in steps of this size, because each new reason for waiting becomes a line of
+ * the node's log.
+ */
+const PROGRESS_STEP_PERCENT = 10
+const FOUND: FoundingDecision = { kind: 'found' }
+const NOTHING_TO_JOIN =
+  'no listed node has a cluster, the archive has none to restore, and with joinOnly this node founds none'
+
+export class FoundingCheck {
+  readonly #archive: NodeArchiveOptions
+  readonly #options: StartOptions
+  /**
+   * The check for `'refuse'` runs only once, because a later one could find the archive of the very
+   * cluster that is being founded.
+   */
+  #refusal: Promise<void> | undefined
+  #steps: AutomaticRestore | undefined
+  /** Whether the node has restored a cluster that its archiver will begin to upload at once. */
+  #awaitsFirstCopy = false
+
+  /** `archive` must have been checked. */
+  constructor(archive: NodeArchiveOptions, options: StartOptions) {
+    this.#archive = archive
+    this.#options = options
+  }
+
+  /** Implements the hook of `openNode`. */
+  async decide(context: FoundingContext): Promise<FoundingDecision> {
+    const { ifExists = 'refuse', member } = this.#archive
+    // Outside the home, the fleet fences empty nodes if their name has databases, and admits them if
+    // its former cluster was drained.
+    if (ifExists === 'refuse' && !member) await (this.#refusal ??= this.#refuseIfUsed())
+    if (ifExists !== 'restore') return FOUND
+    using _listener = onAbort(this.#options.signal, () => void this.close())
+    return await this.#decideRestore(context).catch((error: unknown) => wait(reasonToRetry(error)))
+  }
+
+  /**
+   * To be called when the node has started. A restored node is not ready before the archive has the
+   * first copy of its history, because all writes until then would be lost with its disk.
+   */
+  async finish(node: MonitoredNode): Promise<void> {
+    using _hold = this.#awaitsFirstCopy
+      ? node.holdReadiness('the node is uploading the restored databases, to begin its own archive')
+      : undefined
+    // This fails only after `close`.
+    await this.#steps?.finish(node.info.clusterId).catch(() => undefined)
+  }
+
+  /** Lets other nodes restore the archive, if this one has claimed that. It never rejects. */
+  async close(): Promise<void> {
+    await this.#steps?.close()
+  }
+
+  async #decideRestore(context: FoundingContext): Promise<FoundingDecision> {
+    const { joinOnly, signal } = this.#options
+    // A new cluster of a fleet must not write before it has checked its keys against the home. It
+    // needs no claim, since the fleet admits only one cluster of a name.
+    if (this.#archive.member && (await this.#listTimelines(signal)).length === 0)
+      return joinOnly ? wait(NOTHING_TO_JOIN) : FOUND
+    const steps = (this.#steps ??= new AutomaticRestore(this.#archive))
+    const step = await steps.look()
+    if (step.kind === 'wait') return step
+    if (step.kind === 'found' && joinOnly) return wait(NOTHING_TO_JOIN)
+    if (!context.isFounder) return FOUND
+    if (!(await steps.claim())) return wait('another node has just claimed the archive')
+    if (step.kind === 'restore')
+      return { kind: 'fill', fill: () => this.#tryRestore(steps, step.hasClosed, context) }
+    if (!step.hasClosed) {
+      const message =
+        'the former cluster has ended before its first copy was in the archive, so this one begins empty'
+      context.emit({ kind: 'archiveRestored', message })
+    }
+    return FOUND
+  }
+
+  async #tryRestore(
+    steps: AutomaticRestore,
+    hasClosed: boolean,
+    context: FoundingContext,
+  ): Promise<void> {
+    try {
+      await this.#restore(steps, hasClosed, context)
+    } catch (error) {
+      context.onWaiting(reasonToRetry(error))
+      await sleep(systemClock, RETRY_MS, this.#options.signal)
+    }
+  }
+
+  async #restore(
+    steps: AutomaticRestore,
+    hasClosed: boolean,
+    { onWaiting, emit, scratchDirectory }: FoundingContext,
+  ): Promise<void> {
+    const { isInFleet, restoreCluster } = await import('./restore-cluster.ts')
+    const onProgress = ({ bytes, bytesTotal }: ArchiveProgress): void => {
+      const done = Math.floor((100 * bytes) / bytesTotal / PROGRESS_STEP_PERCENT)
+      onWaiting(
+        `the node is restoring the cluster from its archive: ${done * PROGRESS_STEP_PERCENT} %`,
+      )
+    }
+    onProgress({ phase: 'restoring', bytes: 0, bytesTotal: 1 })
+    const { url, keepTokens, member } = this.#archive
+    const { dataDir, signal } = this.#options
+    const source = await openArchive(url, storeOptionsOf(this.#archive))
+    const options = { dataDir, scratchDirectory, keepTokens, signal, onProgress }
+    const restored = await restoreCluster((read) => source.readCluster(read), options, steps)
+    // A cluster of a fleet takes no writes, and is not archived, until an operator has confirmed it.
+    this.#awaitsFirstCopy = !member && !isInFleet(restored.databases)
+    const ended = keepTokens ? 0 : restored.tokens.length
+    const sentences = [
+      `all nodes were empty, so the cluster was restored from its archive, as of ${describeMoment(restored)}`,
+      !hasClosed && 'The former cluster has not closed, so any writes after that time are missing',
+      ended > 0 && `Its tokens (${ended}) have ended: create new ones`,
+    ]
+    emit({ kind: 'archiveRestored', message: sentences.filter(Boolean).join('. ') })
+  }
+
+  /** @throws QuorumliteError ARCHIVE_IN_USE, ABORTED */
+  async #refuseIfUsed(): Promise<void> {
+    const { signal } = this.#options
+    using scope = new AbortScope(signal).abortAfter(systemClock, CHECK_MS)
+    const ids = await this.#listTimelines(scope.signal).catch(
+      // A store that cannot be used counts as empty. The archiver reports that store, and later any
+      // other cluster in it.
+      (error: unknown) => (signal?.aborted ? Promise.reject(error) : []),
+    )
+    if (ids.length === 0) return
+    const message = `this node has no data and was about to found a new cluster, but its archive has the history of another one: ${ids.at(-1)}`
+    throw new QuorumliteError('ARCHIVE_IN_USE', message)
+  }
+
+  #listTimelines(signal?: AbortSignal): Promise<string[]> {
+    return findHistories(this.#archive.url, { ...storeOptionsOf(this.#archive), signal })
+  }
+}
+
+function wait(reason: string): FoundingDecision {
+  return { kind: 'wait', reason }
+}
+
+/**
+ * Describes a failure that may pass, and throws any other. A user who has asked for a restore must
+ * not get an empty cluster because the store is down.
+ */
+function reasonToRetry(error: unknown): string {
+  if (!(error instanceof QuorumliteError) || error.code !== 'ARCHIVE_UNAVAILABLE') throw error
+  return `the node waits for its archive, from which it may have to restore: ${error.message}`
+}

@@ -1,0 +1,38 @@
+// A single instance without a lasting disk is upgraded, and set back to the previous release.
+
+import { join } from 'node:path'
+import * as current from 'quorumlite'
+import { expect, test } from 'vitest'
+import { temporaryDirectory } from '../integration/archive/archived-cluster.ts'
+import { buildPreviousRelease, fileOf } from './previous-release.ts'
+
+const release = buildPreviousRelease()
+
+test.runIf(release)('instances of both releases succeed each other', async () => {
+  const previous = (await import(fileOf(release!, 'quorumlite', 'src/index.ts'))) as typeof current
+  const url = join(temporaryDirectory(), 'archive')
+  const archive = { url, ifExists: 'restore', ltxEvery: '1s', closeTimeout: '2m' } as const
+  const reasons: string[] = []
+  const start = (build: typeof current): Promise<current.Quorumlite> =>
+    build.open({
+      dataDir: temporaryDirectory(),
+      bootstrap: true,
+      archive,
+      onWaiting: (reason) => reasons.push(reason),
+      onEvent: () => undefined,
+    })
+  let rows = 0
+  const writeAndClose = async (ql: current.Quorumlite): Promise<void> => {
+    await ql.db.execute('create table if not exists t (v); insert into t values (1)')
+    expect(await ql.db.query('select * from t')).toHaveLength(++rows)
+    expect(await ql.close()).toEqual({})
+  }
+  await writeAndClose(await start(previous))
+  const old = await start(previous)
+  await expect.poll(async () => (await old.cluster.status()).archive?.state).toBe('following')
+  const starting = start(current)
+  await expect.poll(() => reasons.join()).toContain(`(${old.node.clusterId}) may still run`)
+  await writeAndClose(old)
+  await writeAndClose(await starting)
+  for (const build of [previous, current]) await writeAndClose(await start(build))
+})
