@@ -255,23 +255,41 @@ describe('a new instance with an empty disk', () => {
 })
 
 describe('a node that stops', () => {
-  test('archives the last write of a client in another process', async () => {
-    const service = new Service()
-    const ql = await service.start()
-    await insert(ql, 0)
-    const client = await connect({ addresses: ql.node.addresses, secret, timeoutMs: 120_000 })
-    const stop = new AbortController()
-    let last = 0
-    const write = async (): Promise<never> => {
-      for (; ; last++) await client.execute(`insert into t values (${last + 1})`, [], stop)
-    }
-    const writing = write().catch(() => undefined)
-    await expect.poll(() => last).toBeGreaterThan(5)
-    expect(await ql.close()).toEqual({})
-    stop.abort()
-    await Promise.all([writing, client.close({ drainMs: 0 })])
-    expect(await service.restored()).toContain(last)
-  })
+  test.each([1, 3])(
+    'archives the last write of a client in another process, if all %i stop at once',
+    async (count) => {
+      const service = new Service()
+      const peers = await freeAddresses(count)
+      const nodes = await Promise.all(
+        peers.map((it, i) =>
+          service.start(
+            {},
+            {
+              dataDir: join(service.dataDir, String(i)),
+              listen: [it],
+              ...(count > 1 && { peers }),
+            },
+          ),
+        ),
+      )
+      const ql = nodes[0]!
+      await expect.poll(async () => (await ql.cluster.status()).archive?.state).toBe('following')
+      await insert(ql, 0)
+      const client = await connect({ addresses: ql.node.addresses, secret, timeoutMs: 120_000 })
+      const stop = new AbortController()
+      let last = 0
+      const write = async (): Promise<never> => {
+        for (; ; last++) await client.execute(`insert into t values (${last + 1})`, [], stop)
+      }
+      const writing = write().catch(() => undefined)
+      await expect.poll(() => last).toBeGreaterThan(5)
+      for (const result of await Promise.all(nodes.map((it) => it.close())))
+        expect(result).toEqual({})
+      stop.abort()
+      await Promise.all([writing, client.close({ drainMs: 0 })])
+      expect(await service.restored()).toContain(last)
+    },
+  )
 
   test('warns if the store fails, and the next run adds what was missing', async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()

@@ -209,7 +209,11 @@ function lastDrain(client: Client, nodeId: number, { drainMs, position }: Servic
   const requirement = position
     ? ({ consistency: 'session', position } as const)
     : ({ consistency: 'stale' } as const)
-  return { drainMs, source: { ...requirement, readFrom: nodeId } }
+  return {
+    drainMs,
+    source: { ...requirement, readFrom: nodeId },
+    mayLoseLeader: client.members.length > 1,
+  }
 }
 
 function briefStatus(

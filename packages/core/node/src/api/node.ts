@@ -47,9 +47,9 @@ export interface Node extends AsyncDisposable {
    */
   collectMetrics(): Promise<NodeMetrics>
   /**
-   * If this node is the only voter, it refuses new work from other processes, and waits at most
-   * `drainMs` for their open writes. Its archiver can then upload the very last commit before
-   * `stop`. With several voters it does nothing, since the next leader archives what follows.
+   * Passes the leadership to a member that stays, if there is one. The node then refuses new writes
+   * of other processes, and waits for their open ones, all within about `drainMs`. Its archiver can
+   * then upload the very last commit that it acknowledges, also if no other node outlives it.
    */
   endRemoteWrites(drainMs: number): Promise<void>
   /**

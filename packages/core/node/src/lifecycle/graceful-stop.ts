@@ -68,14 +68,18 @@ export function announceStop({ nodeId, messages, stalls }: Replica, network: Pee
 export async function endRemoteWrites(
   replica: Replica,
   listener: StreamListener,
+  network: PeerNetwork,
   drainMs: number,
 ): Promise<void> {
-  const { state, writes, clock } = replica
-  if (state.confState.voters.length > 1) return
-  listener.refuseRemoteWork()
+  const { raft, leadership, writes, clock } = replica
   const deadlineMs = clock.nowMs() + drainMs
   const wait = async (): Promise<void> => {
-    while ((writes.isBusy || listener.transactions.count > 0) && clock.nowMs() < deadlineMs)
+    // A leader that refuses writes stops all writes of the cluster, so it first looks for a successor.
+    if (raft.role === 'leader') await handOverVote(replica, network, drainMs)
+    if (leadership.transfers.hasStayingSuccessor)
+      await leadership.transfers.resign(Math.max(deadlineMs - clock.nowMs(), 0))
+    listener.refuseRemoteWrites()
+    while ((writes.isBusy || writes.openTransactions.size > 0) && clock.nowMs() < deadlineMs)
       await sleep(clock, POLL_MS)
   }
   await Promise.race([new Promise((resolve) => replica.beforeClose(resolve)), wait()])

@@ -288,7 +288,7 @@ export class NodeServer {
   }
 
   endRemoteWrites(drainMs: number): Promise<void> {
-    return endRemoteWrites(this.replica, this.listener, drainMs)
+    return endRemoteWrites(this.replica, this.listener, this.#network, drainMs)
   }
 
   async drain(options: ResolvedStopOptions): Promise<void> {

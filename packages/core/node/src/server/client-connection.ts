@@ -90,7 +90,8 @@ export class ClientConnection implements ActiveClient {
   readonly #archive: ArchiveMonitor
   #isCancelled = false
   #metricsInFlight = 0
-  #isDraining = false
+  #refusesWrites = false
+  #refusesReads = false
   #followsMembers = false
 
   constructor({
@@ -202,7 +203,12 @@ export class ClientConnection implements ActiveClient {
   }
 
   refuseNewWork(): void {
-    this.#isDraining = true
+    this.#refusesWrites = true
+    this.#refusesReads = true
+  }
+
+  refuseNewWrites(): void {
+    this.#refusesWrites = true
   }
 
   /**
@@ -372,7 +378,7 @@ export class ClientConnection implements ActiveClient {
     if (outOfService && !NEEDS_NO_PAGES.has(body.kind)) throw outOfService
     if (this.#isCancelled && BEGINS_WORK.has(body.kind))
       throw new QuorumliteError('UNAVAILABLE', 'the stream was cancelled, and is closing')
-    if (this.#isDraining && this.#beginsWork(body))
+    if (this.#refusesWrites && this.#isRefusedAtStop(body))
       throw new QuorumliteError('UNAVAILABLE', 'the node is stopping')
     switch (body.kind) {
       case 'openSession':
@@ -455,10 +461,10 @@ export class ClientConnection implements ActiveClient {
    * Whether a node that is stopping has to refuse this request. Writes count only on the leader: a
    * follower answers them with the address of the leader, which is more useful than a refusal.
    */
-  #beginsWork({ kind, value }: ClientRequest['body']): boolean {
+  #isRefusedAtStop({ kind, value }: ClientRequest['body']): boolean {
     if (kind === 'write' || (kind === 'begin' && !value.readOnly))
       return this.#replica.writes.isOpen
-    return ['begin', 'query', 'export', 'pages', 'commits'].includes(kind)
+    return this.#refusesReads && ['begin', 'query', 'export', 'pages', 'commits'].includes(kind)
   }
 
   #onClosed(): void {

@@ -61,7 +61,7 @@ export class StreamListener {
   #callingThreadQueries = 0
   #announced: ReadonlySet<string> = new Set()
   #isDraining = false
-  #refusesRemoteWork = false
+  #refusesRemoteWrites = false
   #closed: Error | undefined
 
   constructor(options: StreamListenerOptions) {
@@ -181,7 +181,8 @@ export class StreamListener {
       isInProcess,
     }
     const connection = new ClientConnection(options)
-    if (this.#isDraining || (this.#refusesRemoteWork && !isInProcess)) connection.refuseNewWork()
+    if (this.#isDraining) connection.refuseNewWork()
+    if (this.#refusesRemoteWrites && !isInProcess) connection.refuseNewWrites()
     this.#connections.add(connection)
     void connection.ended.then(() => this.#connections.delete(connection))
   }
@@ -217,11 +218,11 @@ export class StreamListener {
     for (const connection of this.#connections) connection.refuseNewWork()
   }
 
-  /** As `refuseNewWork`, but the clients in the process of this node are still served. */
-  refuseRemoteWork(): void {
-    this.#refusesRemoteWork = true
+  /** As `refuseNewWork`, but only for the writes of other processes. */
+  refuseRemoteWrites(): void {
+    this.#refusesRemoteWrites = true
     for (const connection of this.#connections)
-      if (!connection.responses.isInProcess) connection.refuseNewWork()
+      if (!connection.responses.isInProcess) connection.refuseNewWrites()
   }
 
   /** Closes the client streams after their queued responses, which `close` would drop. */

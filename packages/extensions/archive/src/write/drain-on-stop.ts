@@ -27,6 +27,11 @@ export interface DrainPlan {
    * acknowledged.
    */
   readonly source?: PageStreamOptions | undefined
+  /**
+   * Set if the other nodes may be stopping, too. The drain then waits for no round that the last
+   * commits do not need, since a round cannot end without a leader.
+   */
+  readonly mayLoseLeader?: boolean
 }
 
 /** The archiver that is being drained. */
@@ -60,10 +65,11 @@ const RECHECK_MS = 500
 const DATABASES_CHECKED_MAX = 16
 
 /** @throws QuorumliteError ARCHIVE_INCOMPLETE, which says what the archive lacks */
-export async function drain(archiver: Drained, { drainMs, source }: DrainPlan): Promise<void> {
+export async function drain(archiver: Drained, plan: DrainPlan): Promise<void> {
+  const { drainMs } = plan
   if (drainMs === 0) return
   const attempt = new Drain(archiver)
-  const done = attempt.run(source).catch((cause: unknown) => attempt.fail(cause))
+  const done = attempt.run(plan).catch((cause: unknown) => attempt.fail(cause))
   const timeout = pause(drainMs, archiver.clock, archiver.signal)
   await Promise.race([done, timeout])
   if (!attempt.isComplete) attempt.fail()
@@ -84,7 +90,7 @@ class Drain {
     this.#archiver = archiver
   }
 
-  async run(source: PageStreamOptions | undefined): Promise<void> {
+  async run({ source, mayLoseLeader }: DrainPlan): Promise<void> {
     const { client, store, signal, changes, writers, error } = this.#archiver
     // The commits that the log writer has received are uploaded even if the cluster no longer
     // answers.
@@ -123,7 +129,7 @@ class Drain {
     this.isComplete = true
     // A requested round may still finish, because only a round replaces aged snapshots. An archiver
     // that runs only briefly would otherwise never replace them.
-    await changes.until(() => !writers()?.rounds.isRequested || !!error())
+    if (!mayLoseLeader) await changes.until(() => !writers()?.rounds.isRequested || !!error())
     await this.#archiver.finish()
   }
 
