@@ -60,6 +60,8 @@ export interface InlineClusterOptions {
   readonly beside?: InlineCluster
   /** Begins the names of its machines and clients, such as `c2-peer-0`. */
   readonly prefix?: string
+  /** Its nodes resolve a name `db` of `peers` as `db.NAMESPACE`, as pods do. */
+  readonly namespace?: string | undefined
   /**
    * Creates the clock of a machine at each start of its process. By default it has the time of the
    * cluster.
@@ -97,6 +99,8 @@ export interface ClusterObserver {
 /** One simulated machine. Its disk is kept when its process ends. */
 interface Machine {
   peerId: string
+  /** The peer id of the machine whose key it has, because its disk is a copy. */
+  readonly keyOf?: string
   /** Where its next process listens; by default the peer id. */
   host?: string
   /** The content of its file of secrets; by default `key`. */
@@ -301,12 +305,18 @@ export class InlineCluster {
         return storage
       },
       openTransport: () => {
-        const { peerId, host = peerId } = machine
-        const transport = (machine.transport = this.network.createTransport(peerId, { host }))
+        const { peerId, host = peerId, keyOf } = machine
+        const transport = (machine.transport = this.network.createTransport(peerId, {
+          host,
+          keyOf,
+        }))
         this.#options.observer?.onTransport(i, transport)
         return Promise.resolve(transport)
       },
-      resolveAddress: async (name: string) => this.network.resolve(name),
+      resolveAddress: async (name: string) => {
+        const { namespace } = this.#options
+        return this.network.resolve(namespace ? name.replace('/tcp/', `.${namespace}/tcp/`) : name)
+      },
       ...(machine.keyFiles && { keyFiles: () => machine.keyFiles! }),
       ...(machine.tokenUseFile && { tokenUseFile: () => machine.tokenUseFile! }),
       readFreeBytes: () => Promise.resolve(machine.disk.freeBytes),

@@ -12,6 +12,7 @@ export type {
   Rival,
   SnapshotStaging,
   StorageLevel,
+  StoredPlace,
   StoragePurge,
 } from './storage-types.ts'
 export type { DiskQueue } from './disk-queue.ts'

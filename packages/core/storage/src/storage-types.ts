@@ -81,6 +81,8 @@ export interface NodeIdentity {
   /** The key rotations that have led to the current key, the oldest first. */
   readonly keySuccessions?: readonly KeySuccession[]
   readonly members: readonly KnownMember[]
+  /** Where this directory has last run. Release 0.5 does not write this field. */
+  readonly place?: StoredPlace | undefined
   /** The first members of the cluster, if this node is one of them. */
   readonly founders?: readonly Member[]
   /** The cluster version of the first checkpoint, which is set together with `founders`. */
@@ -103,6 +105,20 @@ export interface NodeIdentity {
    * continues after this page.
    */
   readonly scrubbed?: PagePosition | undefined
+}
+
+/** All addresses are multiaddrs without a peer id. */
+export interface StoredPlace {
+  /** The option `peers`. */
+  readonly peers: readonly string[]
+  /** The addresses that the node has listened on, or else advertised. */
+  readonly own: readonly string[]
+  /** The addresses to which `peers` has last resolved. */
+  readonly resolved: readonly string[]
+  /** The addresses at which the node may look for members while it stays in this place. */
+  readonly confirmed: readonly string[]
+  /** The message with which a member has refused this node as a copy. */
+  readonly refusal?: string
 }
 
 export interface StoredRecovery {

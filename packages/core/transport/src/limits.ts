@@ -213,6 +213,12 @@ export const REDIAL_GRACE_MS = 20
 export const CONNECTION_SILENCE_MS = 5000
 
 /**
+ * When a second process claims to be a connected peer, the connected one has this long to send
+ * anything. After that it counts as gone, and the second one may connect.
+ */
+export const PROBE_TIMEOUT_MS = 2000
+
+/**
  * A connection counts as alive if it was opened or has delivered a frame within this time. A second
  * connection to that peer is then a duplicate.
  */

@@ -1825,6 +1825,11 @@ export interface Identity {
   readonly timeline?: string | undefined
   /** If the sender is a node: the recoveries that have led to its timeline, the oldest first. */
   readonly forks?: readonly TimelineFork[] | undefined
+  /**
+   * A random id that a node draws at each start. It tells a node from a copy of it, which has all
+   * other ids. Absent for a client, and for a node of release 0.5.
+   */
+  readonly runId?: string | undefined
 }
 
 export declare const Identity: MessageCodec<Identity>
@@ -2154,6 +2159,34 @@ export interface ConfState {
 }
 
 export declare const ConfState: MessageCodec<ConfState>
+
+/**
+ * A frame of a Raft connection that is about the connection, and not for Raft. It follows a zero byte,
+ * with which no `RaftFrame` begins. It is sent only to a node whose `Identity` has a `runId`.
+ */
+export interface ControlFrame {
+  readonly body: OneOf<ControlFrameAlternatives> | undefined
+}
+
+export interface ControlFrameAlternatives {
+  /** Asks for a `pong`, which shows that the process at the other end still runs. */
+  readonly ping: Probe
+  readonly pong: Probe
+  readonly confirmed: ConfirmedAddresses
+}
+
+export declare const ControlFrame: MessageCodec<ControlFrame>
+
+export interface Probe {}
+
+export declare const Probe: MessageCodec<Probe>
+
+/** The addresses of members that the sender has confirmed, without peer ids. */
+export interface ConfirmedAddresses {
+  readonly addresses: readonly string[]
+}
+
+export declare const ConfirmedAddresses: MessageCodec<ConfirmedAddresses>
 
 export interface SnapshotFrame {
   readonly body: OneOf<SnapshotFrameAlternatives> | undefined

@@ -12073,6 +12073,7 @@ export const Identity = {
       for (var i = 0; i < m.forks.length; ++i)
         TimelineFork.encode(m.forks[i], w.uint32(810).fork(), q + 1).ldelim()
     }
+    if (m.runId != null && m.runId !== '') w.uint32(818).string(m.runId)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -12132,6 +12133,12 @@ export const Identity = {
           if (u !== 2) break
           if (!(m.forks && m.forks.length)) m.forks = []
           m.forks.push(TimelineFork.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 102: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.runId = v
+          else delete m.runId
           continue
         }
       }
@@ -14365,6 +14372,193 @@ export const ConfState = {
           if (u !== 0) break
           if ((v = r.bool())) m.autoLeave = v
           else m.autoLeave = false
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ControlFrame = {
+  create: () => ({ body: undefined }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.body.kind === 'ping') Probe.encode(m.body.value, w.uint32(10).fork(), q + 1).ldelim()
+    if (m.body.kind === 'pong') Probe.encode(m.body.value, w.uint32(18).fork(), q + 1).ldelim()
+    if (m.body.kind === 'confirmed')
+      ConfirmedAddresses.encode(m.body.value, w.uint32(26).fork(), q + 1).ldelim()
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ControlFrame.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          const value = Probe.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'ping' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'ping', value }
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          const value = Probe.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'pong' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'pong', value }
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          const value = ConfirmedAddresses.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'confirmed' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'confirmed', value }
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const Probe = {
+  create: () => ({}),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || Probe.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      r.skipType(t & 7, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ConfirmedAddresses = {
+  create: () => ({ addresses: [] }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.addresses != null && m.addresses.length) {
+      for (var i = 0; i < m.addresses.length; ++i) w.uint32(10).string(m.addresses[i])
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ConfirmedAddresses.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.addresses && m.addresses.length)) m.addresses = []
+          m.addresses.push(r.stringVerify())
           continue
         }
       }

@@ -98,6 +98,10 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'This key was used with another data directory: delete it and join again with a new one.',
   },
+  DUPLICATE_NODE: {
+    retryable: false,
+    hint: 'A data directory was copied, and both run. Give the copy `peers` that name no node of the original cluster. To add a member, start with an empty directory.',
+  },
 
   // Access control.
   PERMISSION_DENIED: {

@@ -21,6 +21,12 @@ export type * from './messages/statement.ts'
 export { decodeClientRequest, encodeClientRequest } from './codecs/client-request-codec.ts'
 export { decodeClientResponse, encodeClientResponse } from './codecs/client-response-codec.ts'
 export { decodeNodeDescription, encodeNodeDescription } from './codecs/discovery-codec.ts'
+export {
+  type ControlFrame,
+  decodeControlFrame,
+  encodeControlFrame,
+  isControlFrame,
+} from './codecs/control-codec.ts'
 export { decodeEntryPayload, encodeEntryPayload } from './codecs/entry-codec.ts'
 export { encodeFleetChange } from './codecs/fleet-codec.ts'
 export {

@@ -5,11 +5,13 @@ import {
   REDIAL_BACKOFF_RATIO,
   type HandshakeSide,
 } from '@quorumlite/transport'
+import type { QuorumliteError } from '@quorumlite/wire'
 import type { NodeEventListener } from '../api/events.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 import { isUpToDate } from '../replica/state-machine/member-table.ts'
 import type { Discovery, FoundNode } from './discovery.ts'
+import type { NodePlace } from './node-place.ts'
 import { requestJoin } from './request-join.ts'
 import { describeFailures, type Caller } from './peer-call.ts'
 import type { TimelineGuard } from './timeline-guard.ts'
@@ -19,6 +21,7 @@ export interface AddressTrackerOptions {
   readonly self: HandshakeSide
   readonly discovery: Discovery
   readonly network: PeerNetwork
+  readonly place: NodePlace
   readonly replica: Replica
   readonly timelines: TimelineGuard
   readonly onEvent: NodeEventListener
@@ -64,6 +67,7 @@ export class AddressTracker {
 
   /** Starts the surveys and announcements, which run until the clock of the node is closed. */
   start(): void {
+    this.#options.network.onDuplicate((error) => void this.#onDuplicate(error))
     void this.#repeat(
       () => SURVEY_MS,
       () => this.#survey(),
@@ -89,7 +93,7 @@ export class AddressTracker {
   }
 
   async #survey(): Promise<boolean> {
-    const { self, discovery, network, timelines, caller } = this.#options
+    const { self, discovery, network, place, timelines, caller } = this.#options
     const isMissing =
       this.#mayMissTimeline || network.peers.some(({ nodeId }) => !network.isConnected(nodeId))
     if (!isMissing && caller.clock.nowMs() < this.#nextSurveyMs) return false
@@ -97,6 +101,7 @@ export class AddressTracker {
       (node) => this.#onFound(node),
       (node) => !isMissing && this.#isCurrent(node),
     )
+    place.onResolved(discovery.resolved)
     timelines.onSurvey(nodes)
     this.#mayMissTimeline =
       self.timeline !== undefined &&
@@ -130,6 +135,7 @@ export class AddressTracker {
     if (!Buffer.from(clusterId, 'hex').equals(self.clusterId)) {
       this.#report(where, `the listed node at ${where} belongs to another cluster, with other data`)
     } else if (timeline === self.timeline) {
+      network.confirmed.add([address])
       network.locate({ ...member, addresses: [address] })
       const connection = network.remoteOf(member.nodeId)
       if (connection) this.#connections.set(node, connection)
@@ -139,6 +145,7 @@ export class AddressTracker {
   async #announce(): Promise<boolean> {
     const { caller, self: side, discovery, network, replica } = this.#options
     const { leader } = replica.raft
+    network.confirmed.add(discovery.self.addresses)
     if (leader === 0 || (this.#surveys === 0 && !discovery.isListed)) return false
     const { members } = replica.membership.spare.view
     const { self } = discovery
@@ -159,6 +166,18 @@ export class AddressTracker {
     )
     if (refusal) this.#report('self', `the address of this node is not recorded yet: ${refusal}`)
     return true
+  }
+
+  /**
+   * Two processes run as this member. If this one has come from another place, and the cluster has
+   * not accepted it here, it is the copy. Otherwise it goes on dialling until the other one is gone.
+   */
+  async #onDuplicate(error: QuorumliteError): Promise<void> {
+    const { place, replica } = this.#options
+    if (!place.isNew || this.#isRecorded)
+      return this.#report('duplicate', `${error.message}. ${error.hint}`)
+    await place.storeRefusal(error)
+    replica.fail(error)
   }
 
   #report(subject: string, message: string): void {

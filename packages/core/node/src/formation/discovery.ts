@@ -85,6 +85,7 @@ export class Discovery {
   readonly #resolve: ResolveAddress
   /** The endpoint at which this node has reached itself. */
   #own: Endpoint | undefined
+  #resolved: readonly string[] = []
   /** The answers of the last survey, by endpoint. */
   #answers = new Map<string, FoundNode>()
   /** The addresses of the last members that have invited this node, by their peer ids. */
@@ -105,6 +106,11 @@ export class Discovery {
   /** Whether an entry of `peers` has led to this node. */
   get isListed(): boolean {
     return this.#own !== undefined
+  }
+
+  /** The addresses to which `peers` has resolved in the last survey, whether or not they answered. */
+  get resolved(): readonly string[] {
+    return this.#resolved
   }
 
   get self(): Applicant {
@@ -152,9 +158,11 @@ export class Discovery {
   ): Promise<Survey> {
     const { peers, size } = this.#options
     const own: Endpoint[] = []
+    const resolved = new Set<string>()
     const earlier = this.#answers
     const latest = new Map<string, FoundNode>()
     const askEndpoint = async (endpoint: Endpoint): Promise<FoundNode | CallFailure> => {
+      resolved.add(withoutPeer(endpoint.resolved))
       const key = `${endpoint.address} ${endpoint.resolved}`
       const known = earlier.get(key)
       const answer = known && isCurrent?.(known) ? known : await this.#ask(endpoint)
@@ -179,6 +187,7 @@ export class Discovery {
     )
     const results = (await Promise.all(entries)).flat()
     this.#answers = latest
+    this.#resolved = [...resolved]
     // If several entries lead to this node, the choice of the last survey is kept, so that the
     // recorded address does not alternate.
     this.#own = own.find(({ address }) => address === this.#own?.address) ?? own[0] ?? this.#own

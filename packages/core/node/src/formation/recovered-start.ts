@@ -28,11 +28,12 @@ const ONE_MACHINE = `Restore or recover on one machine only. Keep the node that 
 export async function assertNoOtherCluster(
   discovery: Discovery,
   storage: NodeStorage,
+  formerAddresses: readonly string[],
 ): Promise<void> {
-  const { clusterId, recovery } = storage.identity!
+  const { clusterId } = storage.identity!
   const [listed, former] = await Promise.all([
     discovery.survey(),
-    discovery.askAll(recovery?.formerAddresses ?? []),
+    discovery.askAll(formerAddresses),
   ])
   const stranger = listed.nodes.find((node) => node.clusterId && node.clusterId !== clusterId)
   if (stranger) {

@@ -15,6 +15,7 @@ import {
   ensureFirstCheckpoint,
   toFounderIdentity,
 } from '../formation/founding-state.ts'
+import { formerAddressesToAsk, type Place } from '../formation/node-place.ts'
 import { TimelineEndError, wasRemoved } from '../formation/store-end-reason.ts'
 import { awaitsFirstStart } from '../formation/timeline-state.ts'
 import { expired } from '../replica/membership/decommission.ts'
@@ -72,6 +73,7 @@ export function assertCanStart(
 export async function establishIdentity(
   formation: FormationOptions,
   { bootstrap, keyGeneration }: ResolvedNodeOptions,
+  place: Place,
 ): Promise<NodeIdentity> {
   const { storage, caller, discovery } = formation
   const { peerId } = caller.transport
@@ -88,7 +90,8 @@ export async function establishIdentity(
   if (isNew && keyGeneration > FIRST_KEY_GENERATION)
     await storage.writeIdentity({ ...identity, keyGeneration })
   await ensureFirstCheckpoint(storage, identity)
-  if (awaitsFirstStart(storage)) await assertNoOtherCluster(discovery, storage)
+  if (awaitsFirstStart(storage))
+    await assertNoOtherCluster(discovery, storage, formerAddressesToAsk(identity, place))
   return identity
 }
 

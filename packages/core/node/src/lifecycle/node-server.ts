@@ -8,6 +8,7 @@ import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { AddressTracker } from '../formation/address-tracker.ts'
 import { Discovery } from '../formation/discovery.ts'
+import { NodePlace, toPlace } from '../formation/node-place.ts'
 import { storeEnd, wasRemoved } from '../formation/store-end-reason.ts'
 import { TimelineGuard } from '../formation/timeline-guard.ts'
 import { adoptTimeline, awaitsFirstStart } from '../formation/timeline-state.ts'
@@ -37,6 +38,8 @@ import {
 } from './node-identity.ts'
 import { prepareKeys } from './prepare-keys.ts'
 import { systemPlatform, type Platform, type PlatformResources } from './platform.ts'
+
+const RUN_ID_BYTES = 8
 
 export interface NodeServerEvents {
   /** Called at most once, when the node has failed and answers no more requests. */
@@ -152,7 +155,10 @@ export class NodeServer {
       onWaiting,
       askToFound,
     }
-    const identity = await establishIdentity(formation, options)
+    const here = toPlace(options.peers, transport.addresses)
+    const identity = await establishIdentity(formation, options, here)
+    const place = await NodePlace.open(storage, here)
+    const { confirmed } = place
     if (awaitsFirstStart(storage)) {
       const details = {
         clusterId: identity.clusterId,
@@ -162,8 +168,17 @@ export class NodeServer {
     }
     onWaiting('the node is loading its data')
     const { clusterVersionMax } = options.limits
-    const self = { ...toHandshakeSide(storage, identity), clusterVersionMax }
-    const network = new PeerNetwork({ transport, clock, random, self, key, onWrongProof })
+    const runId = Buffer.from(random.bytes(RUN_ID_BYTES)).toString('hex')
+    const self = { ...toHandshakeSide(storage, identity), clusterVersionMax, runId }
+    const network = new PeerNetwork({
+      transport,
+      clock,
+      random,
+      self,
+      confirmed,
+      key,
+      onWrongProof,
+    })
     // The member addresses are taken from the identity, because the log may not have them yet.
     for (const member of identity.members) network.locate(member)
     const { nodeId, keySuccessions: successions = [] } = identity
@@ -239,6 +254,7 @@ export class NodeServer {
         readActiveMs: platform.readActiveMs,
       })
       announcer = listener
+      confirmed.onAdded(() => clock.setImmediate(() => listener.announceMembers()))
       replica.beforeClose((reason) => listener.close(reason))
       if (wasRemoved(identity)) listener.refuseNewWork()
       await listener.listen()
@@ -254,7 +270,16 @@ export class NodeServer {
         onEvent,
       })
       await timelines.listen()
-      new AddressTracker({ caller, self, discovery, network, replica, timelines, onEvent }).start()
+      new AddressTracker({
+        caller,
+        self,
+        discovery,
+        network,
+        place,
+        replica,
+        timelines,
+        onEvent,
+      }).start()
       void reloadSecrets(key, storage.disk, clock, onEvent)
       await replica.start()
       resources.tokenUses.start(replica.state)
@@ -267,7 +292,7 @@ export class NodeServer {
         peerId: transport.peerId,
         addresses: transport.addresses,
         clusterId: identity.clusterId,
-        members: replica.members.all(),
+        members: confirmed.filterMembers(replica.members.all()),
       }
       return new NodeServer(info, replica, listener, resources, network, guests)
     } catch (cause) {

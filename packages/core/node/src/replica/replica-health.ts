@@ -170,6 +170,6 @@ export class ReplicaHealth {
   }
 }
 
-function describePeer({ nodeId, addresses }: Peer): string {
-  return `node ${nodeId} (${formatAddress(addresses[0] ?? '')})`
+function describePeer({ nodeId, addresses: [address] }: Peer): string {
+  return `node ${nodeId} (${address ? formatAddress(address) : 'not found through peers'})`
 }

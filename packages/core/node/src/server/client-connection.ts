@@ -12,6 +12,7 @@ import type { ArchiveMonitor } from '../monitoring/archive-monitor.ts'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { Usage } from '../monitoring/principal-usage.ts'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
+import type { ConfirmedAddresses } from '../replica/raft/confirmed-addresses.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { TokenClock } from './access/token-clock.ts'
 import { isAdministrative, type AuditLog } from './access/audit-log.ts'
@@ -52,6 +53,7 @@ export interface ClientConnectionOptions {
   readonly login: Login
   readonly audit: AuditLog
   readonly replica: Replica
+  readonly confirmed: ConfirmedAddresses
   readonly transactions: TransactionRegistry
   readonly quotas: ClientQuotas
   readonly turns: ClientTurns
@@ -100,6 +102,7 @@ export class ClientConnection implements ActiveClient {
     login,
     audit,
     replica,
+    confirmed,
     transactions,
     quotas,
     turns,
@@ -122,6 +125,7 @@ export class ClientConnection implements ActiveClient {
     this.#quotas = quotas
     this.#metrics = metrics
     this.#responses = new ResponseStream({
+      confirmed,
       id,
       channel,
       login,

@@ -18,6 +18,7 @@ import {
 import type { Clock } from '@quorumlite/runtime'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { Usage, UsageAccount } from '../monitoring/principal-usage.ts'
+import type { ConfirmedAddresses } from '../replica/raft/confirmed-addresses.ts'
 import type { Database } from '../replica/state-machine/database-catalog.ts'
 import type { WriteOrigin } from '../replica/writes/write-operation-types.ts'
 import type { Login } from './access/login-identity.ts'
@@ -165,6 +166,7 @@ export interface ResponseStreamOptions {
   readonly id: number
   readonly channel: Channel
   readonly login: Login
+  readonly confirmed: ConfirmedAddresses
   readonly isInProcess: boolean
   readonly clock: Clock
   readonly turns: ClientTurns
@@ -272,7 +274,7 @@ export class ResponseStream implements WriteOrigin {
     const responder = this.#inFlight.get(id)
     if (!responder) assert(false, `request ${id} has one last response`)
     this.#options.metrics?.onResponse(body)
-    const frame = encodeClientResponse({ id, body: redact(body, this.#options.login.principal) })
+    const frame = this.#encode(id, body)
     const { account, countsAs } = responder
     if (account) account.sentBytes += frame.length
     if (account && countsAs && isLast && body.kind !== 'failure') account[countsAs] += count
@@ -288,9 +290,14 @@ export class ResponseStream implements WriteOrigin {
 
   /** Sends a response with the id 0, unless the client has left earlier responses unread. */
   sendUnasked(body: ResponseBody): void {
-    const { channel, login } = this.#options
     if (this.#drained) return
-    channel.send(encodeClientResponse({ id: 0, body: redact(body, login.principal) }), 'free')
+    this.#options.channel.send(this.#encode(0, body), 'free')
+  }
+
+  #encode(id: number, body: ResponseBody): Uint8Array {
+    const { login, confirmed } = this.#options
+    const permitted = redact(body, login.principal)
+    return encodeClientResponse({ id, body: confirmed.filterResponse(permitted) })
   }
 
   /**

@@ -136,7 +136,7 @@ export class StreamListener {
     )
     await transport.handle(JOIN_PROTOCOL, (channel) => {
       const answer = (login: Login): void =>
-        void answerJoinToken(channel, login, replica, network.secrets, audit)
+        void answerJoinToken(channel, login, replica, network, audit)
       void this.#admit(channel, answer)
     })
     await transport.handle(SNAPSHOT_PROTOCOL, (channel) =>
@@ -160,7 +160,7 @@ export class StreamListener {
   }
 
   #open(channel: Channel, login: Login, isInProcess: boolean): void {
-    const { replica, audit } = this.#options
+    const { replica, network, audit } = this.#options
     const { transactions, quotas } = this
     const options = {
       id: this.#nextStreamId++,
@@ -168,6 +168,7 @@ export class StreamListener {
       login,
       audit,
       replica,
+      confirmed: network.confirmed,
       transactions,
       quotas,
       turns: this.#turns,
@@ -192,8 +193,9 @@ export class StreamListener {
    * otherwise lose the cluster when all the members that it knows are replaced at once.
    */
   announceMembers(): void {
-    const { replica } = this.#options
-    const addresses = replica.members.all().flatMap((member) => member.addresses)
+    const { replica, network } = this.#options
+    const recorded = replica.members.all().flatMap((member) => member.addresses)
+    const addresses = network.confirmed.filter(recorded)
     const hasNews = addresses.some((address) => !this.#announced.has(address))
     this.#announced = new Set(addresses)
     if (!hasNews) return

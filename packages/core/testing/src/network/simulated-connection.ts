@@ -15,6 +15,8 @@ export interface NetworkConditions {
 
 /** The process that has one end of a connection. */
 export interface ConnectionOwner {
+  /** Names the process in faults. It is the peer id, unless the process has the key of another. */
+  readonly name: string
   readonly peerId: string
   /** Passes an incoming stream to its handler. Returns false if the protocol has none. */
   acceptStream(stream: SimulatedStream, protocol: string, remotePeer: string): boolean
@@ -26,8 +28,8 @@ export function connectEnds(
   dialer: ConnectionOwner,
   target: ConnectionOwner,
 ): { dialerEnd: ConnectionEnd; targetEnd: ConnectionEnd } {
-  const dialerEnd = new ConnectionEnd(network, dialer, target.peerId)
-  const targetEnd = new ConnectionEnd(network, target, dialer.peerId)
+  const dialerEnd = new ConnectionEnd(network, dialer, target)
+  const targetEnd = new ConnectionEnd(network, target, dialer)
   dialerEnd.other = targetEnd
   targetEnd.other = dialerEnd
   return { dialerEnd, targetEnd }
@@ -35,6 +37,7 @@ export function connectEnds(
 
 export class ConnectionEnd {
   readonly remotePeer: string
+  readonly remoteName: string
   other!: ConnectionEnd
   readonly #network: NetworkConditions
   readonly #owner: ConnectionOwner
@@ -43,11 +46,12 @@ export class ConnectionEnd {
   readonly #opening = new Set<(error: Error) => void>()
   #closed = false
 
-  constructor(network: NetworkConditions, owner: ConnectionOwner, remotePeer: string) {
+  constructor(network: NetworkConditions, owner: ConnectionOwner, remote: ConnectionOwner) {
     this.#network = network
     this.#owner = owner
-    this.remotePeer = remotePeer
-    this.#pipe = new Pipe(network, owner.peerId, remotePeer)
+    this.remotePeer = remote.peerId
+    this.remoteName = remote.name
+    this.#pipe = new Pipe(network, owner.name, remote.name)
   }
 
   get isClosed(): boolean {

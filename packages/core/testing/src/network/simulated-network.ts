@@ -26,6 +26,11 @@ export interface ProcessOptions {
   readonly listen?: boolean
   /** The host in the address of the process. Default: the peer id. */
   readonly host?: string
+  /**
+   * The peer id of another process whose key this one has, as a copy of its disk does. Others see that
+   * id. The id that is given to `createTransport` then only names this process in faults.
+   */
+  readonly keyOf?: string | undefined
 }
 
 export interface SimulatedNetwork {
@@ -102,11 +107,11 @@ class FaultyNetwork implements SimulatedNetwork, NetworkRouter {
 
   createTransport(
     peerId: string,
-    { listen = true, host = peerId }: ProcessOptions = {},
+    { listen = true, host = peerId, keyOf = peerId }: ProcessOptions = {},
   ): Transport {
     assert(/^[^/\s>]+$/.test(peerId), `not a peer id of the simulated network: ${peerId}`)
     assert(!this.#transports.has(peerId), `${peerId} is running`)
-    const transport = new SimulatedTransport(this, peerId, listen ? host : undefined)
+    const transport = new SimulatedTransport(this, peerId, keyOf, listen ? host : undefined)
     this.#hosts.set(host, peerId)
     this.#transports.set(peerId, transport)
     this.#lost.delete(peerId)
@@ -153,7 +158,7 @@ class FaultyNetwork implements SimulatedNetwork, NetworkRouter {
       [b, a],
     ]) {
       for (const end of this.#transports.get(peerId!)?.ends ?? []) {
-        if (end.remotePeer !== other) continue
+        if (end.remoteName !== other) continue
         end.losePackets()
         end.other.losePackets()
         end.finish(connectionReset())
@@ -210,7 +215,7 @@ class FaultyNetwork implements SimulatedNetwork, NetworkRouter {
   }
 
   closed(transport: SimulatedTransport): void {
-    this.#transports.delete(transport.peerId)
+    this.#transports.delete(transport.name)
   }
 
   #wake(): void {

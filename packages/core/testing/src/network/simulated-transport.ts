@@ -38,6 +38,7 @@ interface Target {
 }
 
 export class SimulatedTransport implements Transport, ConnectionOwner {
+  readonly name: string
   readonly peerId: string
   /** The host that the process listens on. Undefined if it does not listen. */
   readonly host: string | undefined
@@ -53,8 +54,9 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
   readonly #dialing = new Map<string, Promise<ConnectionEnd>>()
   #closed = false
 
-  constructor(router: NetworkRouter, peerId: string, host: string | undefined) {
+  constructor(router: NetworkRouter, name: string, peerId: string, host: string | undefined) {
     this.#router = router
+    this.name = name
     this.peerId = peerId
     this.host = host
     this.addresses = host === undefined ? [] : [`/memory/${host}/p2p/${peerId}`]
@@ -148,10 +150,10 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
         timer.cancel()
         act()
       }
-      router.transmit(this.peerId, remote, () => {
+      router.transmit(this.name, remote, () => {
         const listener = router.listener(target.host)
         if (listener === undefined) {
-          router.transmit(remote, this.peerId, () =>
+          router.transmit(remote, this.name, () =>
             settle(() => reject(new DialError('REFUSED', address, protocol))),
           )
           return
@@ -161,7 +163,7 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
         made = dialerEnd
         this.#unansweredEnds.add(dialerEnd)
         if (this.#closed) dialerEnd.close(undefined)
-        router.transmit(remote, this.peerId, () => {
+        router.transmit(remote, this.name, () => {
           this.#unansweredEnds.delete(dialerEnd)
           this.addEnd(dialerEnd)
           settle(() => resolve(dialerEnd))

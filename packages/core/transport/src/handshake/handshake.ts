@@ -60,6 +60,8 @@ export interface HandshakeSide {
   readonly clusterVersionMax?: number | undefined
   /** Id of the data directory; empty for a client. */
   readonly storageId: string
+  /** A random id of this start of a node. Absent for a client, and for a node of release 0.5. */
+  readonly runId?: string | undefined
   /** The timeline of a node. For a client, the latest timeline that it has seen. */
   readonly timeline?: Timeline
   /**

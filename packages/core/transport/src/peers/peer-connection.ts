@@ -1,7 +1,14 @@
 // The connection to one peer: it sends and queues frames, and chooses between two channels when
 // both ends have dialled. peer-dialer.ts opens the channels that this end dials.
 
-import { PEER_QUEUE_BYTES_MAX, QuorumliteError } from '@quorumlite/wire'
+import {
+  type ControlFrame,
+  decodeControlFrame,
+  encodeControlFrame,
+  isControlFrame,
+  PEER_QUEUE_BYTES_MAX,
+  QuorumliteError,
+} from '@quorumlite/wire'
 import type { Timer } from '@quorumlite/runtime'
 import type { HandshakeSide } from '../handshake/handshake.ts'
 import {
@@ -9,6 +16,7 @@ import {
   CONNECTION_SILENCE_MS,
   DUPLICATE_CONNECTION_MS,
   PEER_CLOSE_TIMEOUT_MS,
+  PROBE_TIMEOUT_MS,
 } from '../limits.ts'
 import type { Channel } from '../transport-types.ts'
 import { type DialledConnection, PeerDialer } from './peer-dialer.ts'
@@ -17,6 +25,10 @@ import type { Peer, PeerConnectionsOptions } from './peer-options.ts'
 interface ActiveChannel {
   readonly channel: Channel
   readonly origin: 'dialled' | 'accepted'
+  /** The run of the peer. Undefined for release 0.5, which knows no control frames. */
+  readonly runId: string | undefined
+  /** The last question whether that run is alive. */
+  probe: Probe | undefined
   /** When the channel was added, or last received a frame. */
   aliveAtMs: number
   /** When the first frame was sent since the last one was received. */
@@ -25,6 +37,12 @@ interface ActiveChannel {
   full: boolean
   /** Whether this end has aborted the channel. */
   isGivenUp: boolean
+}
+
+/** A ping that was sent because another run has claimed to be the peer. */
+interface Probe {
+  readonly claimantRunId: string
+  isAnswered: boolean
 }
 
 export class PeerConnection implements DialledConnection {
@@ -36,6 +54,7 @@ export class PeerConnection implements DialledConnection {
   #current: ActiveChannel | undefined
   /** Duplicate channels to this peer, with the timers that close them. */
   readonly #duplicates = new Map<Channel, Timer>()
+  #sharedAddresses: readonly string[] = []
   #closed = false
 
   /** Bytes of all frames that were sent to this peer. */
@@ -87,6 +106,33 @@ export class PeerConnection implements DialledConnection {
       'STORAGE_ID_MISMATCH',
       `node ${nodeId} returned with storage ${remote.storageId} instead of ${expected}`,
     )
+  }
+
+  /**
+   * Returns an error if another run of this peer is connected. Either that run has ended unnoticed,
+   * or one of the two is a copy. A ping decides which, and until then the error is retryable.
+   */
+  checkRun({ runId }: HandshakeSide): QuorumliteError | undefined {
+    const current = this.#current
+    if (!current?.runId || !runId || runId === current.runId) return undefined
+    const { probe, channel } = current
+    const message = `another process is connected as node ${this.nodeId}, from ${channel.remoteAddress}`
+    if (probe?.isAnswered && probe.claimantRunId === runId) {
+      // The next attempt gets a new ping, because the connected run may have ended by then.
+      current.probe = undefined
+      return new QuorumliteError('DUPLICATE_NODE', `${message}, and it answers`)
+    }
+    if (!probe || probe.isAnswered) {
+      current.probe = { claimantRunId: runId, isAnswered: false }
+      sendControl(current, { kind: 'ping', value: {} })
+      this.#awaitPong(current, current.probe)
+    }
+    return new QuorumliteError('UNAVAILABLE', message)
+  }
+
+  shareAddresses(addresses: readonly string[]): void {
+    this.#sharedAddresses = addresses
+    if (this.#current) this.#sendAddresses(this.#current)
   }
 
   send(frame: Uint8Array): boolean {
@@ -150,15 +196,21 @@ export class PeerConnection implements DialledConnection {
    * dialled. Otherwise they keep the new one: the old one may be dead, or the peer has given it up
    * and dialled again.
    */
-  addChannel(channel: Channel, origin: 'dialled' | 'accepted'): void {
+  addChannel(channel: Channel, origin: 'dialled' | 'accepted', remote: HandshakeSide): void {
     if (this.#closed) {
       void channel.close()
       return
     }
+    // Another run of the peer may have connected during the handshake.
+    const refusal = this.checkRun(remote)
+    if (refusal) return channel.abort(refusal)
+    this.remote = remote
     const nowMs = this.#options.clock.nowMs()
     const added: ActiveChannel = {
       channel,
       origin,
+      runId: remote.runId,
+      probe: undefined,
       aliveAtMs: nowMs,
       unansweredSinceMs: undefined,
       full: false,
@@ -174,6 +226,7 @@ export class PeerConnection implements DialledConnection {
     else old?.channel.abort(new QuorumliteError('CLOSED', 'the peer opened another connection'))
     if (keepsOld) return
     this.#dialer.onConnected()
+    this.#sendAddresses(added)
     // Queued frames come before those that `onConnected` sends.
     this.#flush(added)
     if (old !== undefined && !rival) this.#options.events.onDisconnected?.(this.nodeId)
@@ -185,10 +238,38 @@ export class PeerConnection implements DialledConnection {
     added.channel.onFrame((frame) => {
       added.aliveAtMs = clock.nowMs()
       added.unansweredSinceMs = undefined
+      if (this.#closed) return
       // Frames of a duplicate channel are delivered too until it closes.
-      if (!this.#closed) events.onFrame(this.nodeId, frame)
+      if (added.runId && isControlFrame(frame)) this.#onControl(added, frame)
+      else events.onFrame(this.nodeId, frame)
     })
     void added.channel.closed.then(() => this.#lost(added))
+  }
+
+  #onControl(from: ActiveChannel, bytes: Uint8Array): void {
+    let frame: ControlFrame
+    try {
+      frame = decodeControlFrame(bytes)
+    } catch (cause) {
+      return from.channel.abort(cause as Error)
+    }
+    if (frame.kind === 'confirmed') this.#options.events.onAddresses?.(frame.value.addresses)
+    else if (frame.kind === 'ping') sendControl(from, { kind: 'pong', value: {} })
+    else if (from.probe) from.probe.isAnswered = true
+  }
+
+  #sendAddresses(to: ActiveChannel): void {
+    sendControl(to, { kind: 'confirmed', value: { addresses: this.#sharedAddresses } })
+  }
+
+  /** Aborts the channel if it falls silent before the pong, which may be queued behind other frames. */
+  #awaitPong(probed: ActiveChannel, probe: Probe): void {
+    const { aliveAtMs } = probed
+    this.#options.clock.setTimer(PROBE_TIMEOUT_MS, () => {
+      if (probe.isAnswered || probed !== this.#current) return
+      if (probed.aliveAtMs > aliveAtMs) this.#awaitPong(probed, probe)
+      else this.reconnect('it does not answer, and another process claims to be that node')
+    })
   }
 
   /**
@@ -245,4 +326,9 @@ export class PeerConnection implements DialledConnection {
       this.#sendNow(current, frame)
     }
   }
+}
+
+/** Control frames bypass the queue, so they are never dropped, and the peer need not answer them. */
+function sendControl({ channel, runId }: ActiveChannel, frame: ControlFrame): void {
+  if (runId) channel.send(encodeControlFrame(frame))
 }

@@ -31,6 +31,7 @@ export async function createPeerConnections(
 export class PeerConnections {
   readonly #options: PeerConnectionsOptions
   readonly #connections = new Map<number, PeerConnection>()
+  #sharedAddresses: readonly string[] = []
   #closed = false
 
   constructor(options: PeerConnectionsOptions) {
@@ -64,6 +65,18 @@ export class PeerConnections {
    */
   send(nodeId: number, frame: Uint8Array): boolean {
     return this.#connections.get(nodeId)?.send(frame) ?? false
+  }
+
+  /** Sends these addresses to all peers: now if they have changed, and on each new connection. */
+  shareAddresses(addresses: readonly string[]): void {
+    if (addresses.join() === this.#sharedAddresses.join()) return
+    this.#sharedAddresses = addresses
+    for (const connection of this.#connections.values()) connection.shareAddresses(addresses)
+  }
+
+  /** Returns an error if another process is connected as the node that `remote` claims to be. */
+  checkRun(remote: HandshakeSide): QuorumliteError | undefined {
+    return this.#connections.get(remote.nodeId)?.checkRun(remote)
   }
 
   isConnected(nodeId: number): boolean {
@@ -116,8 +129,7 @@ export class PeerConnections {
         if (this.#closed)
           return channel.abort(new QuorumliteError('CLOSED', 'the connections were closed'))
         const connection = this.#connection(remote.nodeId, remote.peerId)
-        connection.remote = remote
-        connection.addChannel(channel, 'accepted')
+        connection.addChannel(channel, 'accepted', remote)
       },
       () => {
         // The handshake has failed, and has already told the other end why.
@@ -144,7 +156,7 @@ export class PeerConnections {
       const message = `node ${nodeId} was removed from the cluster`
       return new QuorumliteError('REMOVED', message, { details })
     }
-    return this.#connections.get(nodeId)?.checkIdentity(remote)
+    return this.#connections.get(nodeId)?.checkIdentity(remote) ?? this.checkRun(remote)
   }
 
   #connection(nodeId: number, peerId: string): PeerConnection {
@@ -156,6 +168,7 @@ export class PeerConnections {
       // forgotten.
       if (this.#connections.get(nodeId) === connection) this.#drop(nodeId, connection)
     })
+    connection.shareAddresses(this.#sharedAddresses)
     this.#connections.set(nodeId, connection)
     return connection
   }

@@ -27,9 +27,8 @@ export interface DialledConnection {
   readonly peerId: string
   readonly isConnected: boolean
   readonly isClosed: boolean
-  remote: HandshakeSide | undefined
   checkIdentity(remote: HandshakeSide & { readonly peerId: string }): QuorumliteError | undefined
-  addChannel(channel: Channel, origin: 'dialled'): void
+  addChannel(channel: Channel, origin: 'dialled', remote: HandshakeSide): void
   clearQueue(): void
 }
 
@@ -132,9 +131,9 @@ export class PeerDialer {
     for (let tried = 0; tried < target.addresses.length && !controller.signal.aborted; tried++) {
       const index = (this.#addressIndex + tried) % target.addresses.length
       try {
-        const channel = await this.#connect(target.addresses[index]!, controller.signal)
+        const { channel, remote } = await this.#connect(target.addresses[index]!, controller.signal)
         if (this.#dialling === controller) this.#dialling = undefined
-        this.#connection.addChannel(channel, 'dialled')
+        this.#connection.addChannel(channel, 'dialled', remote)
         this.#addressIndex = index
         return
       } catch (error) {
@@ -146,7 +145,10 @@ export class PeerDialer {
     if (!this.#connection.isConnected) this.#dialFailed(errors)
   }
 
-  async #connect(address: string, signal: AbortSignal): Promise<Channel> {
+  async #connect(
+    address: string,
+    signal: AbortSignal,
+  ): Promise<{ channel: Channel; remote: HandshakeSide }> {
     const { transport, self, key, clock, random } = this.#options
     const channel = await transport.open(
       withPeer(address, this.#connection.peerId),
@@ -164,8 +166,7 @@ export class PeerDialer {
       credential: { role: 'member', key },
       admit: ({ remote }) => this.#connection.checkIdentity(remote),
     })
-    this.#connection.remote = result.remote
-    return channel
+    return { channel, remote: result.remote }
   }
 
   #redialDelayMs(isGone: boolean, errors: readonly unknown[]): number {

@@ -36,6 +36,8 @@ export interface PeerConnectionEvents {
    * repeatedly until the node is back.
    */
   onProcessGone?(nodeId: number): void
+  /** Delivers the addresses that a member has passed to its `shareAddresses`. */
+  onAddresses?(addresses: readonly string[]): void
   /** A node refused the handshake (REMOVED, AUTHENTICATION_FAILED, ...). */
   onRefused?(nodeId: number, error: QuorumliteError): void
 }

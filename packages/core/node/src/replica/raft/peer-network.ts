@@ -25,6 +25,7 @@ import {
   type KeySuccession,
 } from '@quorumlite/wire'
 import { MemberTable, type Applicant } from '../state-machine/member-table.ts'
+import type { ConfirmedAddresses } from './confirmed-addresses.ts'
 
 export interface PeerNetworkOptions {
   readonly transport: Transport
@@ -32,6 +33,7 @@ export interface PeerNetworkOptions {
   readonly random: Random
   /** This node, as other nodes and clients see it. */
   readonly self: HandshakeSide
+  readonly confirmed: ConfirmedAddresses
   /** The cluster secret. */
   readonly key: SecretRing
   /** Called with the stream of a peer that fails to prove the cluster secret. */
@@ -57,12 +59,18 @@ export class PeerNetwork {
   readonly #refusing = new Set<number>()
   readonly #wrongPeerListeners: ((peer: Peer) => void)[] = []
   readonly #otherTimelineListeners: ((peer: Peer) => void)[] = []
+  readonly #duplicateListeners: ((error: QuorumliteError) => void)[] = []
   /** Undefined before `connect`, because a starting node replays its log without peers. */
   #connections: PeerConnections | undefined
   #isClosed = false
 
   constructor(options: PeerNetworkOptions) {
     this.#options = options
+    options.confirmed.onAdded(() => this.#updatePeers())
+  }
+
+  get confirmed(): ConfirmedAddresses {
+    return this.#options.confirmed
   }
 
   get peerId(): string {
@@ -91,9 +99,13 @@ export class PeerNetwork {
         ...events,
         onConnected: (nodeId) => {
           this.#refusing.delete(nodeId)
+          this.#confirmFormerRelease()
           events.onConnected?.(nodeId)
         },
+        onAddresses: (addresses) => this.confirmed.add(addresses),
         onRefused: (nodeId, error) => {
+          if (error.code === 'DUPLICATE_NODE')
+            for (const listener of this.#duplicateListeners) listener(error)
           if (error.code === 'AUTHENTICATION_FAILED') this.#refusing.add(nodeId)
           const peer = this.#peer(nodeId)
           if (peer) for (const listener of this.#listenersFor(error)) listener(peer)
@@ -103,7 +115,7 @@ export class PeerNetwork {
     })
     if (this.#isClosed) return connections.close()
     this.#connections = connections
-    connections.setPeers(this.peers)
+    this.#updatePeers()
   }
 
   /** Called whenever the members have changed. */
@@ -113,11 +125,35 @@ export class PeerNetwork {
       const isRecorded = addresses.every((each) => members.get(nodeId)?.addresses.includes(each))
       if (isRecorded || members.isRemoved(nodeId)) this.#located.delete(nodeId)
     }
-    this.#connections?.setPeers(this.peers)
+    this.#confirmFormerRelease()
+    this.#updatePeers()
     for (const [channel, nodeId] of this.#streams) {
       const error = this.#checkKey(nodeId, channel)
       if (error) channel.abort(error)
     }
+  }
+
+  #updatePeers(): void {
+    if (!this.#connections) return
+    const { peers, confirmed } = this
+    const own = confirmed.filter(this.#members.get(this.#options.self.nodeId)?.addresses ?? [])
+    const used = [...own, ...peers.flatMap(({ addresses }) => addresses)].map(withoutPeer)
+    confirmed.trim(used)
+    this.#connections.shareAddresses(used.toSorted())
+    this.#connections.setPeers(peers)
+  }
+
+  /** A member of release 0.5 shares no addresses, so its connection confirms its recorded ones. */
+  #confirmFormerRelease(): void {
+    for (const { nodeId, addresses } of this.#members.all()) {
+      const remote = this.remoteOf(nodeId)
+      if (remote && !remote.runId) this.confirmed.add(addresses)
+    }
+  }
+
+  /** Calls `listener` when a member refuses this node, because another process answers under its id. */
+  onDuplicate(listener: (error: QuorumliteError) => void): void {
+    this.#duplicateListeners.push(listener)
   }
 
   /**
@@ -160,7 +196,7 @@ export class PeerNetwork {
     this.setMembers(this.#members)
   }
 
-  /** The other members, with all addresses at which they may be. */
+  /** The other members, with all confirmed addresses at which they may be. */
   get peers(): Peer[] {
     const peers = new Map(this.#located)
     for (const member of this.#members.all()) {
@@ -169,7 +205,9 @@ export class PeerNetwork {
       peers.set(member.nodeId, { ...member, addresses })
     }
     peers.delete(this.#options.self.nodeId)
-    return [...peers.values()].map((peer) => this.#rotated.update(peer))
+    return this.confirmed
+      .filterMembers([...peers.values()])
+      .map((peer) => this.#rotated.update(peer))
   }
 
   /** The node ids of `peers`. Listing only the ids is much cheaper than building `peers`. */
@@ -192,13 +230,15 @@ export class PeerNetwork {
 
   /**
    * Registers a stream of a member, so that it is aborted when the member's key is retired. Returns
-   * an error if the other end claims to be a member but does not have that member's key.
+   * an error if the other end claims to be a member but does not have that member's key, or is
+   * not the process that is connected as that member.
    */
-  #bindToKey(nodeId: number, channel: Channel): QuorumliteError | undefined {
+  #bindToKey(remote: HandshakeSide, channel: Channel): QuorumliteError | undefined {
+    const { nodeId } = remote
     if (nodeId === 0) return undefined
     this.#streams.set(channel, nodeId)
     void channel.closed.then(() => this.#streams.delete(channel))
-    return this.#checkKey(nodeId, channel)
+    return this.#checkKey(nodeId, channel) ?? this.#connections?.checkRun(remote)
   }
 
   /**
@@ -223,6 +263,7 @@ export class PeerNetwork {
       )
       channel.onFrame(() => undefined)
       void channel.close()
+      this.confirmed.add(addresses)
       return { addresses: [...new Set([address, ...addresses])], protocol: version }
     })
     return Promise.any(dials).catch((cause: unknown) => {
@@ -293,7 +334,7 @@ export class PeerNetwork {
       credential,
       admit: ({ remote }) =>
         isExpected(remote)
-          ? this.#bindToKey(remote.nodeId, channel)
+          ? this.#bindToKey(remote, channel)
           : new QuorumliteError('WRONG_PEER', `another node answers at ${address}`),
     })
     return { channel, version }
@@ -318,7 +359,7 @@ export class PeerNetwork {
         if (remote.nodeId > 0 && this.#members.isRemoved(remote.nodeId)) {
           return new QuorumliteError('REMOVED', `node ${remote.nodeId} was removed`)
         }
-        return this.#bindToKey(remote.nodeId, channel)
+        return this.#bindToKey(remote, channel)
       },
     })
   }

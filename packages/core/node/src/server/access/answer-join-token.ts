@@ -1,5 +1,6 @@
-import type { Channel, SecretRing } from '@quorumlite/transport'
+import type { Channel } from '@quorumlite/transport'
 import { encodeJoinGrant, errorToFailure, QuorumliteError, type JoinGrant } from '@quorumlite/wire'
+import type { PeerNetwork } from '../../replica/raft/peer-network.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { AuditLog } from './audit-log.ts'
 import type { Login } from './login-identity.ts'
@@ -15,7 +16,7 @@ export async function answerJoinToken(
   channel: Channel,
   { peer, address, tokenId, principal }: Login,
   { writes, state }: Replica,
-  secrets: SecretRing,
+  { secrets, confirmed }: PeerNetwork,
   audit: AuditLog,
 ): Promise<void> {
   const claim = async (): Promise<JoinGrant> => {
@@ -44,7 +45,9 @@ export async function answerJoinToken(
     return { secrets: secrets.keys }
   }
   channel.onFrame(() => undefined)
-  const grant = await claim().catch((cause: unknown) => ({ failure: errorToFailure(cause) }))
+  const grant = await claim().catch((cause: unknown) => ({
+    failure: confirmed.filterRedirect(errorToFailure(cause)),
+  }))
   channel.send(encodeJoinGrant(grant))
   await channel.close()
 }
