@@ -75,6 +75,47 @@ test.each([
   },
 )
 
+test('no write of a copy of the whole fleet reaches the original', async () => {
+  await start()
+  await using staging = await ServedFleet.prepare()
+  const secret = { file: world.secretFile }
+  const names = ['c1', 'c2']
+  for (const name of names) await world.create(name, name)
+  for (const name of names) {
+    await stop(name)
+    await cp(pathOf(name), join(staging.directory, name), { recursive: true })
+    await world.open(name)
+  }
+  const logger = { debug() {}, info() {}, warn() {}, error() {} }
+  for (const name of names) {
+    const copy = await staging.open(name, { secret, logger })
+    await using remote = await connectFleet({ addresses: [staging.addressOf(name)], secret })
+    await expect(remote.replace(name)).rejects.toThrow('one of its nodes answers')
+    const inserts = [copy, remote].flatMap((client) =>
+      names.map((it) => client.database(it).execute('insert into t values (1)', [], BRIEF)),
+    )
+    await Promise.allSettled(inserts)
+  }
+  for (const name of names)
+    expect(await world.fleet.database(name).query('select * from t')).toEqual([])
+  expect(await problems()).toBe('')
+})
+
+test('a fleet that has moved as a whole serves after each cluster is replaced', async () => {
+  await start()
+  await world.create('a', 'c2')
+  await using moved = await ServedFleet.prepare()
+  const secret = { file: world.secretFile }
+  for (const name of ['c1', 'c2']) await stop(name)
+  for (const name of ['c1', 'c2']) await moved.open(name, { dataDir: pathOf(name), secret })
+  for (const name of ['c1', 'c2'])
+    await moved.fleet.replace(name, { addresses: [moved.addressOf(name)] })
+  for (const ql of moved.nodes.values()) {
+    await ql.database('a').execute('insert into t values (1)')
+    await ql.db.query('select 1')
+  }
+})
+
 test('a cluster that has moved to other addresses with its disks is replaced by itself', async () => {
   await start()
   await world.create('a', 'c2')

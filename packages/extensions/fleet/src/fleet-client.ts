@@ -323,7 +323,8 @@ export class FleetClient extends RemoteClient implements Fleet {
     checkOption('cluster', cluster, rule.required(rule.text))
     checkOption('addresses', addresses, rule.array(ADDRESS_RULE))
     using deadline = this.createDeadline({ timeoutMs: REPLACE_MS, ...options }, false)
-    await replaceCluster(clusters, cluster, addresses?.length ? addresses : undefined, deadline)
+    const given = addresses?.length ? addresses : undefined
+    await clusters.withRecordedAddresses((all) => replaceCluster(all, cluster, given, deadline))
     return await describeFleet(clusters, deadline)
   }
 

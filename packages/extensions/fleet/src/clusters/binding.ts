@@ -3,7 +3,7 @@
 // what a cluster says of itself with that binding.
 
 import { toMultiaddr, withoutPeer } from '@quorumlite/transport'
-import type { FleetCluster, FleetConfig, FleetState } from '@quorumlite/wire'
+import type { FleetCluster, FleetConfig, FleetState, Member } from '@quorumlite/wire'
 
 /** A cluster that answers under a name. */
 export interface Claim {
@@ -48,6 +48,16 @@ export function entryOf(config: FleetConfig | undefined, name: string): FleetClu
 export function withEntry({ clusters }: FleetConfig, entry: FleetCluster): FleetCluster[] {
   const at = clusters.findIndex(({ name }) => name === entry.name)
   return at < 0 ? [...clusters, entry] : clusters.with(at, entry)
+}
+
+/**
+ * Whether a member is at one of these addresses. A node names no address of a member that it has not
+ * confirmed, so the outdated records in a copy of a cluster do not count.
+ */
+export function isAt({ addresses, entry }: Member, listed: readonly string[]): boolean {
+  // Behind a name for several machines, only the entry has that name: `NODE at ADDRESS`.
+  const isEntry = (address: string): boolean => entry.endsWith(withoutPeer(toMultiaddr(address)))
+  return addresses.length > 0 && (overlaps(addresses, listed) || listed.some(isEntry))
 }
 
 /** Whether two lists have an address in common, in any notation and with any peer id. */

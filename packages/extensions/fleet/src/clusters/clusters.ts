@@ -2,7 +2,7 @@ import type { Client } from '@quorumlite/client'
 import { Deadline, fleetStateOf } from '@quorumlite/client/internal'
 import { AbortScope, type Clock, type Random } from '@quorumlite/runtime'
 import { type FleetCluster, type FleetConfig, QuorumliteError } from '@quorumlite/wire'
-import { entryOf, isOtherFleet, overlaps } from './binding.ts'
+import { entryOf, isAt, isOtherFleet, overlaps } from './binding.ts'
 import {
   ClusterLink,
   type FleetKnowledge,
@@ -51,6 +51,11 @@ export class Clusters implements FleetKnowledge {
   readonly #closing = new AbortScope()
   /** The link to the cluster of the node in this process, if there is one. */
   #own: ClusterLink | undefined
+  /**
+   * Whether the addresses in `config` may be dialled. A copy of a fleet has the addresses of its
+   * original there. So they count only once the options have led to one of them.
+   */
+  #usesRecordedAddresses = false
 
   constructor(options: ClustersOptions) {
     this.#options = options
@@ -96,6 +101,7 @@ export class Clusters implements FleetKnowledge {
     const known = fleetStateOf(client)
     if (known) this.learn(known.config, link)
     this.#links.set(name, link)
+    this.#checkRecordedAddresses()
     link.review()
     return link
   }
@@ -110,6 +116,7 @@ export class Clusters implements FleetKnowledge {
           (config.revision === before?.revision && config.foundedAtMs && !before.foundedAtMs)
     if (config.clusters.length === 0 || !isNews) return
     this.config = config
+    this.#checkRecordedAddresses()
     for (const link of this.#links.values()) {
       const [was, is] = [entryOf(before, link.name), this.describe(link.name)]
       link.review()
@@ -296,6 +303,24 @@ export class Clusters implements FleetKnowledge {
     return client && (await use(new ClusterLink(name, client, this)))
   }
 
+  /**
+   * Runs an operator's step that needs the recorded addresses, even if the options lead to none. It
+   * then gets links of its own, so that no other call follows them.
+   */
+  async withRecordedAddresses(step: (clusters: Clusters) => Promise<void>): Promise<void> {
+    if (this.#usesRecordedAddresses) return step(this)
+    const clusters = new Clusters({ ...this.#options, onClosed: undefined })
+    clusters.#usesRecordedAddresses = true
+    clusters.config = this.config
+    for (const { name, client } of this.#links.values()) clusters.adopt(name, client, false)
+    try {
+      await step(clusters)
+      if (clusters.config) this.learn(clusters.config, this.#own)
+    } finally {
+      await clusters.close()
+    }
+  }
+
   async close(): Promise<void> {
     this.lifetime.end(new QuorumliteError('CLOSED', 'the client was closed'))
     this.#closing.abort()
@@ -315,6 +340,26 @@ export class Clusters implements FleetKnowledge {
     this.#opened.delete(client)
   }
 
+  #checkRecordedAddresses(): void {
+    const recorded = (name: string): readonly string[] => this.describe(name)?.addresses ?? []
+    this.#usesRecordedAddresses ||=
+      this.#options.seeds.some(({ name, addresses }) => overlaps(recorded(name), addresses)) ||
+      [...this.#links.values()].some(({ name, client }) =>
+        client.members.some((member) => isAt(member, recorded(name))),
+      )
+  }
+
+  /** @throws QuorumliteError UNAVAILABLE if only the configuration has addresses, and they do not count */
+  #addressesToDial({ name, addresses }: Seed): readonly string[] {
+    this.#checkRecordedAddresses()
+    if (this.#usesRecordedAddresses) return addresses
+    const listed = this.#options.seeds.find((seed) => seed.name === name)
+    if (listed) return listed.addresses
+    const message = `cluster ${name} is not asked, because the fleet does not know the addresses of the nodes that this client uses`
+    const hint = `These nodes may be a copy. If they have moved, accept them with 'quorumlite fleet replace'.`
+    throw new QuorumliteError('UNAVAILABLE', message, { hint })
+  }
+
   #seedOf(name: string): Seed | undefined {
     return this.describe(name) ?? this.#options.seeds.find((seed) => seed.name === name)
   }
@@ -328,7 +373,7 @@ export class Clusters implements FleetKnowledge {
       throw new QuorumliteError('INVALID_ARGUMENT', message, { hint })
     }
     const connecting = this.#options
-      .connect(seed.addresses, this.#closing.signal)
+      .connect(this.#addressesToDial(seed), this.#closing.signal)
       .then(async (client) => {
         const misnamed = misnamedCluster(name, fleetStateOf(client))
         if (misnamed) {
