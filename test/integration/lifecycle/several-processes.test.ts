@@ -125,7 +125,7 @@ test(
     const after = await opened({ ...options, onEvent: ({ kind }) => events.push(kind) })
     expect(after.node.nodeId).toBeGreaterThan(before.node.nodeId)
     expect(events).toContain('rejoining')
-    expect(readdirSync(options.dataDir)).toContain('set-aside-1')
+    await expect.poll(() => readdirSync(options.dataDir)).not.toContain('set-aside-1')
   },
 )
 

@@ -22,7 +22,6 @@ import type { DirectoryVerification, VerifyOptions } from './lifecycle/verify-di
 import { HealthMonitor } from './monitoring/health-monitor.ts'
 import { NodeLog } from './monitoring/node-log.ts'
 import { withoutUsage } from './monitoring/principal-usage.ts'
-import { setDataAside } from './stopped-node.ts'
 
 const BLOCKED = {
   ready: false,
@@ -187,8 +186,10 @@ async function startNode(
         const hint = 'Start it with the option peers. It then sets its data aside, and joins again.'
         throw new QuorumliteError('REMOVED', (error as Error).message, { hint })
       }
-      // The set-aside directory also records, durably, that this node may never found a cluster.
-      const message = `this node was removed while it was away, and joins again. Its former data is in ${await setDataAside(resolved.dataDir)}, and can be deleted`
+      const { setExpiredDataAside } = await import('./recovery/recover.ts')
+      // The set-aside directory also records, durably, that this node may not found a cluster.
+      const path = await setExpiredDataAside(resolved.dataDir)
+      const message = `this node was removed while it was away, and joins again. Its former data is in ${path}, until it has caught up on the same timeline`
       onEvent({ kind: 'rejoining', message })
       return start()
     }

@@ -1301,6 +1301,8 @@ export interface NodeStatus {
   readonly caller?: PrincipalState | undefined
   /** Absent unless the cluster is a part of a fleet. */
   readonly fleet?: FleetState | undefined
+  /** The paths of the directories `set-aside-N`, which have former data of the node. */
+  readonly setAside?: readonly string[] | undefined
 }
 
 export declare const NodeStatus: MessageCodec<NodeStatus>

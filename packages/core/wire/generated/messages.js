@@ -8459,6 +8459,9 @@ export const NodeStatus = {
     if (m.departedMembers != null && m.departedMembers.length) {
       w.uint32(922).uint64s(m.departedMembers)
     }
+    if (m.setAside != null && m.setAside.length) {
+      for (var i = 0; i < m.setAside.length; ++i) w.uint32(1002).string(m.setAside[i])
+    }
     if (m.functions != null && m.functions.length) {
       for (var i = 0; i < m.functions.length; ++i) w.uint32(1362).string(m.functions[i])
     }
@@ -8748,6 +8751,12 @@ export const NodeStatus = {
           if (u !== 2) break
           m.fleet = FleetState.decode(r, r.size(), undefined, q + 1, m.fleet)
 
+          continue
+        }
+        case 125: {
+          if (u !== 2) break
+          if (!(m.setAside && m.setAside.length)) m.setAside = []
+          m.setAside.push(r.stringVerify())
           continue
         }
       }

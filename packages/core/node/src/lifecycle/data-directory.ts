@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs'
 import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
-import { openStorage, type NodeStorage } from '@quorumlite/storage'
+import { syncDirectory } from '@quorumlite/runtime'
+import { openStorage, type NodeIdentity, type NodeStorage } from '@quorumlite/storage'
 import {
   createSecretFile,
   openSecretRing,
@@ -18,6 +19,7 @@ import {
 } from '../api/options.ts'
 import type { NodeKeyFiles } from '../keys/key-rotation.ts'
 import type { TokenUseFile } from '../server/access/token-uses.ts'
+import type { SetAsideFiles } from './set-aside-copies.ts'
 
 // Files in the data directory of a node.
 export const STORAGE_DIRECTORY = 'storage'
@@ -28,8 +30,15 @@ export const SEED_DIRECTORY = 'restoring'
  * deletes this directory and restores again.
  */
 export const OWN_SEED_DIRECTORY = 'restoring-at-start'
-/** `recover --rejoin` moves the data of a node into a directory with this prefix and a number. */
+/** A recovery or an expiry moves the data of a node into a directory with this prefix and a number. */
 export const SET_ASIDE_PREFIX = 'set-aside-'
+/**
+ * Such a directory has this name while it is being made or removed, and has no data then. So a crash
+ * leaves no copy of an expiry without its `EXPIRY_FILE`.
+ */
+export const SET_ASIDE_SCRATCH_DIRECTORY = 'setting-aside'
+/** Marks a directory that was set aside because its member had expired. */
+export const EXPIRY_FILE = 'expired'
 const NEXT_KEY_FILE = 'node.key.next'
 const TOKEN_USES_FILE = 'token-uses.json'
 
@@ -47,9 +56,9 @@ export async function openNodeStorage(
   }
   const location = joinPath(dataDir, STORAGE_DIRECTORY)
   const storage = await openStorage({ location, beforeBlocksOpen })
-  // Deletes what an interrupted restore has left. No restore is running, because it would hold the
-  // lock of the storage.
-  for (const name of [OWN_SEED_DIRECTORY, SEED_SCRATCH_DIRECTORY])
+  // Deletes what an interrupted restore or deletion has left. Neither is running, because it would
+  // hold the lock of the storage.
+  for (const name of [OWN_SEED_DIRECTORY, SEED_SCRATCH_DIRECTORY, SET_ASIDE_SCRATCH_DIRECTORY])
     await rm(joinPath(dataDir, name), { recursive: true, force: true })
   return storage
 }
@@ -68,7 +77,29 @@ export async function assertNoDataSetAside({ dataDir }: ResolvedNodeOptions): Pr
   })
 }
 
-export async function listSetAside({ dataDir }: ResolvedNodeOptions): Promise<string[]> {
+/** Returns the content of `EXPIRY_FILE`. The first timeline has the id of the cluster. */
+export function describeExpiry({ clusterId, timeline = clusterId }: NodeIdentity): string {
+  return `${clusterId} ${timeline}\n`
+}
+
+export function setAsideFiles({ dataDir }: ResolvedNodeOptions): SetAsideFiles {
+  const scratch = joinPath(dataDir, SET_ASIDE_SCRATCH_DIRECTORY)
+  return {
+    list: () => listSetAside(dataDir),
+    deleteExpired: async (identity) => {
+      for (const path of await listSetAside(dataDir)) {
+        const expiry = await readFile(joinPath(path, EXPIRY_FILE), 'utf8').catch(() => undefined)
+        if (expiry !== describeExpiry(identity)) continue
+        await rm(joinPath(path, STORAGE_DIRECTORY), { recursive: true, force: true })
+        await rename(path, scratch)
+        await rm(scratch, { recursive: true })
+        await syncDirectory(dataDir)
+      }
+    },
+  }
+}
+
+async function listSetAside(dataDir: string): Promise<string[]> {
   const names = (await readdir(dataDir)).filter((name) => name.startsWith(SET_ASIDE_PREFIX))
   return names.map((name) => joinPath(dataDir, name))
 }

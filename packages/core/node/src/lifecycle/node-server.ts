@@ -38,6 +38,7 @@ import {
 } from './node-identity.ts'
 import { prepareKeys } from './prepare-keys.ts'
 import { systemPlatform, type Platform, type PlatformResources } from './platform.ts'
+import { SetAsideCopies } from './set-aside-copies.ts'
 
 const RUN_ID_BYTES = 8
 
@@ -184,6 +185,8 @@ export class NodeServer {
     const { nodeId, keySuccessions: successions = [] } = identity
     await announceKeys(caller, network, { nodeId, successions })
     const logins = new LoginRegistry(clock, resources.tokenUses)
+    const setAside = new SetAsideCopies(platform.setAsideFiles?.(options), identity, storage.disk)
+    void setAside.watch(clock)
     let replica: Replica | undefined
     let timelines: TimelineGuard | undefined
     let announcer: StreamListener | undefined
@@ -207,6 +210,7 @@ export class NodeServer {
         isTakeover: options.isTakeover,
         nodeStatus: () => ({
           conflicts: timelines?.conflicts ?? [],
+          setAside: setAside.paths,
           functions: options.functions?.signatures.map(({ name }) => name) ?? [],
           functionsDigest: options.functions?.digest ?? '',
         }),
@@ -216,7 +220,7 @@ export class NodeServer {
         sharedLease: platform.sharedLease ?? new SharedLease(),
         readFreeBytes:
           readFreeBytes && (() => storage.disk.run('read', () => readFreeBytes(options))),
-        listSetAside: async () => (await platform.listSetAside?.(options)) ?? [],
+        listSetAside: () => setAside.listKept(),
         readProcessMemory: platform.readProcessMemory,
         scrubPosition: {
           read: () => storage.identity?.scrubbed,
@@ -224,7 +228,10 @@ export class NodeServer {
         },
         storageFailure: () => storage.failed,
         onEvent,
-        onHealth,
+        onHealth: (health) => {
+          if (health.ready) void setAside.deleteExpired()
+          onHealth(health)
+        },
         onApplied: (state) => {
           logins.refresh(state.access)
           events.onApplied?.(state)

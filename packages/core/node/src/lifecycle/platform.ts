@@ -30,13 +30,14 @@ import { threadPoolCompression, type Compression } from '../replica/snapshot/com
 import type { TokenUseFile, TokenUses } from '../server/access/token-uses.ts'
 import {
   assertNoDataSetAside,
-  listSetAside,
+  setAsideFiles,
   loadClusterSecret,
   openNodeStorage,
   nodeKeyFiles,
   tokenUseFile,
   type RedeemJoinToken,
 } from './data-directory.ts'
+import type { SetAsideFiles } from './set-aside-copies.ts'
 
 /** Clock, disk and network of a node. Simulations provide their own. */
 export interface Platform {
@@ -49,8 +50,8 @@ export interface Platform {
   readonly openStorage: (options: ResolvedNodeOptions) => Promise<NodeStorage>
   /** Rejects if this node may only join a cluster. Called when all listed nodes are empty. */
   readonly assertMayFound?: (options: ResolvedNodeOptions) => Promise<void>
-  /** The paths of the directories in which `recover --rejoin` has kept former data of this node. */
-  readonly listSetAside?: (options: ResolvedNodeOptions) => Promise<string[]>
+  /** The directories with former data of this node. Absent if there can be none. */
+  readonly setAsideFiles?: (options: ResolvedNodeOptions) => SetAsideFiles
   /**
    * Opens an SQLite engine on the memory of the SQL worker, for short queries. Absent if this thread
    * shares no memory with the SQL worker.
@@ -113,7 +114,7 @@ export const systemPlatform: Platform = {
   compression: threadPoolCompression,
   openStorage: openNodeStorage,
   assertMayFound: assertNoDataSetAside,
-  listSetAside,
+  setAsideFiles,
   openTransport: async ({ dataDir, listen, advertise }) =>
     openLibp2pTransport({
       identity: await loadOrCreateIdentity(joinPath(dataDir, KEY_FILE)),

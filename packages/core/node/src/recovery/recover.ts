@@ -1,11 +1,17 @@
-import { copyFile, mkdir, readdir, rename } from 'node:fs/promises'
+import { copyFile, mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { systemRandom, syncDirectory } from '@quorumlite/runtime'
 import { createEngine } from '@quorumlite/sqlite'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import { QuorumliteError, timelineNumber, timelineOf } from '@quorumlite/wire'
 import { KEY_FILE } from '../api/options.ts'
-import { SET_ASIDE_PREFIX, STORAGE_DIRECTORY } from '../lifecycle/data-directory.ts'
+import {
+  describeExpiry,
+  EXPIRY_FILE,
+  SET_ASIDE_PREFIX,
+  SET_ASIDE_SCRATCH_DIRECTORY,
+  STORAGE_DIRECTORY,
+} from '../lifecycle/data-directory.ts'
 import { beginTimeline, type TimelineOptions } from './begin-timeline.ts'
 import { describeSurvivor, planRecovery, type RecoveryPlan } from './recovery-plan.ts'
 
@@ -72,6 +78,14 @@ export async function setDataAside(dataDir: string): Promise<string | undefined>
   return moveAside(dataDir)
 }
 
+/** As `setDataAside`, for a member that has expired. The node deletes this copy by itself. */
+export async function setExpiredDataAside(dataDir: string): Promise<string> {
+  const storage = await openStorage({ location: join(dataDir, STORAGE_DIRECTORY) })
+  const { identity } = storage
+  await storage.close()
+  return moveAside(dataDir, identity && describeExpiry(identity))
+}
+
 /**
  * Opens the storage in `dataDir`. Returns undefined if its data was set aside before. Throws for
  * any other directory without a storage, because that is probably a wrong path.
@@ -90,12 +104,16 @@ async function openExisting(dataDir: string): Promise<NodeStorage | undefined> {
  * Moves the storage into a new subdirectory, and returns its path. The node's key is copied there
  * too, which makes it a complete data directory from which lost writes can be read.
  */
-async function moveAside(dataDir: string): Promise<string> {
+async function moveAside(dataDir: string, expiry?: string): Promise<string> {
   const names = await readdir(dataDir)
   let number = 1
   while (names.includes(SET_ASIDE_PREFIX + number)) number++
   const target = join(dataDir, SET_ASIDE_PREFIX + number)
-  await mkdir(target, { mode: 0o700 })
+  const scratch = join(dataDir, SET_ASIDE_SCRATCH_DIRECTORY)
+  await rm(scratch, { recursive: true, force: true })
+  await mkdir(scratch, { mode: 0o700 })
+  if (expiry) await writeFile(join(scratch, EXPIRY_FILE), expiry, { mode: 0o600, flush: true })
+  await rename(scratch, target)
   await syncDirectory(dataDir)
   if (names.includes(KEY_FILE)) await copyFile(join(dataDir, KEY_FILE), join(target, KEY_FILE))
   await rename(join(dataDir, STORAGE_DIRECTORY), join(target, STORAGE_DIRECTORY))

@@ -145,7 +145,7 @@ export class NodePurge {
     await purge.finish()
     const setAside = await this.#options.listSetAside()
     if (setAside.length === 0) return
-    const message = `'recover --rejoin' has kept its former data in ${setAside.join(' and ')}: delete that by hand`
+    const message = `it has kept its former data in ${setAside.join(' and ')}: delete that by hand`
     throw new QuorumliteError('PARTIALLY_APPLIED', message)
   }
 }

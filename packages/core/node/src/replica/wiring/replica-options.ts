@@ -31,7 +31,10 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   /** Whether a guest starts this node, because the process that ran it has ended. */
   readonly isTakeover: boolean
   /** Returns the parts of the node's status that the replica does not know. */
-  readonly nodeStatus: () => Pick<NodeStatus, 'conflicts' | 'functions' | 'functionsDigest'>
+  readonly nodeStatus: () => Pick<
+    NodeStatus,
+    'conflicts' | 'setAside' | 'functions' | 'functionsDigest'
+  >
   /**
    * Opens a reader for short queries. Undefined if this thread shares no memory with the SQL worker.
    */

@@ -65,6 +65,7 @@ function redactStatus(status: NodeStatus, principal: Principal): NodeStatus {
     databases,
     fleet: fleet && redactFleet(fleet, principal),
     limits: [],
+    setAside: undefined,
     archive: undefined,
     archiveCheck: undefined,
     failure: failure && OUT_OF_SERVICE,

@@ -23,6 +23,7 @@ export function summarizeStatus(cluster: ClusterStatus): string {
     ...describeSize(cluster),
     ...describeArchive(cluster),
     ...describeFleet(cluster),
+    ...summarizeSetAside(cluster),
     '--verbose shows more',
   ].map((line) => fit(line, SCREEN_COLUMNS))
   const rows = SCREEN_ROWS - FRAME_ROWS - footer.length
@@ -92,6 +93,20 @@ export function describeFleet({ nodes }: ClusterStatus): string[] {
   const fleet = nodes.find(({ status }) => status?.fleet)?.status?.fleet
   if (!fleet) return []
   return [`this is cluster ${printable(fleet.cluster)} of a fleet: see 'quorumlite fleet status'`]
+}
+
+export function describeSetAside({ nodes }: ClusterStatus): string[] {
+  return nodes.flatMap(({ member, status }) =>
+    (status?.setAside ?? []).map(
+      (path) => `node ${member.nodeId} keeps former data in ${printable(path)}`,
+    ),
+  )
+}
+
+function summarizeSetAside({ nodes }: ClusterStatus): string[] {
+  const ids = nodes.flatMap(({ member, status }) => (status?.setAside?.length ? member.nodeId : []))
+  if (ids.length === 0) return []
+  return [`former data is kept in set-aside-N on node ${ids.join(', ')}`]
 }
 
 /** Problems are shown whole or not at all, because their end says what to do. */

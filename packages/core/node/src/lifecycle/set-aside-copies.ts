@@ -1,0 +1,67 @@
+import { sleep, type Clock } from '@quorumlite/runtime'
+import type { DiskQueue, NodeIdentity } from '@quorumlite/storage'
+
+/** The directories `set-aside-N` of a data directory. */
+export interface SetAsideFiles {
+  /** Returns their paths. */
+  list(): Promise<string[]>
+  /** Deletes those that the expiry of a member of this cluster and timeline has left. */
+  deleteExpired(identity: NodeIdentity): Promise<void>
+}
+
+/** While there are copies, they are listed this often, because an operator may delete them. */
+const LIST_MS = 1_000
+
+/**
+ * The former data of this node. A copy from an expiry has no committed write that its timeline lacks,
+ * so it is deleted when the node has caught up there. All others may have writes that a recovery has
+ * lost, and only an operator deletes them.
+ */
+export class SetAsideCopies {
+  readonly #files: SetAsideFiles | undefined
+  readonly #identity: NodeIdentity
+  readonly #disk: DiskQueue
+  #paths: readonly string[] = []
+  #deletion: Promise<void> | undefined
+
+  constructor(files: SetAsideFiles | undefined, identity: NodeIdentity, disk: DiskQueue) {
+    this.#files = files
+    this.#identity = identity
+    this.#disk = disk
+  }
+
+  /** The paths of the copies, as they were last listed. */
+  get paths(): readonly string[] {
+    return this.#paths
+  }
+
+  /** Keeps `paths` current. No copy is added while the node runs, so this ends when there is none. */
+  async watch(clock: Clock): Promise<void> {
+    while ((await this.#list().catch(() => this.#paths)).length > 0) await sleep(clock, LIST_MS)
+  }
+
+  /** Called when the node has caught up. Only the first call deletes. Never rejects. */
+  deleteExpired(): Promise<void> {
+    // A copy that cannot be deleted stays in the status, and the next start tries again.
+    this.#deletion ??= this.#delete().catch(() => undefined)
+    return this.#deletion
+  }
+
+  /** Returns the copies that remain for good. The node must have caught up. */
+  async listKept(): Promise<readonly string[]> {
+    await this.deleteExpired()
+    return this.#list()
+  }
+
+  async #delete(): Promise<void> {
+    const files = this.#files
+    if (files) await this.#disk.run('untimed', () => files.deleteExpired(this.#identity))
+    await this.#list()
+  }
+
+  async #list(): Promise<readonly string[]> {
+    const files = this.#files
+    if (files) this.#paths = await this.#disk.run('untimed', () => files.list())
+    return this.#paths
+  }
+}
