@@ -30,7 +30,7 @@ beforeEach(async () => {
     peers: [first],
     size: 3,
     secret: generateSecret(),
-    limits: { memberExpiryMs: 1 },
+    limits: { memberExpiryMs: 3_000 },
     timing: { heartbeatMs: 50, electionTimeoutMs: 300 },
   }
   const founding = { dataDir: join(directory, '0'), secret: shared.secret, listen: [first] }

@@ -20,6 +20,7 @@ const COUNTERS = [
   'scale in',
   'scale out',
   'surge',
+  'copies of the disks run',
 ]
 
 export const deploymentLayer: Layer = {

@@ -19,8 +19,10 @@ import { createSharedMemory } from '../full/cluster/shared-memory.ts'
 import { createTracedClock } from '../full/cluster/traced-clock.ts'
 import { SeededRandom } from '../random.ts'
 import type { Trace } from '../trace.ts'
+import { runBesideCopies } from './copies.ts'
 
 const STEPS = 4
+const COPY_CHANCE = 0.3
 const INSTANCES_MAX = 7
 const SETTLE_MS = 120_000
 const LISTED = ['db-0', 'db-1', 'db-2']
@@ -88,6 +90,7 @@ export class DeploymentRun {
         await this.#settle()
         assert(instances.state!.members.all().length <= MEMBERS_MAX)
       }
+      if (!this.#replacements && this.#random.chance(COPY_CHANCE)) await this.#copyDisks(client)
       await this.#restartOne()
       await this.#settle()
       this.#writing.abort()
@@ -120,6 +123,19 @@ export class DeploymentRun {
       () => (isShared ? this.#replace(3) : this.#restartListedAlone()),
       () => this.#killOne(),
     ])()
+  }
+
+  #copyDisks(client: Client): Promise<void> {
+    this.#note('copies of the disks run')
+    const original = {
+      instances: this.#instances,
+      naming: this.#naming,
+      client,
+      random: this.#random,
+      until: this.#until.bind(this),
+      finish: this.#finish.bind(this),
+    }
+    return runBesideCopies(original, () => this.#step().then(() => this.#settle()))
   }
 
   /** Starts new instances, and stops as many of the oldest ones when they are ready. */

@@ -2,6 +2,16 @@ import { mutantsOf, mutantsOfTests, type Mutant } from './mutant.ts'
 
 export const DEPLOYMENT_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('deployment', {
+    'a copy with the same name in peers dials the addresses of its original': [
+      'node/src/formation/node-place.ts',
+      ' && place.own.every((address) => own.includes(address))',
+      '',
+    ],
+    'a copy names the addresses of its original to clients': [
+      'node/src/server/responder.ts',
+      'confirmed.filterResponse(permitted)',
+      'confirmed && permitted',
+    ],
     'a node stops before the others know that it has no vote': [
       'node/src/replica/membership/membership-reconciler.ts',
       'await proposer.waitUntilSpread()',
