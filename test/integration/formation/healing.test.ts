@@ -46,7 +46,7 @@ test.each(KINDS)(
       cluster.wipe(server, { keepsKey: server === b })
       await cluster.start(server)
       await cluster.inline.until(
-        () => counts.add(cluster.voters.length) && cluster.isComplete(),
+        () => counts.add(cluster.voters.length) && cluster.isComplete() && memberIds().length === 3,
         'replacement',
         6_000,
       )

@@ -184,3 +184,24 @@ function attempt<T>(run: () => T): T | undefined {
     return undefined
   }
 }
+
+test(
+  'a node that a guest has taken over is the last choice for a vote',
+  { tags: ['nightly'] },
+  async () => {
+    const addresses = await freeAddresses(5)
+    const directory = directoryOfTest()
+    const shared = { peers: addresses.slice(0, 3), secret: generateSecret() }
+    const start = (i: number) =>
+      opened({ ...shared, dataDir: join(directory, String(i)), listen: addresses.slice(i, i + 1) })
+    const [voter] = await Promise.all([start(0), start(1), start(2)])
+    const staying = await start(3)
+    // As the newest member, this one would otherwise be the first choice.
+    const owner = await start(4)
+    const guest = await start(4)
+    await owner.close()
+    await expect.poll(() => guest.db.local.query('select 1')).toHaveLength(1)
+    await voter.close()
+    await expect.poll(() => staying.health().role).toBe('voter')
+  },
+)

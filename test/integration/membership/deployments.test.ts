@@ -109,6 +109,7 @@ test.for(['shared name', 'listed'] as const)(
 
 test.for(['shared name', 'listed'] as const)(
   'no vote returns to a node that a guest has restarted (%s)',
+  { tags: ['nightly'] },
   async (naming) => {
     const { instances, inline, client, first, added, close, wait } = await deploy(naming, 3)
     for (const instance of first) {
@@ -149,6 +150,7 @@ test(
 
 test.for(['at once', 'one after the other', 'by kills'])(
   'listed nodes that stop %s before two added ones start without those',
+  { tags: ['nightly'] },
   async (how) => {
     const { instances, inline, client, first, added, close, wait } = await deploy('listed', 2)
     if (how === 'at once') await close(...first)

@@ -2,7 +2,7 @@
 // `MembershipReconciler` executes their decisions.
 //
 // Votes belong on the members that are most likely to stay: see `transienceOf`. Members that `peers`
-// does not list hold votes only in their place, and get the majority only if they can take all votes.
+// does not list hold votes in their place, as far as `mayTakeVote` allows, or to add a failure domain.
 
 import type { FixedRole, Member, Role, RoleSettings } from '@quorumlite/wire'
 
@@ -184,6 +184,8 @@ function isCandidate(member: Presence): boolean {
 function mayTakeVote(next: Presence, voter: Presence, members: readonly Presence[]): boolean {
   if (next.isListed || !voter.isListed || voter.fixedRole) return true
   const voters = members.filter(({ role }) => role === 'voter')
+  // A policy with more voters than there are listed members relies on the others anyway.
+  if (members.filter(({ isListed }) => isListed).length < voters.length) return true
   const majority = Math.floor(voters.length / 2) + 1
   const endsListedMajority = voters.filter(({ isListed }) => isListed).length === majority
   const unlisted = members.filter((member) => !member.isListed && canHoldVote(member))
@@ -332,7 +334,8 @@ function addStandby(members: Members, { standbys, replaceAfterMs }: MembershipPo
 
 /**
  * Swaps a voter in a crowded failure domain for a member in a less crowded one. Each swap lowers
- * the sum of the squares of the voters per domain, so the swaps come to an end.
+ * the sum of the squares of the voters per domain, so the swaps come to an end. They may end the
+ * majority of the listed members, because the cluster has to survive the loss of their domain too.
  */
 function spreadVoters(members: Members): Plan {
   const voters = withRole(members, 'voter')
@@ -343,7 +346,7 @@ function spreadVoters(members: Members): Plan {
     voters,
   )
   if (!voter) return undefined
-  const next = successorsOf(voter, members).find(
+  const next = candidatesFor(members, voters).find(
     (candidate) =>
       !candidate.mayBeLeaving && sharing(candidate, voters) + 1 < sharing(voter, voters),
   )
