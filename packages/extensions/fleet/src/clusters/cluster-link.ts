@@ -110,10 +110,8 @@ export class ClusterLink {
     const timeline = (this.timeline = toHex(position.timelineId))
     if (fleet) this.#fleet.learn(fleet.config, this)
     this.review()
-    // A node of an earlier release ignores the selection, and reports no placements.
-    const copies = list.databases
-      .filter(({ name }) => typeof selection === 'string' || name === selection.name)
-      .map((it) => (it.placement ? (it as Copy) : { ...it, placement: WITHOUT_FLEET }))
+    // With `copies` in the request, each database has its placement.
+    const copies = list.databases as readonly Copy[]
     const { config } = this.#fleet
     const claim = { name: this.name, timeline, fleet }
     return {
@@ -201,7 +199,6 @@ export const STATUS_REQUEST = { kind: 'status', value: { withoutDatabases: true 
 
 /** The state machine sets these fields. */
 const UNSET = { revision: 0, changedAtMs: 0 }
-const WITHOUT_FLEET: Placement = { state: 'active', identity: '', generation: 0, ...UNSET }
 
 /**
  * Returns an error if a cluster has another name than the one for which this process takes it. A
