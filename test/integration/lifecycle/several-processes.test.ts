@@ -96,17 +96,17 @@ test('a guest that means another node or cluster is refused', async () => {
   await opened({ ...options, peers: [own, other], listen: [own] })
 })
 
-test(
-  'a node that was removed while it was away joins again by itself',
+test.for(['its expiry', 'a purge'])(
+  'a node that %s has removed joins again by itself, and is ready only without its former data',
   { tags: ['nightly'] },
-  async () => {
+  async (cause) => {
     const directory = directoryOfTest()
     const [first, second] = (await freeAddresses(2)) as [string, string]
     const shared = {
       peers: [first],
       size: 3,
       secret: generateSecret(),
-      limits: { memberExpiryMs: 1 },
+      limits: cause === 'a purge' ? {} : { memberExpiryMs: 1 },
       timing: { heartbeatMs: 50, electionTimeoutMs: 300 },
     }
     const founding = { dataDir: join(directory, '0'), secret: shared.secret, listen: [first] }
@@ -120,12 +120,14 @@ test(
     } as const
     const before = await open(options)
     await before.close()
+    if (cause === 'a purge')
+      expect(await leader.cluster.purge()).toMatchObject([{ state: 'purged' }, { state: 'absent' }])
     await expect.poll(async () => (await leader.cluster.nodes()).length).toBe(1)
     const events: string[] = []
     const after = await opened({ ...options, onEvent: ({ kind }) => events.push(kind) })
     expect(after.node.nodeId).toBeGreaterThan(before.node.nodeId)
     expect(events).toContain('rejoining')
-    await expect.poll(() => readdirSync(options.dataDir)).not.toContain('set-aside-1')
+    expect(readdirSync(options.dataDir)).not.toContain('set-aside-1')
   },
 )
 

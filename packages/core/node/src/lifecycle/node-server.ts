@@ -228,10 +228,7 @@ export class NodeServer {
         },
         storageFailure: () => storage.failed,
         onEvent,
-        onHealth: (health) => {
-          if (health.ready) void setAside.deleteExpired()
-          onHealth(health)
-        },
+        onHealth: setAside.deleteBeforeReady(onHealth),
         onApplied: (state) => {
           logins.refresh(state.access)
           events.onApplied?.(state)

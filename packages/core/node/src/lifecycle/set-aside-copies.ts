@@ -1,5 +1,6 @@
 import { sleep, type Clock } from '@quorumlite/runtime'
 import type { DiskQueue, NodeIdentity } from '@quorumlite/storage'
+import type { NodeHealth } from '../api/node.ts'
 
 /** The directories `set-aside-N` of a data directory. */
 export interface SetAsideFiles {
@@ -21,7 +22,8 @@ export class SetAsideCopies {
   readonly #files: SetAsideFiles | undefined
   readonly #identity: NodeIdentity
   readonly #disk: DiskQueue
-  #paths: readonly string[] = []
+  /** Undefined until the copies have been listed. */
+  #paths: readonly string[] | undefined
   #deletion: Promise<void> | undefined
 
   constructor(files: SetAsideFiles | undefined, identity: NodeIdentity, disk: DiskQueue) {
@@ -32,16 +34,34 @@ export class SetAsideCopies {
 
   /** The paths of the copies, as they were last listed. */
   get paths(): readonly string[] {
-    return this.#paths
+    return this.#paths ?? []
   }
 
   /** Keeps `paths` current. No copy is added while the node runs, so this ends when there is none. */
   async watch(clock: Clock): Promise<void> {
-    while ((await this.#list().catch(() => this.#paths)).length > 0) await sleep(clock, LIST_MS)
+    while ((await this.#list().catch(() => this.paths)).length > 0) await sleep(clock, LIST_MS)
+  }
+
+  /**
+   * Returns a listener that deletes the expired copies when the node has caught up, and reports the
+   * node as ready only afterwards, because they may have data that a purge has erased elsewhere.
+   */
+  deleteBeforeReady(onHealth: (health: NodeHealth) => void): (health: NodeHealth) => void {
+    let latest: NodeHealth
+    let isDone = false
+    return (health) => {
+      latest = health
+      if (!health.ready || isDone || this.#paths?.length === 0) return onHealth(health)
+      onHealth({ ...health, ready: false, reason: 'the node is deleting its former data' })
+      void this.#deleteExpired().then(() => {
+        isDone = true
+        onHealth(latest)
+      })
+    }
   }
 
   /** Called when the node has caught up. Only the first call deletes. Never rejects. */
-  deleteExpired(): Promise<void> {
+  #deleteExpired(): Promise<void> {
     // A copy that cannot be deleted stays in the status, and the next start tries again.
     this.#deletion ??= this.#delete().catch(() => undefined)
     return this.#deletion
@@ -49,7 +69,7 @@ export class SetAsideCopies {
 
   /** Returns the copies that remain for good. The node must have caught up. */
   async listKept(): Promise<readonly string[]> {
-    await this.deleteExpired()
+    await this.#deleteExpired()
     return this.#list()
   }
 
@@ -61,7 +81,7 @@ export class SetAsideCopies {
 
   async #list(): Promise<readonly string[]> {
     const files = this.#files
-    if (files) this.#paths = await this.#disk.run('untimed', () => files.list())
+    this.#paths = files ? await this.#disk.run('untimed', () => files.list()) : []
     return this.#paths
   }
 }
