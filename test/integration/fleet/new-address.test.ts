@@ -30,7 +30,8 @@ test('the agent runs on a node after all members have moved since its start, as 
 
   // Only node 2 has an agent, which founds the fleet when that node leads.
   await lead(0)
-  await move(2, { fleet: {} })
+  // The first node that moves has to list a running member. Otherwise it counts as a copy.
+  await move(2, { fleet: {}, peers: after.with(0, before[0]!) })
   await move(1)
   await lead(1)
   await move(0)

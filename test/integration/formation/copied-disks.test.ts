@@ -61,8 +61,9 @@ test.each([
 
     // The client already waits when the leader is elected, which has not recorded its address yet.
     await staging.start(0)
-    await advance(3_000)
-    const { reason } = staging.inline.machines[0]!.health!
+    await production.inline.clock.runUntil(() => staging.strayDials.length > 0, 3_000)
+    expect(staging.strayDials).toEqual([])
+    expect(staging.inline.machines[0]!.health?.reason).toContain('not found through peers')
     const copyClient = await run(staging.connecting(0, 30_000))
     const writing = copyClient.execute("insert into t values ('staging')")
     for (const i of copies.slice(1)) await staging.start(i)
@@ -79,7 +80,6 @@ test.each([
     expect(await valuesOf(client)).toEqual(['before', 'production'])
     expect(await valuesOf(copyClient)).toEqual(['before', 'staging'])
     expect(staging.strayDials).toEqual([])
-    expect(reason).toContain('not found through peers')
     await run(copyClient.close())
   },
 )
