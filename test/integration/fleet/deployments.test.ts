@@ -89,8 +89,9 @@ test('no write of a copy of the whole fleet reaches the original', async () => {
   const logger = { debug() {}, info() {}, warn() {}, error() {} }
   for (const name of names) {
     const copy = await staging.open(name, { secret, logger })
-    await using remote = await connectFleet({ addresses: [staging.addressOf(name)], secret })
-    await expect(remote.replace(name)).rejects.toThrow('one of its nodes answers')
+    const addresses = [staging.addressOf(name)]
+    await using remote = await connectFleet({ addresses, secret })
+    await expect(remote.replace(name, { addresses })).rejects.toThrow('one of its nodes answers')
     const inserts = [copy, remote].flatMap((client) =>
       names.map((it) => client.database(it).execute('insert into t values (1)', [], BRIEF)),
     )
