@@ -71,7 +71,7 @@ test('a thread of the archiver that does not end is terminated, and the archive 
   const [, expire] = setTimer.mock.lastCall!
   expire()
   await aborted
-  expect(await archiver.close(0)).toMatchObject({
+  expect(await archiver.close({ drainMs: 0 })).toMatchObject({
     code: 'ARCHIVE_INCOMPLETE',
     message: expect.stringContaining('its thread did not finish in time'),
   })
