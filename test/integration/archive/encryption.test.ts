@@ -48,7 +48,7 @@ function hex(number: number): string {
 /** The index, the time and the generation in the name of a catalog or an idle mark. */
 function numbersOf(key: string): number[] {
   const name = key.slice(key.lastIndexOf('/') + 1)
-  return name.match(/[\da-f]{16}/g)!.map((digits) => Number.parseInt(digits, 16))
+  return (name.match(/[\da-f]{16}/g) ?? []).map((digits) => Number.parseInt(digits, 16))
 }
 
 function withNumbers(key: string, numbers: readonly number[]): string {

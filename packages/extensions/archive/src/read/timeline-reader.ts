@@ -104,10 +104,16 @@ export class TimelineReader {
     return { index, timeMs }
   }
 
-  /** Authenticates all idle marks, and records the forged ones in `damage`. */
-  async checkIdleMarks(): Promise<void> {
-    const check = (mark: Moment): Promise<boolean> => this.#isAuthentic(this.layout.idleMark(mark))
-    await collect(mapAhead(this.#idleMarks, this.layout.store.concurrency, check))
+  /**
+   * Authenticates all idle marks, and the marks and links at the top of the folder. The forged ones
+   * are recorded in `damage`.
+   */
+  async checkMarks(): Promise<void> {
+    const { store, id } = this.layout
+    const keys = this.#idleMarks.map((mark) => this.layout.idleMark(mark))
+    for await (const name of store.list(`${id}/`))
+      if (!name.endsWith('/')) keys.push(`${id}/${name}`)
+    await collect(mapAhead(keys, store.concurrency, (key) => this.#isAuthentic(key)))
   }
 
   /**

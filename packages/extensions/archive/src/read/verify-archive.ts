@@ -92,7 +92,7 @@ class Verification {
   async run(): Promise<void> {
     await this.#reader.listAll()
     await this.#readCatalogs()
-    await this.#reader.checkIdleMarks()
+    await this.#reader.checkMarks()
     await this.#readFiles()
     await this.#readSegments()
     await this.#noting(this.#restoreLatest())
