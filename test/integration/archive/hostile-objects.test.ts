@@ -237,16 +237,13 @@ test('objects that are made to exhaust the reader are damage', async () => {
   )
   await expect((await world.open(s3)).verify()).rejects.toBeInstanceOf(QuorumliteError)
 
-  const key = s3.keys(/0009\/.*\.ltx$/)[0]!
+  const key = s3.keys(/main~1\/0009\/.*\.ltx$/)[0]!
   async function* endless(): AsyncGenerator<Uint8Array> {
     yield s3.objects.get(key)!
     for (;;) yield Buffer.alloc(1 << 16)
   }
   const file = { key, isSnapshot: true, minTxid: 1, maxTxid: Number.parseInt(key.slice(-20), 16) }
-  const pageCount = s3.objects.get(key)!.readUInt32BE(12)
-  await expect(collect(decodeLtx(file, pageCount, endless()))).rejects.toThrow(
-    /is altered after page/,
-  )
+  await expect(collect(decodeLtx(file, 1, endless()))).rejects.toThrow(/is altered after page/)
 })
 
 test('the catalog of the largest cluster is accepted, and one that would be refused is not written', async () => {
