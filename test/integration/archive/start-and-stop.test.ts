@@ -207,6 +207,33 @@ describe('a new instance with an empty disk', () => {
     expect(await valuesOf(next)).toEqual([0, 1])
   })
 
+  test('continues the last history although a clock was two hours ahead', async () => {
+    const service = new Service()
+    const now = Date.now
+    const clock = vi.spyOn(Date, 'now')
+    onTestFinished(() => clock.mockRestore())
+    for (const [value, hours] of [2, 0, 0].entries()) {
+      clock.mockImplementation(() => now() + hours * 3_600_000)
+      await using ql = await service.start(RESTORE, {
+        dataDir: temporaryDirectory(),
+        threads: 'inline',
+      })
+      await insert(ql, value)
+      expect(await valuesOf(ql)).toHaveLength(value + 1)
+    }
+  })
+
+  test('deletes the histories that are older than keep', async () => {
+    const service = new Service()
+    const archive = { ...RESTORE, keep: '1s', ltxEvery: '1s' }
+    await service.runJob(1, archive)
+    service.loseDisk()
+    await using ql = await service.start(archive)
+    const folders = (): string[] =>
+      fs.readdirSync(service.archive.url).filter((it) => it.includes('-'))
+    await expect.poll(folders).toEqual([expect.stringContaining(ql.node.clusterId)])
+  })
+
   test('is not ready before the archive can restore its writes', async () => {
     const service = new Service()
     const s3 = await service.useS3()
