@@ -245,6 +245,26 @@ describe('a new instance with an empty disk', () => {
     expect(await service.restored(next.node.clusterId)).toEqual([1])
   })
 
+  test('that ended before it was ready does not come back with stale data', async () => {
+    const service = new Service()
+    const s3 = await service.useS3()
+    const archive = { ...RESTORE, silenceTimeout: '1s' }
+    await service.runJob(1, archive)
+    service.loseDisk()
+    const [dataDir, abort] = [temporaryDirectory(), new AbortController()]
+    s3.fault = ({ method, key }) => {
+      if (method === 'PUT' && key.endsWith('.ltx')) abort.abort()
+      return abort.signal.aborted ? '500' : undefined
+    }
+    await expect(service.start(archive, { dataDir, signal: abort.signal })).rejects.toThrow(
+      'aborted',
+    )
+    s3.fault = () => undefined
+    await service.runJob(2, archive)
+    await using again = await service.start(archive, { dataDir })
+    expect(await valuesOf(again)).toEqual([1, 2])
+  })
+
   test('with joinOnly founds no cluster, but restores one whose nodes have all closed', async () => {
     const service = new Service()
     const addresses = await freeAddresses(6)

@@ -68,9 +68,10 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
       call(given, RULES.list, async (stores) => {
         const timelines: ArchivedTimeline[] = []
         for (const { store, ...cluster } of stores) {
-          const readers = await openTimelines(store, given.timeline)
+          const lineage = await Lineage.read(store)
+          const readers = await openTimelines(store, given.timeline, lineage)
           for (const each of await Promise.all(readers.map(describeTimeline)))
-            timelines.push({ ...cluster, ...each })
+            timelines.push({ ...cluster, ...each, isLatest: !lineage.hasEnded(each) })
         }
         return timelines
       }),

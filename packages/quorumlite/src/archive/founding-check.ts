@@ -9,17 +9,23 @@ import {
   findHistories,
   openArchive,
 } from '@quorumlite/archive'
-import type {
-  FoundingContext,
-  FoundingDecision,
-  MonitoredNode,
-  NodeOptions,
+import {
+  type FoundingContext,
+  type FoundingDecision,
+  markRestoreFinished,
+  type MonitoredNode,
+  readUnfinishedRestore,
+  setDataAside,
 } from '@quorumlite/node'
 import { AbortScope, onAbort, sleep, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
+import type { OpenOptions } from '../open-types.ts'
 import { type NodeArchiveOptions, storeOptionsOf } from './archive-options.ts'
 
-export type StartOptions = Pick<NodeOptions, 'dataDir' | 'joinOnly' | 'signal'>
+export type StartOptions = Pick<
+  OpenOptions,
+  'dataDir' | 'fleet' | 'joinOnly' | 'logger' | 'onWaiting' | 'signal'
+>
 
 /** A store that does not answer in this time does not keep a new cluster from being founded. */
 const CHECK_MS = 10_000
@@ -42,13 +48,39 @@ export class FoundingCheck {
    */
   #refusal: Promise<void> | undefined
   #steps: AutomaticRestore | undefined
-  /** Whether the node has restored a cluster that its archiver will begin to upload at once. */
+  /** Whether the cluster of this node may just have been restored, and is archived at once. */
   #awaitsFirstCopy = false
 
   /** `archive` must have been checked. */
   constructor(archive: NodeArchiveOptions, options: StartOptions) {
     this.#archive = archive
     this.#options = options
+  }
+
+  /**
+   * To be called before the node starts. A node may have been killed between its restore and its
+   * readiness. If another one has taken its place since, its data is stale, and is set aside.
+   *
+   * @throws QuorumliteError ABORTED, and the errors of the store that do not pass
+   */
+  async resume(): Promise<void> {
+    const { dataDir, fleet, logger, onWaiting, signal } = this.#options
+    const clusterId = this.#archive.ifExists === 'restore' && (await readUnfinishedRestore(dataDir))
+    if (!clusterId) return
+    const steps = (this.#steps = new AutomaticRestore(this.#archive))
+    using _listener = onAbort(signal, () => void this.close())
+    for (;;) {
+      try {
+        if (await steps.isSuperseded(clusterId)) await setDataAside(dataDir)
+        else this.#awaitsFirstCopy = !fleet
+        return
+      } catch (error) {
+        const reason = reasonToRetry(error)
+        logger?.warn({ event: 'waiting' }, reason)
+        onWaiting?.(reason)
+      }
+      await sleep(systemClock, RETRY_MS, signal)
+    }
   }
 
   /** Implements the hook of `openNode`. */
@@ -68,10 +100,19 @@ export class FoundingCheck {
    */
   async finish(node: MonitoredNode): Promise<void> {
     using _hold = this.#awaitsFirstCopy
-      ? node.holdReadiness('the node is uploading the restored databases, to begin its own archive')
+      ? node.holdReadiness(
+          'the cluster is uploading the restored databases, to begin its own archive',
+        )
       : undefined
-    // This fails only after `close`.
-    await this.#steps?.finish(node.info.clusterId).catch(() => undefined)
+    const finishing = this.#steps?.finish(node.info.clusterId)
+    const isFinished = finishing?.then(
+      () => true,
+      () => false,
+    )
+    // The wait fails only after `close`.
+    if (this.#awaitsFirstCopy && !(await isFinished)) return
+    // If the mark stays, the next start only looks at the archive once more.
+    await markRestoreFinished(this.#options.dataDir).catch(() => undefined)
   }
 
   /** Lets other nodes restore the archive, if this one has claimed that. It never rejects. */
@@ -80,13 +121,15 @@ export class FoundingCheck {
   }
 
   async #decideRestore(context: FoundingContext): Promise<FoundingDecision> {
-    const { joinOnly, signal } = this.#options
+    const { fleet, joinOnly, signal } = this.#options
     // A new cluster of a fleet must not write before it has checked its keys against the home. It
     // needs no claim, since the fleet admits only one cluster of a name.
     if (this.#archive.member && (await this.#listTimelines(signal)).length === 0)
       return joinOnly ? wait(NOTHING_TO_JOIN) : FOUND
     const steps = (this.#steps ??= new AutomaticRestore(this.#archive))
     const step = await steps.look()
+    // The nodes that will join a restored one wait for its first copy, too.
+    this.#awaitsFirstCopy = step.kind !== 'found' && !fleet
     if (step.kind === 'wait') return step
     if (step.kind === 'found' && joinOnly) return wait(NOTHING_TO_JOIN)
     if (!context.isFounder) return FOUND
@@ -137,7 +180,8 @@ export class FoundingCheck {
     const ended = keepTokens ? 0 : restored.tokens.length
     const sentences = [
       `all nodes were empty, so the cluster was restored from its archive, as of ${describeMoment(restored)}`,
-      !hasClosed && 'The former cluster has not closed, so any writes after that time are missing',
+      !hasClosed &&
+        'Not all earlier nodes have recorded a close, so writes after that time may be missing',
       ended > 0 && `Its tokens (${ended}) have ended: create new ones`,
     ]
     emit({ kind: 'archiveRestored', message: sentences.filter(Boolean).join('. ') })

@@ -35,6 +35,11 @@ export class NodeArchiver {
     this.#task = { archive, secret: secretOf(options) }
   }
 
+  /** To be called before the node is opened. @throws as `FoundingCheck.resume` */
+  prepare(): Promise<void> {
+    return this.#founding.resume()
+  }
+
   attach(node: MonitoredNode): void {
     const { signal } = this.#stopping
     const context = { node: Promise.resolve(node), signal, report: () => undefined }

@@ -68,6 +68,7 @@ async function startAsOwner(
   const { archive, http } = fleet ?? { archive: ownArchive, http: ownHttp }
   const archiver =
     archive && new (await import('../archive/node-archiver.ts')).NodeArchiver(archive, options)
+  await archiver?.prepare()
   // The gateway listens first, so that a wrong option or a port in use creates no directory.
   const gateway =
     http && (await (await import('../gateway/node-gateway.ts')).serveNodeGateway(http, options))

@@ -54,6 +54,7 @@ describe('an empty instance', () => {
     for (const hours of [2, 0, -2]) await service.runJob({ offsetMs: hours * HOUR_MS })
     const listed = await (await service.open()).list()
     expect(listed.map(({ id }) => id)).toEqual(service.instances.map((it) => it.timeline))
+    expect(listed.map(({ isLatest }) => isLatest)).toEqual([false, false, true])
     expect(await valuesAtStart(service)).toEqual([1, 2, 3])
   })
 
@@ -101,6 +102,7 @@ test('both sides report a fork, and only an operator ends it', async () => {
   await next.close()
   await expect(service.start()).rejects.toMatchObject(AMBIGUOUS)
   const archive = await service.open()
+  expect(await archive.list()).toMatchObject([{ isLatest: true }, { isLatest: true }])
   expect(await archive.choose(old.timeline.slice(0, 8))).toEqual({
     timeline: old.timeline,
     replaced: [next.timeline],

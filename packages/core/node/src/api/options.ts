@@ -183,6 +183,7 @@ export const SECRET_FILE = 'cluster.secret'
 
 /** The file in the data directory that holds the private key of the node. */
 export const KEY_FILE = 'node.key'
+export const STORAGE_DIRECTORY = 'storage'
 
 export const FIRST_KEY_GENERATION = 1
 

@@ -15,6 +15,7 @@ import {
   KEY_FILE,
   SECRET_FILE,
   SEED_SCRATCH_DIRECTORY,
+  STORAGE_DIRECTORY,
   type ResolvedNodeOptions,
 } from '../api/options.ts'
 import type { NodeKeyFiles } from '../keys/key-rotation.ts'
@@ -22,7 +23,6 @@ import type { TokenUseFile } from '../server/access/token-uses.ts'
 import type { SetAsideFiles } from './set-aside-copies.ts'
 
 // Files in the data directory of a node.
-export const STORAGE_DIRECTORY = 'storage'
 /** A restore writes the storage into this directory, and renames it when it is complete. */
 export const SEED_DIRECTORY = 'restoring'
 /**

@@ -10,7 +10,7 @@ import {
 import { QuorumliteError, decodeEntryPayload, readCommitHeader } from '@quorumlite/wire'
 import { decodeConfChange, EntryType } from '@quorumlite/raft'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
-import { STORAGE_DIRECTORY } from './data-directory.ts'
+import { STORAGE_DIRECTORY } from '../api/options.ts'
 import { checksumMismatch, verifyPages } from './verify-pages.ts'
 
 export interface VerifyOptions {

@@ -4,13 +4,12 @@ import { systemRandom, syncDirectory } from '@quorumlite/runtime'
 import { createEngine } from '@quorumlite/sqlite'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import { QuorumliteError, timelineNumber, timelineOf } from '@quorumlite/wire'
-import { KEY_FILE } from '../api/options.ts'
+import { KEY_FILE, STORAGE_DIRECTORY } from '../api/options.ts'
 import {
   describeExpiry,
   EXPIRY_FILE,
   SET_ASIDE_PREFIX,
   SET_ASIDE_SCRATCH_DIRECTORY,
-  STORAGE_DIRECTORY,
 } from '../lifecycle/data-directory.ts'
 import { beginTimeline, type TimelineOptions } from './begin-timeline.ts'
 import { describeSurvivor, planRecovery, type RecoveryPlan } from './recovery-plan.ts'

@@ -18,14 +18,11 @@ import { FOUNDING_TERM } from '../replica/replica.ts'
 import { AccessTable } from '../replica/state-machine/access-table.ts'
 import { DatabaseCatalog } from '../replica/state-machine/database-catalog.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
-import { KEY_FILE } from '../api/options.ts'
-import {
-  OWN_SEED_DIRECTORY,
-  SEED_DIRECTORY,
-  STORAGE_DIRECTORY,
-} from '../lifecycle/data-directory.ts'
+import { KEY_FILE, STORAGE_DIRECTORY } from '../api/options.ts'
+import { OWN_SEED_DIRECTORY, SEED_DIRECTORY } from '../lifecycle/data-directory.ts'
 import { installState, setOnlyVoter, type InstallOptions } from '../lifecycle/install-state.ts'
 import { leaveFleet, unconfirm } from './unconfirm.ts'
+import { markRestoreUnfinished } from './unfinished-restore.ts'
 
 const DISCARDED_DIRECTORY = 'discarded'
 /** The archive has no configuration of the fleet. The controller sends it again. */
@@ -104,6 +101,7 @@ export async function seedDirectory(
   const { peerId } = await loadOrCreateIdentity(join(dataDir, KEY_FILE))
   const storage = await openStorage({ location })
   const clusterId = await seedStorage(storage, peerId, seed, options).finally(() => storage.close())
+  if (options.isAtStart) await markRestoreUnfinished(location, clusterId)
   await options.beforeCommit?.(clusterId)
   // The unused storage is renamed before it is deleted. A crash during a deletion in place would
   // leave a storage that looks damaged.

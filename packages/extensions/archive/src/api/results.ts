@@ -94,6 +94,8 @@ export interface ArchivedTimeline {
   /** The id of the cluster, in hexadecimal. */
   readonly clusterId: string
   readonly timelineId: string
+  /** Whether no other timeline succeeds this one. After a fork, that holds for several. */
+  readonly isLatest: boolean
   /**
    * The ranges of states that can be restored, oldest first; at most the last 1,000. Between two
    * ranges, the archiver did not run or could not write.

@@ -260,7 +260,9 @@ async function lastStateOf(reader: TimelineReader): Promise<PastState> {
   throw failure
 }
 
-export async function describeTimeline(reader: TimelineReader): Promise<ArchivedTimeline> {
+export async function describeTimeline(
+  reader: TimelineReader,
+): Promise<Omit<ArchivedTimeline, 'isLatest'>> {
   const { layout, catalogs } = reader
   const state = await lastStateOf(reader)
   const { catalog, events, moment } = state

@@ -23,9 +23,9 @@ import { pause } from '../waiting.ts'
 import { checkStore } from '../write/check-store.ts'
 import { holdsClaim, type LatestClaim, readLatestClaim, takeClaim } from './claim.ts'
 import { BEATS_PER_TIMEOUT, type Heartbeat } from './heartbeat.ts'
-import { linkTo, writeLink } from './history-marks.ts'
+import { linkTo, readHistory, writeLink } from './history-marks.ts'
 import { Lineage } from './lineage.ts'
-import { linkToUnfinished } from './link-history.ts'
+import { isTakenForEnded, linkToUnfinished } from './link-history.ts'
 import { readSignsOfLife, type SignsOfLife } from './signs-of-life.ts'
 
 /** What an empty node has to do next. */
@@ -124,16 +124,29 @@ export class AutomaticRestore {
     await linkToUnfinished(layout, lineage.open)
   }
 
+  /** Whether another node has restored the archive since this cluster was restored from it. */
+  async isSuperseded(clusterId: string): Promise<boolean> {
+    const lineage = await Lineage.read(this.#store)
+    const own = lineage.get(this.#firstFolderOf(clusterId))
+    // Retention may have deleted the folder by now.
+    if (!own) return lineage.latest.some(({ layout }) => layout.clusterId !== clusterId)
+    return isTakenForEnded(own, lineage)
+  }
+
   /**
-   * Waits until the cluster that this node has begun can be restored, and gives the claim up.
-   * Without a claim, it resolves at once.
+   * Waits until the cluster of this node can be restored, and gives the claim up. Without a claim,
+   * it waits only for a cluster that has just been restored.
    *
    * @throws QuorumliteError ABORTED after `close`
    */
   async finish(clusterId: string): Promise<void> {
     const layout = this.#firstFolderOf(clusterId)
+    const isPending = async (): Promise<boolean> => {
+      const { state, links } = await readHistory(layout)
+      return state === 'unfinished' && (this.#claim !== undefined || links.length > 0)
+    }
     // The archiver reports a store that fails.
-    for (let looks = 1; this.#claim && !(await layout.hasCatalog().catch(() => false)); looks++)
+    for (let looks = 1; await isPending().catch(() => true); looks++)
       await pause(backoffMs(looks, CATALOG_BACKOFF), this.#clock, this.#scope.signal)
     await this.release()
   }

@@ -8,7 +8,13 @@ import { NODES_FOLDER } from '../objects/object-layout.ts'
 import { hex, numbersOf } from '../objects/object-names.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 import { collect, pause } from '../waiting.ts'
-import { type Beat, Heartbeat, type HeartbeatOptions, readBeat } from './heartbeat.ts'
+import {
+  type Beat,
+  Heartbeat,
+  heartbeatKeysOf,
+  type HeartbeatOptions,
+  readBeat,
+} from './heartbeat.ts'
 
 export interface LatestClaim {
   /** 0 if there has never been a claim. */
@@ -42,7 +48,7 @@ export async function takeClaim(
   if (!(await holdsClaim(store, claim))) return undefined
   const earlier = (await listClaims(store)).filter((number) => number <= latest.number)
   await store
-    .delete(earlier.map((number) => NODES_FOLDER + FOLDER + hex(number)))
+    .delete(earlier.flatMap((number) => heartbeatKeysOf(FOLDER + hex(number))))
     .catch((error: QuorumliteError) => {
       // The credentials may lack the right to delete.
       if (error.code !== 'ARCHIVE_REFUSED') throw error

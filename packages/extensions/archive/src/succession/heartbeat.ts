@@ -36,6 +36,8 @@ export interface NodeName {
 export const BEATS_PER_TIMEOUT = 6
 /** If the last beat takes longer than this, a successor has to wait for the timeout instead. */
 const CLOSE_MS = 3_000
+/** The last beat is also kept under this suffix, because a delayed earlier one may replace it. */
+const CLOSED_SUFFIX = '.closed'
 const NODE_NAME = /^node-(\d+)-([\da-f]{32})$/
 const BEAT = object<Beat>({
   writer: text(/^[\da-f]{32}$/),
@@ -78,7 +80,7 @@ export class Heartbeat implements Disposable {
 
   /** Writes the first beat, unless the object exists. `isOwn` tells whether it did. */
   async createIfAbsent(store: ObjectStore): Promise<void> {
-    await store.create(this.#key, this.#encode())
+    await store.create(this.#key, this.#encode(this.#key))
   }
 
   isOwn(beat: Beat | undefined): boolean {
@@ -119,26 +121,36 @@ export class Heartbeat implements Disposable {
     const { signal } = this.#scope
     if (!this.#store) await this.#prepare?.(signal)
     this.#store ??= openStore(this.#options.url, this.#options, signal)
-    await this.#store.create(this.#key, this.#encode(), { replace: true })
+    for (const key of this.#closedAmong ? heartbeatKeysOf(this.name) : [this.#key])
+      await this.#store.create(key, this.#encode(key), { replace: true })
   }
 
-  #encode(): Uint8Array {
+  #encode(key: string): Uint8Array {
     const beat: Beat = {
       writer: this.#writer,
-      count: this.#count++,
+      count: this.#closedAmong ? this.#count : this.#count++,
       timeoutMs: Math.ceil(this.#timeoutMs),
       closedAmong: this.#closedAmong,
     }
-    return encodeDocument(this.#key, beat)
+    return encodeDocument(key, beat)
   }
 }
 
 /** Resolves with undefined if the object is missing or damaged, or empty as in release 0.5. */
-export function readBeat(store: ObjectStore, name: string): Promise<Beat | undefined> {
-  const key = NODES_FOLDER + name
-  return readBytes(store, key)
-    .then((bytes) => decodeDocument(key, bytes, BEAT))
-    .catch(unlessDamaged)
+export async function readBeat(store: ObjectStore, name: string): Promise<Beat | undefined> {
+  const read = (key: string): Promise<Beat | undefined> =>
+    readBytes(store, key)
+      .then((bytes) => decodeDocument(key, bytes, BEAT))
+      .catch(unlessDamaged)
+  const [key, closedKey] = heartbeatKeysOf(name)
+  const beat = await read(key)
+  if (!beat || beat.closedAmong) return beat
+  const last = await read(closedKey)
+  return last?.writer === beat.writer ? last : beat
+}
+
+export function heartbeatKeysOf(name: string): [key: string, closedKey: string] {
+  return [NODES_FOLDER + name, NODES_FOLDER + name + CLOSED_SUFFIX]
 }
 
 export function heartbeatNameOf({ nodeId, clusterId }: NodeName): string {
@@ -160,5 +172,5 @@ export async function deleteHeartbeats(
   isGone: (node: NodeName) => boolean,
 ): Promise<void> {
   const gone = (await listNodes(store)).filter(isGone)
-  await store.delete(gone.map((node) => NODES_FOLDER + heartbeatNameOf(node)))
+  await store.delete(gone.flatMap((node) => heartbeatKeysOf(heartbeatNameOf(node))))
 }

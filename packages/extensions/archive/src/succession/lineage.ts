@@ -59,7 +59,7 @@ export class Lineage {
     return this.#histories.get(id)
   }
 
-  hasEnded({ id }: Layout): boolean {
+  hasEnded({ id }: Pick<Layout, 'id'>): boolean {
     return this.#ended.has(id)
   }
 

@@ -64,7 +64,7 @@ ${URL_HELP}`)
       })
       if (isJson()) return io.out(toJson({ timelines }))
       const texts = timelines.map((each) => describeTimeline(each, db !== undefined))
-      io.out(texts.join('\n\n'))
+      io.out([...texts, ...describeForks(all)].join('\n\n'))
     })
   command
     .command('verify')
@@ -204,6 +204,15 @@ function logChanges(json: boolean, io: CommandIo): (status: ArchiverStatus) => v
       logger.info({ event: 'archiveState', state, range, cluster }, of + STATES[state])
     latest.set(cluster, status)
   }
+}
+
+function describeForks(timelines: readonly ArchivedTimeline[]): string[] {
+  const latest = timelines.filter(({ isLatest }) => isLatest)
+  const rivals = latest.filter((a) => latest.some((b) => a !== b && a.cluster === b.cluster))
+  if (rivals.length === 0) return []
+  const heading =
+    "Each of these timelines could be the latest. Decide with 'quorumlite archive choose':"
+  return [[heading, ...rivals.map(({ id }) => `  ${printable(id)}`)].join('\n')]
 }
 
 function describeEnd({ dropped, placement }: ArchivedDatabase): string {
