@@ -211,7 +211,7 @@ class OpenAttempt {
         settle(() => reject(this.#error('TIMEOUT')))
         // As over TCP, a connection that timed out is closed, so that the next attempt does not
         // reuse a dead connection.
-        if (timeoutMs >= DIAL_TIMEOUT_MS) connected?.close(undefined)
+        if (timeoutMs >= DIAL_TIMEOUT_MS) connected?.close(this.#error('TIMEOUT'))
       })
       listener = onAbort(signal, () => settle(() => reject(this.#abortedError())))
       void (async () => {

@@ -6,6 +6,7 @@ import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { QuorumliteError } from '@quorumlite/wire'
 import { AbortScope, systemClock } from '@quorumlite/runtime'
 import { formatAddress, toHostPort } from '../address.ts'
+import { DialError } from '../dial-error.ts'
 import { lookupForSocket, resolveAllAddresses } from '../dns/resolve-address.ts'
 import { type BufferingChannel, createFramedChannel } from '../framed-channel.ts'
 import { createIdentity, type Identity } from './identity.ts'
@@ -251,7 +252,7 @@ class Libp2pTransport implements Transport {
       // connection is aborted, because TCP would need a quarter of an hour to notice. A timeout
       // shorter than the default is not taken as proof of that.
       if (scope.isTimedOut && timeoutMs >= DIAL_TIMEOUT_MS && !isAlive)
-        connection.abort(error as Error)
+        connection.abort(new DialError('TIMEOUT', target.toString(), protocol, error))
       if (!existing.has(connection) || peerId === undefined || signal.aborted) throw error
       if ((error as Error).name === 'UnsupportedProtocolError') throw error
       // The existing connection was closing, so a new one is dialled.

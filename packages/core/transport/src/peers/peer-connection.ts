@@ -10,6 +10,7 @@ import {
   QuorumliteError,
 } from '@quorumlite/wire'
 import type { Timer } from '@quorumlite/runtime'
+import { DialError } from '../dial-error.ts'
 import type { HandshakeSide } from '../handshake/handshake.ts'
 import {
   CONNECTION_FRESH_MS,
@@ -243,7 +244,11 @@ export class PeerConnection implements DialledConnection {
       if (added.runId && isControlFrame(frame)) this.#onControl(added, frame)
       else events.onFrame(this.nodeId, frame)
     })
-    void added.channel.closed.then(() => this.#lost(added))
+    void added.channel.closed.then((error) => {
+      // The transport aborts a connection on which it cannot open another stream in time.
+      if (error instanceof DialError) added.isGivenUp = true
+      this.#lost(added)
+    })
   }
 
   #onControl(from: ActiveChannel, bytes: Uint8Array): void {
