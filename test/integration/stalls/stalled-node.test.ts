@@ -32,7 +32,8 @@ describe.each([
 ])('under load, %s', (_, machine) => {
   test('is replaced within twice the time for a dead one if its disk or its SQL worker hangs, and no call fails', async () => {
     const dead = await LoadedCluster.start(1)
-    const deadMs = await replace(dead, machine, () => dead.inline.crash(machine))
+    // The machine falls silent, since a process that is known to have ended is replaced at once.
+    const deadMs = await replace(dead, machine, () => dead.inline.crash(machine, 'any'))
     for (const what of HANGS) {
       const cluster = await LoadedCluster.start(1)
       const { inline } = cluster

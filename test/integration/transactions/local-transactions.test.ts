@@ -343,6 +343,8 @@ describe('a transaction that only reads', () => {
       expect(await valuesOf(tx, BALANCE)).toEqual([100])
       await tx.commit()
       await remote.execute(DEPOSIT)
+      // The write is acknowledged before this follower has applied it.
+      expect(await valuesOf(db, BALANCE)).toEqual([102])
       expect(cluster.pins(1)).toBe(0)
     }),
   )
