@@ -1,12 +1,14 @@
 import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { ProposalDroppedError } from '@quorumlite/raft'
+import { type Clock, createScopedClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { afterEach, describe, expect, test, onTestFinished, vi } from 'vitest'
 import { StagedDatabases } from '../../../packages/core/node/src/lifecycle/staged-databases.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { RawClient } from '../../support/raw-client.ts'
 import { InsertLoad, auditInserts } from '../../support/insert-load.ts'
+import type { StoppableClock } from '../../support/stoppable-clock.ts'
 import { recoverMachine, withStorage } from '../recovery/support.ts'
 
 // How a node fails when its disk or a worker fails, and what it leaves behind.
@@ -151,7 +153,12 @@ describe('a stopped node', () => {
   })
 
   test('ends its request to be promoted and its management commands', async () => {
-    cluster = await InlineCluster.start({ seed: 32, nodes: 1 })
+    // By default a crash only mutes the timers of a machine, so they would be counted below.
+    const machineClock = (clock: Clock): StoppableClock => {
+      const scoped = createScopedClock(clock)
+      return Object.assign(scoped, { stop: () => scoped.close() })
+    }
+    cluster = await InlineCluster.start({ seed: 32, nodes: 1, machineClock })
     const i = cluster.addMachine()
     await cluster.startNode(i)
     cluster.crash(0)
