@@ -197,7 +197,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
     'packages/core/node/src/lifecycle/data-directory.ts': ['node:fs', 'node:fs/promises'],
     'packages/core/node/src/recovery/recover.ts': ['node:fs/promises', 'systemRandom'],
     'packages/core/node/src/recovery/seed-directory.ts': ['node:fs/promises', 'systemRandom'],
-    'packages/core/node/src/recovery/unfinished-restore.ts': ['node:fs/promises'],
+    'packages/core/node/src/formation/unfinished-restore.ts': ['node:fs/promises'],
     'packages/core/node/src/server/access/login-identity.ts': ['node:net'],
     'packages/core/node/src/open-node.ts': ['node:os', 'systemClock'],
     'packages/core/node/src/monitoring/health-server.ts': ['node:http'],

@@ -22,7 +22,7 @@ import { KEY_FILE, STORAGE_DIRECTORY } from '../api/options.ts'
 import { OWN_SEED_DIRECTORY, SEED_DIRECTORY } from '../lifecycle/data-directory.ts'
 import { installState, setOnlyVoter, type InstallOptions } from '../lifecycle/install-state.ts'
 import { leaveFleet, unconfirm } from './unconfirm.ts'
-import { markRestoreUnfinished } from './unfinished-restore.ts'
+import { markRestoreUnfinished } from '../formation/unfinished-restore.ts'
 
 const DISCARDED_DIRECTORY = 'discarded'
 /** The archive has no configuration of the fleet. The controller sends it again. */
