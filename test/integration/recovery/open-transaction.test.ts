@@ -1,0 +1,13 @@
+import { expect, test } from 'vitest'
+import { setUp } from './support.ts'
+
+test('a transaction does not go on after the recovery of a lost majority', async () => {
+  const { cluster, inline, client, leader, survivor, third, values, recover } = await setUp()
+  const tx = await inline.run(client.begin())
+  await inline.run(tx.execute('insert into t values (2)'))
+  for (const server of [leader, third]) cluster.wipe(server)
+  await recover(survivor)
+  const next = tx.execute('insert into t values (3)')
+  await expect(inline.run(next)).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
+  expect(await values()).toEqual([1])
+})
