@@ -27,7 +27,12 @@ beforeEach(async () => {
 /** `run` returns the first value or the error code of its last statement. */
 function openSession() {
   const statementOptions = { values: true }
-  const session = new SqlSession<SqlValue[]>({ database: () => db, statementOptions, clock })
+  const session = new SqlSession<SqlValue[]>({
+    database: () => db,
+    statementOptions,
+    clock,
+    yieldsWhileReading: true,
+  })
   onTestFinished(() => session.close())
   async function run(...statements: string[]): Promise<unknown> {
     let last: unknown
@@ -85,7 +90,7 @@ test('a transaction that has let a write pass keeps its turn before the next pla
   const write = openSession().run('update account set n = 5 where id = 2')
   await clock.advance(WRITE_CHECK_MS)
   await write
-  await db.transaction((tx) => tx.query('select 1'))
+  await db.transaction((tx) => tx.execute('delete from account where id = 3'))
   expect(await first.run('update account set n = 1 where id = 1', 'commit')).toBe('ok')
   expect([await second, await balances()]).toEqual(['ok', [2, 5]])
 })

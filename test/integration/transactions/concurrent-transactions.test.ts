@@ -287,8 +287,7 @@ describe('a concurrent transaction', () => {
       const db = (await cluster.connecting(CONCURRENT)).database(name)
       for (const [options, expected] of [
         [{}, true],
-        [{ timeoutMs: 60_000 }, false],
-        [{ timeoutMs: 60_000, concurrent: true }, true],
+        [{ timeoutMs: 60_000 }, true],
         [{ long: true }, false],
         [{ concurrent: false }, false],
       ] as const) {
@@ -400,24 +399,24 @@ describe('what a transaction has read from a leader that is cut off', () => {
 })
 
 describe('the function of a transaction', () => {
-  test('takes the writer with its first statement, and sees committed data only', () =>
+  test('sees committed data only', () =>
     run(async (db, { cluster }) => {
       const other = (await cluster.connecting()).database(db.name)
+      await other.execute(DEPOSIT)
+      const write = other.execute(DEPOSIT)
+      const { writes } = cluster.node(cluster.leader()!).server.replica
+      while (writes.pendingCount === 0) await pause(cluster, 0.01)
       await db.transaction(async (tx) => {
-        await other.execute(DEPOSIT)
-        const write = other.execute(DEPOSIT)
-        const { writes } = cluster.node(cluster.leader()!).server.replica
-        while (writes.pendingCount === 0) await pause(cluster, 0.01)
         const rows = await tx.query(BALANCE)
         expect(rows).toEqual([{ balance: 102 }])
         expect(rows.position.index).toBeGreaterThanOrEqual((await write).position.index)
       })
     }))
 
-  test('that sends no statement needs no node', () =>
+  test('needs no node if it is concurrent, and sends no statement', () =>
     run(async (db, { client }) => {
       const { index } = client.position!
-      expect(await db.transaction(async () => 7)).toBe(7)
+      expect(await db.transaction(async () => 7, CONCURRENT)).toBe(7)
       expect(client.position!.index).toBe(index)
     }))
 

@@ -5,7 +5,6 @@ import { parseSql, SqlSession } from '@quorumlite/client/internal'
 import { clusterOf } from '@quorumlite/cluster'
 import { decodeRows, decodeStatementResult, encodeStatement } from '@quorumlite/wire'
 import { describe, expect, test, vi } from 'vitest'
-import { READERS_MIN } from '../../../packages/core/client/src/sql-session/plain-begin-history.ts'
 import type { InlineCluster } from '../../support/inline-cluster.ts'
 import { statement } from '../../support/raw-client.ts'
 import { startTenants } from '../access/tenants.ts'
@@ -32,14 +31,6 @@ function sessionOf(db: Database): (sql: string) => Promise<unknown[]> {
     const { rows } = await session.run({ parsed: parseSql(sql), params: [] })
     return rows.flatMap((row) => Object.values(row))
   }
-}
-
-/** Returns a session of a client that takes `sql` for the first statement of a reader. */
-async function learnReader(db: Database, sql: string): Promise<ReturnType<typeof sessionOf>> {
-  const send = sessionOf(db)
-  for (let i = 0; i < READERS_MIN; i++)
-    for (const each of ['begin', sql, 'commit']) await send(each)
-  return send
 }
 
 /** Returns a function that counts the BEGINs and statements that the nodes have got since this call. */
@@ -252,71 +243,18 @@ describe('a local transaction', () => {
 
 describe('a transaction that only reads', () => {
   test(
-    'sends nothing, also after a plain BEGIN once it has run often',
+    'sends nothing, also after BEGIN READ ONLY',
     run(async ({ db, cluster }) => {
       const send = sessionOf(db)
       const read = async (): Promise<void> => {
-        for (const sql of ['begin', BALANCE, 'pragma table_info(note)', 'commit']) await send(sql)
+        for (const sql of ['begin read only', BALANCE, 'pragma table_info(note)', 'commit'])
+          await send(sql)
       }
-      for (let i = 0; i < READERS_MIN; i++) await read()
       const requests = watchRequests(cluster)
       await read()
       await db.transaction((tx) => tx.query(BALANCE), { readOnly: true })
       await db.query('pragma table_info(note)')
       expect(requests()).toBe(0)
-    }),
-  )
-
-  test.each([
-    ['nothing', 'ok', 101],
-    ['what it has read', 'TRANSACTION_CONFLICT', 101],
-  ])('may write after all, if others have changed %s', (changed, code, balance) =>
-    withLocalCluster(SCHEMA, async ({ db, remote }) => {
-      const send = await learnReader(db, BALANCE)
-      await send('begin').then(() => send(BALANCE))
-      await remote.execute(changed === 'nothing' ? NOTE : DEPOSIT)
-      expect(await codeOf(send(DEPOSIT).then(() => send('commit')))).toBe(code)
-      expect(await valuesOf(db, BALANCE)).toEqual([balance])
-      // Transactions that begin with this text take the writer from now on.
-      await times(20, async () => {
-        const own = sessionOf(db)
-        await own('begin')
-        await own(`update account set balance = ${Number(await own(BALANCE)) + 1}`)
-        await own('commit')
-      })
-      expect(await valuesOf(db, BALANCE)).toEqual([balance + 20])
-    }),
-  )
-
-  test.each([
-    [false, 'ok', 90],
-    [true, 'TRANSACTION_CONFLICT', 101],
-  ])(
-    'loses no update if it writes what it has read beside it (others: %s)',
-    (others, code, balance) =>
-      withLocalCluster(SCHEMA, async ({ db, remote }) => {
-        const send = await learnReader(db, 'select * from note')
-        await send('begin').then(() => send('select * from note'))
-        const [read] = await valuesOf(db, BALANCE)
-        if (others) await remote.execute(DEPOSIT)
-        const write = send(`update account set balance = ${Number(read) - 10}`)
-        expect(await codeOf(write.then(() => send('commit')))).toBe(code)
-        expect(await valuesOf(db, BALANCE)).toEqual([balance])
-      }),
-  )
-
-  test(
-    'makes no other plain BEGIN lose an update that reads beside it before its first statement',
-    run(async ({ db, remote, pause }) => {
-      const send = await learnReader(db, 'select * from note')
-      const holder = await remote.begin()
-      const earlier = db.transaction((tx) => tx.execute(DEPOSIT))
-      await send('begin')
-      const reading = valuesOf(db, BALANCE)
-      await pause(20).then(() => holder.commit())
-      await send(`update account set balance = ${Number(await reading) + 1}`)
-      await Promise.all([send('commit'), earlier])
-      expect(await valuesOf(db, BALANCE)).toEqual([102])
     }),
   )
 

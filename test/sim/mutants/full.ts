@@ -298,7 +298,7 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
     '        isTimedOut = false\n',
   ],
   'a read-only BEGIN has no timeout': [
-    'client/src/transactions/transaction-runner.ts',
+    'client/src/transactions/begin-requests.ts',
     'if (readOnly) return reads.tryNodes(',
     'if (readOnly) deadline[Symbol.dispose]()\n    if (readOnly) return reads.tryNodes(',
   ],

@@ -34,8 +34,8 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
     ],
     '10: a log runs again although its commit may have succeeded': [
       MOVING,
-      "const sent = this.#endInLoan(how === 'rollback', deadline)",
-      `const log = this.#endInLoan(how === 'rollback', deadline)
+      "const sent = this.#endInLoan(how !== 'commit', deadline)",
+      `const log = this.#endInLoan(how !== 'commit', deadline)
        const silence = deadline.sleep(300).then(() => new Promise<void>((_, reject) =>
          reject(new QuorumliteError('NOT_EXECUTED', 'no answer', { cause: lost(undefined) }))))
        silence.catch(() => undefined)
@@ -57,9 +57,9 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
     },
     'when others have changed': {
       '9: a transaction goes on although it has read beside it, and others have committed': [
-        MOVING,
-        '(isUnchanged || !this.#hasReadBeside)',
-        'true',
+        'client/src/transactions/replay.ts',
+        'turn?.hasReadBeside && !isUnchanged(before, now)',
+        'false',
       ],
     },
     'does not run again after it': {

@@ -8,7 +8,6 @@ import {
   ROW_BYTES_MAX,
   STREAM_REQUESTS_MAX,
   UPLOADS_PER_STREAM_MAX,
-  TRANSACTIONS_PER_STREAM_MAX,
 } from '@quorumlite/wire'
 import assert from 'node:assert'
 
@@ -48,12 +47,6 @@ export const CONNECTION_REQUESTS_MAX: number = STREAM_REQUESTS_MAX - 256
  */
 export const RESERVED_WRITES = 32
 export const WRITES_MAX: number = 2 * OUTSTANDING_REQUESTS_MAX
-
-/**
- * The maximum number of BEGINs that wait at the leader for one database. The rest of the leader's
- * limit is for transactions that are open or cancelled.
- */
-export const WAITING_BEGINS_MAX: number = TRANSACTIONS_PER_STREAM_MAX / 2
 
 /**
  * The maximum number of BEGINs of concurrent transactions in flight for one database. When the

@@ -518,16 +518,16 @@ export class RemoteDatabase implements Database {
     // The deadline is disposed by hand, because `using` is slower.
     try {
       const sendBatch = toSendBatch(batch, inForce, changes.length > 0 && !migration)
+      const queue = this.context.transactions.queues.of(this.name)
       const send: SendWrite = (to, key, until, onSent) => {
-        const earlier = this.context.transactions.holders.beforeWrite(this.name, to)
+        const earlier = queue.afterReplays(to)
         if (!earlier) return sendBatch(to, key, until, onSent)
         return until.race(earlier).then(() => sendBatch(to, key, until, onSent))
       }
-      const admitted = this.context.transactions.admit(this.name, deadline)
-      if (admitted) await admitted
-      executed = await this.routeWrite(this.name, deadline, (writes) =>
-        writes.run(send, deadline, this.name),
+      executed = await queue.write(deadline, () =>
+        this.routeWrite(this.name, deadline, (writes) => writes.run(send, deadline, this.name)),
       )
+      if (executed.results.some(({ columns }) => columns.length > 0)) queue.onRows(undefined)
     } finally {
       deadline[Symbol.dispose]()
     }

@@ -1,6 +1,15 @@
-import { AsyncLocalStorage } from 'node:async_hooks'
+import { AsyncLocalStorage, executionAsyncId } from 'node:async_hooks'
 
-const current = new AsyncLocalStorage<RunningFunction>()
+/** The functions to which an async context belongs, from the innermost one outwards. */
+interface Mark {
+  readonly running: RunningFunction
+  readonly outer: Mark | undefined
+}
+
+/** Before Node 24, a context is a property of the async resource that is running. */
+const IS_CONTEXT_ON_RESOURCE = Number.parseInt(process.versions.node) < 24
+
+const current = new AsyncLocalStorage<Mark>()
 let runningCount = 0
 let trackerCount = 0
 
@@ -11,48 +20,50 @@ let trackerCount = 0
  */
 export class RunningFunction implements Disposable {
   readonly #owner: object
-  readonly #name: string
-  readonly #hasReleased: () => boolean
-  #outer = current.getStore()
   #isRunning = true
 
-  /**
-   * `owner` and `name` identify the resource that the function holds. `hasReleased` tells whether
-   * the function has given it up early, by a rollback.
-   */
-  constructor(owner: object, name: string = '', hasReleased: () => boolean = () => false) {
+  /** `owner` identifies the resource that the function holds. */
+  constructor(owner: object) {
     this.#owner = owner
-    this.#name = name
-    this.#hasReleased = hasReleased
     runningCount++
-    // Finished outer functions are skipped. Otherwise a chain of transactions that each start the
-    // next one would keep all earlier ones in memory.
-    while (this.#outer && !this.#outer.#isRunning) this.#outer = this.#outer.#outer
   }
 
-  /**
-   * Whether the current call comes from a running function that holds the resource that `owner` and
-   * `name` identify.
-   */
-  static holds(owner: object, name: string = ''): boolean {
-    if (runningCount === 0) return false
-    for (let each = current.getStore(); each; each = each.#outer) {
-      const isSame = each.#owner === owner && each.#name === name
-      if (isSame && each.#isRunning && !each.#hasReleased()) return true
-    }
-    return false
+  /** The owners of the running functions from which the current call comes, the innermost first. */
+  static owners(): object[] {
+    const owners = []
+    for (let mark = runningCount > 0 ? current.getStore() : undefined; mark; mark = mark.outer)
+      if (mark.running.#isRunning) owners.push(mark.running.#owner)
+    return owners
+  }
+
+  /** Whether the current call comes from a running function that holds the resource of `owner`. */
+  static holds(owner: object): boolean {
+    return RunningFunction.owners().includes(owner)
   }
 
   call<T>(work: () => T): T {
-    return current.run(this, work)
+    return current.run(this.#mark(), work)
   }
 
   /**
-   * Makes the rest of the calling async function count as part of this running function. See
-   * {@link trackAsyncContext}.
+   * Makes the rest of the calling async function count as part of this running function. It does
+   * nothing if that function has no context of its own: see {@link trackAsyncContext}.
    */
   enter(): void {
-    current.enterWith(this)
+    if (!IS_CONTEXT_ON_RESOURCE || executionAsyncId() !== 0) current.enterWith(this.#mark())
+  }
+
+  /**
+   * Finished functions are left out. Otherwise a chain of transactions that each start the next one
+   * would keep all earlier ones in memory.
+   */
+  #mark(): Mark {
+    const unfinished = (mark: Mark | undefined): Mark | undefined => {
+      if (!mark) return undefined
+      const outer = unfinished(mark.outer)
+      return mark.running.#isRunning ? { running: mark.running, outer } : outer
+    }
+    return { running: this, outer: unfinished(current.getStore()) }
   }
 
   [Symbol.dispose](): void {

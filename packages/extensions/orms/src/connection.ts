@@ -213,6 +213,7 @@ export class Connection {
       settings,
       // Knex and Sequelize rebuild a table while foreign keys are on, which would empty its children.
       keepsChildRows: !emulates,
+      yieldsWhileReading: emulates !== undefined,
       // The caller's last write may have used another connection. With these unknown values,
       // last_insert_rowid() is refused instead of being 0.
       ...(emulates !== 'sqlite3' && {

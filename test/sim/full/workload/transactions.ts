@@ -119,9 +119,9 @@ export class Transactions {
     )
   }
 
-  /** Reads two lists after a plain BEGIN, which takes the writer until the client knows its first query. */
+  /** Reads two lists after a plain BEGIN, which may give up the writer between them. */
   async readListsInSession(database: Database): Promise<ListStep[]> {
-    const session = new SqlSession({ database: () => database })
+    const session = new SqlSession({ database: () => database, yieldsWhileReading: true })
     const run = async (sql: string, params: SqlValue[] = []): Promise<readonly Row[]> =>
       (await session.run({ parsed: parseSql(sql), params })).rows
     try {

@@ -159,7 +159,7 @@ describe('a transaction', () => {
     expect(cluster.node(1).received('rollback')[0]!.body.value).toEqual({ transaction: 1 })
   })
 
-  it('sends its first statement without waiting for BEGIN, and again if it overtakes that', async () => {
+  it('that is concurrent sends its first statement without waiting for BEGIN, and again if it overtakes that', async () => {
     const client = await cluster.connect()
     let stepsBeforeBegin = 0
     cluster.node(1).script = onFirst('begin', (request, stream) => {
@@ -169,7 +169,7 @@ describe('a transaction', () => {
       })
       return true
     })
-    await cluster.settle(client.transaction((tx) => tx.execute('one')))
+    await cluster.settle(client.transaction((tx) => tx.execute('one'), { concurrent: true }))
     expect(stepsBeforeBegin).toBe(1)
     expect(executed()).toEqual(['one'])
   })

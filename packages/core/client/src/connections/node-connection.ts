@@ -43,6 +43,11 @@ export class ConnectionLostError extends QuorumliteError {
   }
 }
 
+interface KeptTransaction {
+  readonly transaction: number
+  readonly onEnded: ((error: QuorumliteError) => void) | undefined
+}
+
 export interface NodeConnectionOptions {
   readonly channel: Channel
   readonly nodeId: number
@@ -125,7 +130,7 @@ export class NodeConnection {
 
   readonly #silence: SilenceTimer
   /** The unreleased holds of `keepAlive`, one for each open transaction that can write. */
-  readonly #keptAlive = new Set<Disposable>()
+  readonly #keptAlive = new Set<KeptTransaction>()
   #keepAliveTimer: Timer | undefined
   /** The last transactions that the node has reported as cancelled or timed out, with the error. */
   readonly #endedTransactions = new Map<number, QuorumliteError>()
@@ -219,13 +224,15 @@ export class NodeConnection {
 
   /**
    * Sends probes at intervals until the returned object is disposed, so that the node knows that
-   * this client is still running.
+   * this client is still running. Until then, `onEnded` gets what `endOf` returns, once that is known.
    */
-  keepAlive(): Disposable {
-    const hold = { [Symbol.dispose]: (): void => void this.#keptAlive.delete(hold) }
-    this.#keptAlive.add(hold)
+  keepAlive(transaction: number, onEnded?: KeptTransaction['onEnded']): Disposable {
+    const kept = { transaction, onEnded }
+    this.#keptAlive.add(kept)
+    const ended = this.endOf(transaction)
+    if (ended) onEnded?.(ended)
     this.#scheduleKeepAlive()
-    return hold
+    return { [Symbol.dispose]: () => void this.#keptAlive.delete(kept) }
   }
 
   /** Closes the connection at once. Pending requests fail with ConnectionLostError. */
@@ -427,8 +434,10 @@ export class NodeConnection {
   }
 
   #onTransactionEnded({ transaction, failure }: AnswerOf<'transactionEnded'>): void {
-    const ended = this.#endedTransactions.set(transaction, failureToError(failure))
+    const error = failureToError(failure)
+    const ended = this.#endedTransactions.set(transaction, error)
     if (ended.size > STREAM_REQUESTS_MAX) ended.delete(ended.keys().next().value!)
+    for (const kept of this.#keptAlive) if (kept.transaction === transaction) kept.onEnded?.(error)
   }
 
   #onClosed(error: Error | undefined): void {

@@ -1,277 +1,198 @@
-// A plain BEGIN does not say whether its transaction will write. If it began on a snapshot, all but
-// one of several transactions that read and then change a row would fail. If it kept the writer, a
-// reader that pauses would block all writes. So it takes the writer, and exchanges that for a
-// snapshot of the same state if it has only read for a while. In a process that embeds a node, it
-// begins on a snapshot if its first statement is that of a known reader
-// (docs/reference/pragmas.md#a-plain-begin).
+// The one exception to the rule that a transaction holds the writer until its end. Programs that are
+// written for SQLite wrap long reads in a plain BEGIN, which blocks no writer there. So in the gateway
+// and in `createSqlite3`, such a transaction exchanges the writer for a snapshot of the same state if it
+// has only read for a while (docs/reference/pragmas.md#a-plain-begin).
 
-import { type Clock, settlesWithin, type Timer } from '@quorumlite/runtime'
+import type { Clock, Timer } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { Database } from '../api/database.ts'
+import assert from 'node:assert'
 import type { OpenTransaction } from '../api/transaction.ts'
-import { RemoteDatabase } from '../remote-database.ts'
-import { InteractiveTransaction } from '../transactions/interactive-transaction.ts'
-import { SnapshotTransaction } from '../transactions/snapshot-transaction.ts'
-import { PlainBeginHistory } from './plain-begin-history.ts'
-import { UndecidedBegin } from './undecided-begin.ts'
-import { takeTurn, TURN_WAIT_MS_MAX, type WriterTurn } from './writer-turns.ts'
+import { ExplicitTransaction } from '../transactions/explicit-transaction.ts'
+import { closed } from '../transactions/statement-queue.ts'
+import { lost, toQuorumliteError } from '../transactions/transaction-errors.ts'
+import { DEFERRED, type InternalBeginOptions } from '../transactions/transaction-runner.ts'
+import type { NodeTransaction } from '../transactions/transaction-sites.ts'
+import type { WriterTurn } from '../transactions/writer-turn.ts'
 
 /** A transaction that has only read gives up the writer this long after it has got it. */
 export const READING_HOLD_MS = 500
 /** It checks at this interval whether a write of its client waits, and then gives it up earlier. */
 export const WRITE_CHECK_MS = 50
-/** A BEGIN that may be that of a reader waits at most this long for the writers of its client. */
-const READER_WAIT_MS = 100
 /** A transaction with more savepoints and settings keeps the writer, since a snapshot needs them all. */
 const CONTROLS_MAX = 256
+const REPLACED = closed('it continues in another one')
 
-/** A statement that changes no data. */
-export interface ReadingStatement<R> {
-  readonly sql: string
-  /** True for a savepoint or a setting, which a snapshot needs too. */
-  readonly isControl: boolean
-  readonly run: (tx: OpenTransaction) => Promise<R>
-}
+type Work<R> = (tx: OpenTransaction) => Promise<R>
+/** Opens a transaction with the options of the session, and these. */
+type Begin = (options: InternalBeginOptions) => Promise<OpenTransaction>
 
-export interface DeferredOptions {
-  readonly database: Database
-  /** Opens a transaction that sees all earlier commits. A read-only one has to keep a log. */
-  readonly begin: (readOnly: boolean) => Promise<OpenTransaction>
-  readonly clock: Clock
-  /** Aborts when the transaction is cancelled. */
-  readonly signal: AbortSignal
+type State =
+  /** It holds the writer, and has only read. */
+  | { readonly name: 'reading' }
+  /** It reads from a snapshot. `origin` is the BEGIN by which it had got the writer. */
+  | { readonly name: 'snapshot'; readonly origin: NodeTransaction }
+  /** It holds the writer until its end. */
+  | { readonly name: 'writing' }
+  | { readonly name: 'ended'; readonly failure?: QuorumliteError }
+
+const TRANSITIONS: Readonly<Record<State['name'], readonly State['name'][]>> = {
+  reading: ['snapshot', 'writing', 'ended'],
+  snapshot: ['writing', 'ended'],
+  writing: ['ended'],
+  ended: [],
 }
 
 /**
- * The transaction of a plain BEGIN. If it writes after it has read from a snapshot, its reads run
- * again under the writer and must have the same results, so it stays serializable.
+ * The transaction of a plain BEGIN that may give up the writer. If it writes after that, it has to pass
+ * the checks of a transaction that has lost the writer in a failover, so it stays serializable.
  */
 export class DeferredTransaction {
-  /** The transaction of the driver in which statements run at present. Undefined while it is new. */
-  tx: OpenTransaction | undefined
-  #state: 'new' | 'reading' | 'snapshot' | 'writing' | 'ended' = 'new'
-  #failure: QuorumliteError | undefined
-  readonly #options: DeferredOptions
+  /** The transaction of the driver in which statements run at present. */
+  tx: ExplicitTransaction
+  readonly #begin: Begin
+  readonly #clock: Clock
   readonly #turn: WriterTurn
-  readonly #history: PlainBeginHistory | undefined
-  #undecided: UndecidedBegin | undefined
-  /** The text of the first statement that has only read. */
-  #firstSql: string | undefined
-  #hasWritten = false
-  /** If it has begun on a snapshot, how many reads its client had made by then. */
-  #readsAtSnapshot: number | undefined
-  #timer: Timer | undefined
-  readonly #controls: ReadingStatement<unknown>['run'][] = []
+  readonly #controls: Work<unknown>[] = []
+  #state: State = { name: 'reading' }
+  #timer: Timer
   /** Keeps the change to a snapshot from overlapping with a statement. */
   #queue: Promise<unknown> = Promise.resolve()
 
-  /** @throws the errors of BEGIN */
-  static async begin(options: DeferredOptions): Promise<DeferredTransaction> {
-    const deferred = new DeferredTransaction(options)
-    try {
-      if (!deferred.#history?.mayDefer() || !(await deferred.#defer())) await deferred.#takeTurn()
-      return deferred
-    } catch (error) {
-      deferred.end()
-      throw error
-    }
-  }
-
-  private constructor(options: DeferredOptions) {
-    this.#options = options
-    this.#turn = takeTurn(options.database)
-    this.#history = PlainBeginHistory.of(options.database)
+  /** `tx` has to have begun with the option `DEFERRED`. */
+  constructor(tx: ExplicitTransaction, begin: Begin, clock: Clock) {
+    assert(tx.turn)
+    this.tx = tx
+    this.#turn = tx.turn
+    this.#begin = begin
+    this.#clock = clock
+    this.#timer = this.#checkLater(WRITE_CHECK_MS)
   }
 
   get holdsWriter(): boolean {
-    return this.#state === 'reading' || this.#state === 'writing'
+    return this.#state.name === 'reading' || this.#state.name === 'writing'
   }
 
   /** Why the transaction has ended early, if it has. */
   get ended(): QuorumliteError | undefined {
-    return this.#failure ?? this.tx?.ended
+    return this.#failure ?? this.tx.ended
   }
 
-  /** Runs a statement that changes no data. */
-  read<R>({ sql, isControl, run }: ReadingStatement<R>): Promise<R> {
-    return this.inspect(sql, async (tx) => {
-      const result = await run(tx)
-      if (isControl && this.#state === 'reading' && this.#controls.push(run) > CONTROLS_MAX)
-        this.#state = 'writing'
-      return result
-    })
-  }
-
-  /** Runs `work`, which writes nothing, for the statement with this text. */
-  inspect<R>(sql: string, work: (tx: OpenTransaction) => Promise<R>): Promise<R> {
-    this.#firstSql ??= sql
+  /** Runs `work`, which changes no data. `isControl` is true for a savepoint or a setting. */
+  read<R>(work: Work<R>, isControl: boolean): Promise<R> {
     return this.#enqueue(async () => {
-      if (this.#state === 'new') await this.#decide(this.#history!.isReader(sql))
-      return work(this.tx!)
+      const result = await work(this.tx)
+      if (isControl && this.#state.name === 'reading' && this.#controls.push(work) > CONTROLS_MAX)
+        this.#become({ name: 'writing' })
+      return result
     })
   }
 
   /**
    * Makes the transaction hold the writer until its end.
    *
-   * @throws QuorumliteError TRANSACTION_CONFLICT, which ends it; the errors of BEGIN
+   * @throws QuorumliteError TRANSACTION_CONFLICT, or the error of BEGIN. Both end the transaction.
    */
-  takeWriter(): Promise<void> {
-    if (this.#state === 'writing' && this.#hasWritten) return Promise.resolve()
-    this.#hasWritten = true
-    this.#timer?.cancel()
-    if (this.#firstSql) this.#history?.onWrite(this.#firstSql)
-    return this.#enqueue(async () => {
-      if (this.#state === 'new') await this.#decide(false)
-      this.#timer?.cancel()
-      if (this.#undecided?.isExposed)
-        throw (this.#failure = conflict('its client has read them outside of the transaction'))
-      if (this.#state === 'snapshot') await this.#leaveSnapshot()
-      if (this.#state !== 'ended') this.#state = 'writing'
-    }).finally(this.#turn.end)
+  async takeWriter(): Promise<void> {
+    if (this.#state.name === 'writing') return
+    this.#timer.cancel()
+    await this.#enqueue(async () => {
+      const state = this.#state
+      if (state.name === 'snapshot')
+        await this.#leaveSnapshot(state.origin).catch((error: unknown) => this.#fail(error))
+      this.#become({ name: 'writing' })
+    })
   }
 
   /** Resolves when `tx` no longer changes, so that the caller can commit it. */
   settle(): Promise<void> {
-    if (this.#firstSql && !this.#hasWritten) this.#history?.onCommit(this.#firstSql)
-    this.#timer?.cancel()
-    this.#undecided?.end()
-    this.#turn.end()
-    return this.#enqueue(() => Promise.resolve(this.#timer?.cancel()))
+    this.#timer.cancel()
+    return this.#enqueue(() => Promise.resolve())
   }
 
   /** Stops all changes of `tx`. The caller rolls it back. */
   end(): void {
-    this.#undecided?.end()
-    this.#timer?.cancel()
-    this.#turn.end()
-    this.#state = 'ended'
+    this.#become({ name: 'ended' })
   }
 
-  /** Leaves the choice of the writer or a snapshot to the first statement. False if that is unwise. */
-  async #defer(): Promise<boolean> {
-    const { database, clock, signal } = this.#options
-    const { transactions } = RemoteDatabase.contextOf(database)!
-    const admitted = (): Promise<unknown> | undefined => transactions.whenAdmitted(database.name)
-    const earlier = this.#turn.reached?.then(admitted) ?? admitted()
-    const hasTurn = !earlier || (await settlesWithin(clock, READER_WAIT_MS, earlier, signal))
-    if (this.#history!.hasPaused || signal.aborted) return false
-    this.#undecided = new UndecidedBegin(
-      transactions.holders,
-      database.name,
-      clock,
-      hasTurn,
-      () => {
-        this.#history!.onPause()
-        // The error is left to the first statement.
-        this.#enqueue(() => this.#decide(false)).catch(() => undefined)
-      },
-    )
-    return true
-  }
-
-  async #decide(isReader: boolean): Promise<void> {
-    if (this.#state !== 'new') return
-    const undecided = this.#undecided!
-    if (!undecided.hasPaused) undecided.end()
-    try {
-      if (!isReader) return await this.#takeTurn()
-      this.#turn.end()
-      this.#use(await this.#options.begin(true), 'snapshot')
-      this.#readsAtSnapshot = this.#readCount
-    } catch (error) {
-      throw (this.#failure = error as QuorumliteError)
-    } finally {
-      undecided.end()
-    }
-  }
-
-  async #takeTurn(): Promise<void> {
-    const { clock, signal, begin } = this.#options
-    const { reached } = this.#turn
-    if (reached) await settlesWithin(clock, TURN_WAIT_MS_MAX, reached, signal)
-    this.#use(await begin(false), 'reading')
-    if (this.#state === 'reading') this.#checkLater(WRITE_CHECK_MS)
-  }
-
-  #use(tx: OpenTransaction, state: 'reading' | 'snapshot'): void {
-    if (this.#state === 'ended') return void tx.rollback().catch(() => undefined)
-    this.tx = tx
-    this.#state = state
+  get #failure(): QuorumliteError | undefined {
+    return this.#state.name === 'ended' ? this.#state.failure : undefined
   }
 
   /**
-   * The turn lasts for all of READING_HOLD_MS even if the writer is given up earlier. So the next
-   * plain BEGIN cannot change a row that this one has read, and is about to write.
+   * The next plain BEGIN waits for all of READING_HOLD_MS even if the writer is given up earlier. So
+   * it cannot change a row that this one has read, and is about to write.
    */
-  #checkLater(heldMs: number): void {
-    this.#timer = this.#options.clock.setTimer(WRITE_CHECK_MS, () => {
+  #checkLater(heldMs: number): Timer {
+    return this.#clock.setTimer(WRITE_CHECK_MS, () => {
+      const { queue } = this.#turn
       const isOver = heldMs >= READING_HOLD_MS
       // If no snapshot can be opened, the transaction keeps the writer.
-      if (isOver || this.#turn.isWriteWaiting())
-        this.#enqueue(() => this.#giveUpWriter()).catch(() => undefined)
-      if (isOver) this.#turn.end()
-      else this.#checkLater(heldMs + WRITE_CHECK_MS)
+      if (isOver || queue.isWriterWanted) this.#enqueue(() => this.#giveUpWriter()).catch(ignore)
+      if (isOver) void this.#queue.then(() => queue.endReading(this.#turn))
+      else this.#timer = this.#checkLater(heldMs + WRITE_CHECK_MS)
     })
   }
 
   async #giveUpWriter(): Promise<void> {
-    const writer = this.tx!
-    if (this.#state !== 'reading' || writer.ended) return
-    await this.#replace(await this.#options.begin(true), async (snapshot) => {
+    const writer = this.tx
+    if (this.#state.name !== 'reading' || writer.ended) return
+    const { ownSequence } = writer.begun.origin
+    await this.#replace({ readOnly: true, consistency: 'linearizable' }, async (snapshot) => {
       for (const run of this.#controls) await run(snapshot)
       if (writer.ended) throw writer.ended
-      // The leader confirms this rollback only if the transaction still held the writer. Nothing was
-      // committed since its BEGIN then, so the snapshot has the state that it has read so far.
-      await writer.rollback().catch((error: QuorumliteError) => {
-        throw (this.#failure = error)
-      })
-      asOwn(snapshot).log = asOwn(writer).log
-    })
-    if (this.#state === 'reading') this.#state = 'snapshot'
-  }
-
-  async #leaveSnapshot(): Promise<void> {
-    const { statements } = asOwn(this.tx!).log
-    if (!statements) throw (this.#failure = conflict('it has read too much to check that'))
-    await this.#replace(await this.#options.begin(false), async (writer) => {
-      const isSame = await asOwn(writer)
-        .repeat(statements)
-        .catch((error: QuorumliteError) => Promise.reject((this.#failure = error)))
-      if (!isSame) throw (this.#failure = conflict('one of its queries has another result now'))
-      if (await this.#hasOutdatedReads())
-        throw (this.#failure = conflict('its client has read outside of the transaction'))
+      // The leader confirms the rollback only if the transaction holds the writer. If nothing was
+      // committed since it got that, the snapshot has the state that it has read so far.
+      await writer.begun.end('yield').catch((error: unknown) => this.#fail(error))
+      const { origin, log } = writer.begun
+      if (origin.ownSequence !== ownSequence)
+        this.#fail(lost(undefined, 'its leader has changed while it gave up the writer'))
+      snapshot.begun.log = log
+      // The counter is copied, because later transactions of the same loan advance it.
+      this.#become({ name: 'snapshot', origin: { ...origin, ownSequence: { ...ownSequence } } })
     })
   }
 
-  /**
-   * What the client has read beside the snapshot cannot run again. If it has read anything, the
-   * database has to be unchanged, as SQLite demands in any case. The caller holds the writer.
-   */
-  async #hasOutdatedReads(): Promise<boolean> {
-    if ((this.#readsAtSnapshot ?? this.#readCount) === this.#readCount) return false
-    await using current = await this.#options.begin(true)
-    const [then, now] = [asOwn(this.tx!).start, asOwn(current).start]
-    const areLocal = then instanceof SnapshotTransaction && now instanceof SnapshotTransaction
-    return !areLocal || !then.hasVersionOf(now)
+  async #leaveSnapshot(origin: NodeTransaction): Promise<void> {
+    if (this.tx.ended) throw this.tx.ended
+    const { log } = this.tx.begun
+    await this.#replace({}, async (writer) => {
+      const refusal = await writer.begun.resume(log, origin)
+      if (refusal) throw conflict(refusal)
+    })
   }
 
-  get #readCount(): number {
-    return RemoteDatabase.contextOf(this.#options.database)?.transactions.holders.readCount ?? 0
-  }
-
-  /** Continues in `next` if `prepare` succeeds. The transaction that is not used is rolled back. */
+  /** Continues in a new transaction if `prepare` succeeds. The one that is not used is rolled back. */
   async #replace(
-    next: OpenTransaction,
-    prepare: (next: OpenTransaction) => Promise<void>,
+    options: InternalBeginOptions,
+    prepare: (next: ExplicitTransaction) => Promise<void>,
   ): Promise<void> {
+    const next = await this.#begin({ ...options, [DEFERRED]: { turn: this.#turn } })
+    assert(next instanceof ExplicitTransaction)
     let unused = next
     try {
       await prepare(next)
-      if (this.#state !== 'ended') [unused, this.tx] = [this.tx!, next]
+      if (this.#state.name !== 'ended') [unused, this.tx] = [this.tx, next]
     } finally {
-      unused.rollback().catch(() => undefined)
+      unused.abandon(REPLACED)
+      unused.rollback().catch(ignore)
     }
+  }
+
+  #fail(error: unknown): never {
+    this.#become({ name: 'ended', failure: toQuorumliteError(error) })
+    throw error
+  }
+
+  /** An ended transaction stays so, because the session can be closed during a change of `tx`. */
+  #become(next: State): void {
+    if (this.#state.name !== 'ended') {
+      assert(TRANSITIONS[this.#state.name].includes(next.name))
+      this.#state = next
+    }
+    if (this.#state.name !== 'ended') return
+    this.#timer.cancel()
+    // A transaction that holds the writer ends the turn itself.
+    if (!this.#turn.holder) this.#turn.become('ended')
   }
 
   #enqueue<R>(work: () => Promise<R>): Promise<R> {
@@ -282,11 +203,6 @@ export class DeferredTransaction {
 }
 
 function ignore(): void {}
-
-function asOwn(tx: OpenTransaction): InteractiveTransaction {
-  if (tx instanceof InteractiveTransaction) return tx
-  throw new QuorumliteError('INVALID_ARGUMENT', 'the transaction is not one of the driver')
-}
 
 function conflict(why: string): QuorumliteError {
   const message = `the transaction was rolled back: it only read at first, so others could change its data, and ${why}`

@@ -86,12 +86,13 @@ function replaceCalls(text: string, counters: Counters, originals: Map<string, s
   let opening: SqlToken | undefined
   for (const token of tokenize(text)) {
     if (token.kind === 'blank') continue
-    const isCall = token.text === ')' && opening?.text === '(' && name?.kind === 'word'
-    const value = isCall ? toExpression(name!.text.toLowerCase(), counters) : undefined
+    const isCall = token.text === ')' && opening?.text === '('
+    const called = isCall && name?.kind === 'word' ? name : undefined
+    const value = called && toExpression(called.text.toLowerCase(), counters)
     if (value) {
       const expression = `(${value}/*${originals.size}*/)`
-      originals.set(expression, text.slice(name!.start, token.start + 1))
-      replaced += text.slice(from, name!.start) + expression
+      originals.set(expression, text.slice(called.start, token.start + 1))
+      replaced += text.slice(from, called.start) + expression
       from = token.start + 1
     }
     name = opening

@@ -35,7 +35,12 @@ export interface SqlSessionOptions {
   readonly keepsChildRows?: boolean
   /** The `memory` of an earlier session, which this one continues. */
   readonly memory?: SessionMemory
-  /** Measures how long a plain BEGIN has only read. Default: the clock of the client. */
+  /**
+   * If true, a plain BEGIN that has only read for a while gives up the writer, as programs that are
+   * written for SQLite expect. Otherwise it is the same as BEGIN IMMEDIATE.
+   */
+  readonly yieldsWhileReading?: boolean
+  /** Measures how long such a BEGIN has only read. Default: the clock of the client. */
   readonly clock?: Clock
   /** A transaction of the host. The session treats it as held (see `hold`), and never commits it. */
   readonly within?: OpenTransaction

@@ -4,6 +4,7 @@
 
 import { onAbort, systemClock } from '@quorumlite/runtime'
 import { parsePragma, QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import assert from 'node:assert'
 import type { BeginOptions, QueryOptions, StreamOptions } from '../api/options.ts'
 import type { Row, StatementDescription } from '../api/result.ts'
 import type { StatementInput } from '../api/sql-template.ts'
@@ -25,7 +26,8 @@ import {
   type SettingChange,
 } from '../sql-text/parse-sql.ts'
 import { RemoteDatabase } from '../remote-database.ts'
-import { KEEPS_LOG } from '../transactions/transaction-runner.ts'
+import { ExplicitTransaction } from '../transactions/explicit-transaction.ts'
+import { DEFERRED, type InternalBeginOptions } from '../transactions/transaction-runner.ts'
 import { DeferredTransaction } from './deferred-transaction.ts'
 import {
   countersAfter,
@@ -35,6 +37,13 @@ import {
   substituteCounters,
 } from './session-counters.ts'
 import {
+  type CodedError,
+  endedBy,
+  isDenied,
+  sqliteError,
+  withoutFirstStatements,
+} from './session-errors.ts'
+import {
   type Counters,
   type SessionMemory,
   NO_RESULT,
@@ -43,19 +52,18 @@ import {
   type SessionStatement,
   type SqlSessionOptions,
 } from './session-options.ts'
-import { announcingWrite } from './writer-turns.ts'
 
 /** A transaction of the driver. */
 interface Open {
   readonly kind: 'open'
-  /** Set unless `deferred` is. Use `txOf` for both cases. */
-  readonly tx?: OpenTransaction
+  /** The transaction with which it has begun. `txOf` returns the present one. */
+  readonly first: OpenTransaction
   readonly controller?: AbortController
   readonly isReadOnly?: boolean
   readonly isConcurrent?: boolean
   /** Set from a plain BEGIN that has become a concurrent one until its first statement. */
   mayBeDenied?: boolean
-  /** Set after a plain BEGIN. It chooses a transaction at its first statement, and may replace that. */
+  /** Set after a plain BEGIN with `yieldsWhileReading`. It may replace the transaction. */
   readonly deferred?: DeferredTransaction
   /** Whether it outlasts the COMMIT of its block. */
   isHeld?: boolean
@@ -85,11 +93,7 @@ interface Failed {
   readonly isInDoubt: boolean
 }
 
-type CodedError = Error & { readonly code: string }
-
 const BLOCK_SAVEPOINT = 'quorumlite_block'
-/** The options of the snapshot on which a plain BEGIN reads. */
-const SNAPSHOT = { readOnly: true, consistency: 'linearizable', [KEEPS_LOG]: true } as const
 
 /**
  * What a connection of SQLite is to its user, on top of the driver: settings, and at most one
@@ -125,7 +129,7 @@ export class SqlSession<T = Row> {
     this.#failedCommit = memory?.isAfterFailedCommit ? {} : undefined
     for (const change of [...(settingsIn(statementOptions)?.changed ?? []), ...settings])
       this.#remember(change)
-    this.#transaction = within && { kind: 'open', tx: within, isHeld: true }
+    this.#transaction = within && { kind: 'open', first: within, isHeld: true }
   }
 
   /** The settings that differ from SQLite's defaults. */
@@ -150,7 +154,7 @@ export class SqlSession<T = Row> {
 
   /** The open transaction of the driver, also if it is only held. */
   get transaction(): OpenTransaction | undefined {
-    return txOf(this.#open)
+    return this.#open && txOf(this.#open)
   }
 
   /** Whether a transaction is open that can write, and has not given up the writer. */
@@ -209,12 +213,12 @@ export class SqlSession<T = Row> {
   ): Promise<RunResult<T>[]> {
     this.#failedCommit = undefined
     let known = this.#counters
-    const substituted = statements.map(({ parsed }) => {
+    const substituted = statements.map(({ parsed, params = [] }) => {
       const each = substituteCounters(this.#textInTransaction(parsed), known)
       if (known && setsChanges(parsed)) known = { ...known, changes: undefined }
-      return each
+      return { ...each, params }
     })
-    const texts = substituted.map(({ sql }, i) => ({ sql, params: statements[i]!.params ?? [] }))
+    const texts = substituted.map(({ sql, params }) => ({ sql, params }))
     const before = statements.some(({ parsed }) => this.#protectsChildren(parsed))
       ? [KEEP_CHILD_ROWS]
       : []
@@ -222,11 +226,9 @@ export class SqlSession<T = Row> {
     const database = await this.#options.database(call.signal)
     const run = async (first: string[], last: string[]): Promise<RunResult<T>[]> => {
       const batch: StatementInput[] = [...first, ...texts, ...last]
-      const all = await announcingWrite(database, database.batch(batch, options)).catch(
-        (error: unknown) => {
-          throw withoutFirstStatements(error, first.length)
-        },
-      )
+      const all = await database.batch(batch, options).catch((error: unknown) => {
+        throw withoutFirstStatements(error, first.length)
+      })
       return substituted.map(({ restore }, i) => restore(all[first.length + i] as RunResult<T>))
     }
     if (end === 'rollback') return run([[...before, 'BEGIN'].join(';')], ['ROLLBACK'])
@@ -235,9 +237,11 @@ export class SqlSession<T = Row> {
         this.#counters = countersAfterError(this.#counters, statements[0].parsed, error)
       throw error
     })
-    for (const [i, { parsed }] of statements.entries())
-      this.#counters = countersAfter(this.#counters, parsed, results[i]!)
-    for (const { parsed } of statements) this.#rememberInBlock(parsed)
+    for (const [i, { parsed }] of statements.entries()) {
+      assert(results[i], 'each statement of a batch has a result')
+      this.#counters = countersAfter(this.#counters, parsed, results[i])
+      this.#rememberInBlock(parsed)
+    }
     this.#settings.endTransaction()
     return results
   }
@@ -251,7 +255,7 @@ export class SqlSession<T = Row> {
     if (this.#transaction)
       return this.#use(
         call,
-        ({ tx, deferred }) => deferred?.inspect(sql, describe) ?? describe(tx!),
+        ({ first, deferred }) => deferred?.read(describe, false) ?? describe(first),
       )
     const { signal } = call
     return (await this.#options.database(signal)).describe(sql, signal && { signal })
@@ -283,14 +287,17 @@ export class SqlSession<T = Row> {
     this.#failedCommit = undefined
     if (failedCommit?.doubt) throw failedCommit.doubt
     if (failedCommit) return
-    if (this.isAutocommit) throw sqliteError('cannot rollback - no transaction is active')
-    const current = this.#transaction!
-    if (current.kind === 'open' && current.block!.isNested) {
+    const current = this.#transaction
+    if (!current || this.isAutocommit)
+      throw sqliteError('cannot rollback - no transaction is active')
+    if (current.kind === 'open' && current.block?.isNested) {
       const undo = `ROLLBACK TO ${BLOCK_SAVEPOINT}; RELEASE ${BLOCK_SAVEPOINT}`
       return this.#endHeldBlock(current, undo, call)
     }
+    // A transaction that is giving up the writer cannot be rolled back meanwhile.
+    if (current.kind === 'open') await current.deferred?.settle().catch(() => undefined)
     this.#forgetTransaction()
-    if (current.kind === 'open') await txOf(current)?.rollback()
+    if (current.kind === 'open') await txOf(current).rollback()
     else if (current.isInDoubt) throw current.error
   }
 
@@ -315,7 +322,7 @@ export class SqlSession<T = Row> {
   useTransaction<R>(call: SessionCall, work: (tx: OpenTransaction) => Promise<R>): Promise<R> {
     return this.#use(call, async (open) => {
       if (open.deferred) await open.deferred.takeWriter()
-      return work(txOf(open)!)
+      return work(txOf(open))
     })
   }
 
@@ -344,7 +351,6 @@ export class SqlSession<T = Row> {
 
   /** Ends an open or failed transaction, without waiting for its rollback. The session stays usable. */
   close(): void {
-    // Unlike an abort, a rollback lets the writes of the client that wait for it continue.
     this.transaction?.rollback().catch(() => undefined)
     if (this.#transaction) this.#forgetTransaction()
   }
@@ -359,11 +365,12 @@ export class SqlSession<T = Row> {
 
   async #use<R>(call: SessionCall, work: (open: Open) => Promise<R>): Promise<R> {
     if (this.failure) throw this.failure
-    const open = this.#open!
+    const open = this.#open
+    assert(open, 'a transaction is open')
     try {
       return await abortingWith(call.signal, open.controller, () => work(open))
     } catch (error) {
-      const { ended } = open.deferred ?? open.tx!
+      const { ended } = open.deferred ?? open.first
       // A held transaction stays in place and refuses all statements itself. Otherwise the ROLLBACK
       // of a block would let later statements run outside of it.
       if (ended && !open.isHeld) this.fail(ended)
@@ -417,19 +424,18 @@ export class SqlSession<T = Row> {
           .batch([KEEP_CHILD_ROWS, { sql, params: params ?? [] }], options)
           .then((results) => results[1] as RunResult<T>)
       : database.execute<T>(sql, params, options)
-    const result = await reportingWrite(announcingWrite(database, write), call).catch(
-      (error: unknown) => {
-        // Many pragmas with a value change nothing, so a token that may only read can run them.
-        if (verb !== 'pragma' || !isDenied(error)) throw error
-        return read().catch(() => Promise.reject(error as Error))
-      },
-    )
+    const result = await reportingWrite(write, call).catch((error: unknown) => {
+      // Many pragmas with a value change nothing, so a token that may only read can run them.
+      if (verb !== 'pragma' || !isDenied(error)) throw error
+      return read().catch(() => Promise.reject(error as Error))
+    })
     if (kind === 'script') for (const change of settingsAfterScript(sql)) this.#remember(change)
     return result
   }
 
   async #runWithin({ parsed, params }: SessionStatement, call: SessionCall): Promise<RunResult<T>> {
-    const open = this.#open!
+    const open = this.#open
+    assert(open, 'a transaction is open')
     const { block, deferred } = open
     if (open.mayBeDenied) {
       // The node learns of a concurrent transaction only now. As after any plain BEGIN, a token that
@@ -450,9 +456,7 @@ export class SqlSession<T = Row> {
       tx.execute<T>(sql, params, this.#options.statementOptions)
     const result =
       deferred && !mayWrite(parsed)
-        ? await this.#use(call, () =>
-            deferred.read({ sql, run, isControl: parsed.kind !== 'read' }),
-          )
+        ? await this.#use(call, () => deferred.read(run, parsed.kind !== 'read'))
         : await this.useTransaction(call, async (tx) => {
             // With the rules `script`, the transaction has begun with these pragmas.
             if (this.#options.keepsChildRows && this.#protectsChildren(parsed))
@@ -463,10 +467,10 @@ export class SqlSession<T = Row> {
     else if (parsed.kind === 'setting') this.#remember(parsed)
     const savepoints = this.#savepoints
     if (parsed.kind === 'savepoint') savepoints?.push(parsed.name)
-    else if (parsed.kind === 'release' || parsed.kind === 'rollbackTo') {
+    else if (savepoints && (parsed.kind === 'release' || parsed.kind === 'rollbackTo')) {
       // A savepoint that a script has made is not in the list.
-      const index = savepoints?.lastIndexOf(parsed.name) ?? -1
-      if (index >= 0) savepoints!.length = parsed.kind === 'release' ? index : index + 1
+      const index = savepoints.lastIndexOf(parsed.name)
+      if (index >= 0) savepoints.length = parsed.kind === 'release' ? index : index + 1
     }
     return result
   }
@@ -496,7 +500,8 @@ export class SqlSession<T = Row> {
     const mode = given === 'deferred' && concurrent && !long ? 'concurrent' : given
     const controller = new AbortController()
     const isReadOnly = mode === 'readOnly'
-    const options = this.#withSettings<BeginOptions>(
+    const options: BeginOptions = Object.assign(
+      {},
       this.#options.beginOptions,
       isReadOnly && call.readOptions,
       mode === 'long' && { long: true },
@@ -504,35 +509,24 @@ export class SqlSession<T = Row> {
     )
     const database = await this.#options.database(call.signal)
     const keepsChildRows = this.#keepsChildRows && this.hasForeignKeys
-    const begin = async (beginOptions: BeginOptions): Promise<OpenTransaction> => {
-      const tx = await database.begin(beginOptions)
+    const begin = async (more: InternalBeginOptions): Promise<OpenTransaction> => {
+      const tx = await database.begin(this.#withSettings(options, more))
       if (keepsChildRows) await tx.execute(KEEP_CHILD_ROWS)
       return tx
     }
+    const mayYield = mode === 'deferred' && !long && this.#options.yieldsWhileReading
     try {
-      if (mode !== 'deferred' || options.long) {
-        const tx = await abortingWith(call.signal, controller, () =>
-          isReadOnly ? begin(options) : announcingWrite(database, begin(options)),
-        )
-        const isConcurrent = mode === 'concurrent'
-        return {
-          kind: 'open',
-          tx,
-          controller,
-          isReadOnly,
-          isConcurrent,
-          mayBeDenied: mode !== given,
-        }
-      }
-      const deferred = await abortingWith(call.signal, controller, () =>
-        DeferredTransaction.begin({
-          database,
-          begin: (readOnly) => begin(this.#withSettings(options, readOnly && SNAPSHOT)),
-          clock: this.#options.clock ?? RemoteDatabase.contextOf(database)?.clock ?? systemClock,
-          signal: controller.signal,
-        }),
+      const first = await abortingWith(call.signal, controller, () =>
+        begin(mayYield ? { [DEFERRED]: {} } : {}),
       )
-      return { kind: 'open', controller, deferred }
+      if (mayYield && first instanceof ExplicitTransaction) {
+        const clock =
+          this.#options.clock ?? RemoteDatabase.contextOf(database)?.clock ?? systemClock
+        const deferred = new DeferredTransaction(first, begin, clock)
+        return { kind: 'open', first, controller, deferred }
+      }
+      const [isConcurrent, mayBeDenied] = [mode === 'concurrent', mode !== given]
+      return { kind: 'open', first, controller, isReadOnly, isConcurrent, mayBeDenied }
     } catch (error) {
       controller.abort(error)
       if (given === 'deferred' && isDenied(error)) return this.#openTransaction('readOnly', call)
@@ -541,12 +535,11 @@ export class SqlSession<T = Row> {
   }
 
   async #commit(open: Open, call: SessionCall): Promise<void> {
-    const begun = txOf(open)
-    if (begun) await this.#options.beforeCommit?.(begun)
+    await this.#options.beforeCommit?.(txOf(open))
     try {
       if (open.deferred) await open.deferred.settle()
       const tx = txOf(open)
-      await (this.holdsWriter ? reportingWrite(tx!.commit(), call) : tx?.commit())
+      await (this.holdsWriter ? reportingWrite(tx.commit(), call) : tx.commit())
     } catch (error) {
       this.failCommit(error as CodedError)
       throw error
@@ -556,7 +549,7 @@ export class SqlSession<T = Row> {
 
   /** `sql` ends the savepoint that stands for a nested block. */
   async #endHeldBlock(held: Open, sql: string, call: SessionCall): Promise<void> {
-    if (held.block!.isNested) await this.useTransaction(call, (tx) => tx.execute(sql))
+    if (held.block?.isNested) await this.useTransaction(call, (tx) => tx.execute(sql))
     held.block = undefined
   }
 
@@ -612,8 +605,8 @@ export class SqlSession<T = Row> {
 /** After this script, a node lets DROP TABLE change no child rows until the transaction ends. */
 const KEEP_CHILD_ROWS = 'PRAGMA foreign_keys = OFF; PRAGMA foreign_keys = ON'
 
-function txOf(open: Open | undefined): OpenTransaction | undefined {
-  return open?.deferred ? open.deferred.tx : open?.tx
+function txOf({ first, deferred }: Open): OpenTransaction {
+  return deferred?.tx ?? first
 }
 
 /** Sequelize sets the isolation level of a transaction with `read_uncommitted`, which has no effect. */
@@ -624,18 +617,6 @@ function mayWrite({ sql, kind, verb }: ParsedSql): boolean {
 
 function hasDrop({ sql, kind, verb }: ParsedSql): boolean {
   return kind === 'script' ? parseScript(sql).some(hasDrop) : verb === 'drop'
-}
-
-/** Makes `details.statementIndex` ignore the statements that the session has put before a batch. */
-function withoutFirstStatements(error: unknown, count: number): unknown {
-  if (!(error instanceof QuorumliteError) || error.details.statementIndex === undefined)
-    return error
-  const statementIndex = Math.max(0, error.details.statementIndex - count)
-  return Object.assign(error, { details: { ...error.details, statementIndex } })
-}
-
-function isDenied(error: unknown): boolean {
-  return error instanceof QuorumliteError && error.code === 'PERMISSION_DENIED'
 }
 
 async function reportingWrite<R>(write: Promise<R>, call: SessionCall): Promise<R> {
@@ -657,24 +638,4 @@ async function abortingWith<R>(
 ): Promise<R> {
   using _listener = onAbort(signal, () => controller?.abort(signal?.reason))
   return await work()
-}
-
-/** Returns the error for the statements that follow the early end of their transaction. */
-function endedBy(cause: CodedError): QuorumliteError {
-  const hint = 'Nothing of it was committed. Send ROLLBACK, and then run it again.'
-  const { code, message } = cause
-  if (
-    code === 'TRANSACTION_LOST' ||
-    code === 'TRANSACTION_TIMEOUT' ||
-    code === 'TRANSACTION_CONFLICT' ||
-    code === 'TRANSACTION_ROLLED_BACK'
-  )
-    return new QuorumliteError(code, message, { cause, hint })
-  const why = `the transaction has ended with an earlier error: ${message}`
-  return new QuorumliteError('TRANSACTION_ROLLED_BACK', why, { cause, hint })
-}
-
-/** Returns an error with the code that SQLite has for a misplaced statement. */
-function sqliteError(message: string): QuorumliteError {
-  return new QuorumliteError('SQL_ERROR', message, { details: { sqliteCode: 1 } })
 }

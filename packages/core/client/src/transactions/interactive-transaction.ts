@@ -1,18 +1,15 @@
 import {
   encodeStatement,
-  encodeStatementResult,
-  hasSameOutcome,
-  type LoggedStatement,
   QuorumliteError,
   type Statement,
-  type StatementLog,
   type StatementResult,
 } from '@quorumlite/wire'
+import assert from 'node:assert'
 import { callError } from '../api/call-error.ts'
 import { INLINE_BATCH_BYTES } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
 import { traced } from '../tracing/open-telemetry-tracer.ts'
-import { type MovingContext, MovingTransaction } from './moving-transaction.ts'
+import { type Beginning, type MovingContext, MovingTransaction } from './moving-transaction.ts'
 import { closed } from './statement-queue.ts'
 import {
   END_CODES,
@@ -23,27 +20,19 @@ import {
   toReason,
   unwrap,
 } from './transaction-errors.ts'
-import type { Guardable, TransactionGuard } from './transaction-guard.ts'
+import type { Guardable } from './transaction-guard.ts'
 import { type LevelContext, TransactionLevel } from './transaction-level.ts'
-import {
-  type LocalTransaction,
-  type NodeTransaction,
-  rollBack,
-  type TransactionStart,
-} from './transaction-sites.ts'
+import type { TransactionStart } from './transaction-sites.ts'
+import type { WriterQueues } from './writer-queue.ts'
+import type { WriterTurn } from './writer-turn.ts'
 
 export interface TransactionContext extends LevelContext, MovingContext {
-  /**
-   * Begins the transaction. If it begins on a node that supports it, the encoded statement that
-   * `first` returns follows without waiting for the answer.
-   */
-  readonly begin: (
-    deadline: Deadline,
-    first?: () => Uint8Array | undefined,
-  ) => Promise<LocalTransaction | NodeTransaction>
-  /** For how long the transaction may stay open. The node may have granted less. */
-  readonly durationMs: number
-  readonly addGuard: Guardable['addGuard']
+  readonly database: string
+  readonly queues: WriterQueues
+  /** The turn of the deferred transaction that this one continues, if any. */
+  readonly continuedTurn: WriterTurn | undefined
+  /** Begins the transaction. The encoded statement `first` follows without waiting for the answer. */
+  readonly begin: (deadline: Deadline, first?: Uint8Array) => Promise<Beginning>
 }
 
 /**
@@ -51,7 +40,6 @@ export interface TransactionContext extends LevelContext, MovingContext {
  * confirmed. `MovingTransaction` decides where its statements run.
  */
 export class InteractiveTransaction extends TransactionLevel implements Guardable {
-  protected readonly guards: TransactionGuard[] = []
   readonly #context: TransactionContext
   start: TransactionStart | undefined
   #begun: MovingTransaction | undefined
@@ -73,8 +61,8 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     this.#context = context
   }
 
-  get holdsWriter(): boolean {
-    return this.#begun !== undefined && !this.#context.concurrent
+  get turn(): WriterTurn | undefined {
+    return this.#begun?.turn
   }
 
   /** Why the transaction accepts no more statements; undefined while it is open. */
@@ -82,41 +70,19 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     return this.queue.ended
   }
 
-  /** The statements so far. Only for a transaction that has begun. */
-  get log(): StatementLog {
-    return this.#begun!.log
+  get begun(): MovingTransaction {
+    assert(this.#begun, 'the transaction has begun')
+    return this.#begun
   }
 
-  /** Makes a read-only transaction stand for an earlier one, which has read the same state. */
-  set log(log: StatementLog) {
-    this.#begun!.log = log
+  writesTo(queues: WriterQueues, database: string): boolean {
+    const context = this.#context
+    return !context.readOnly && context.queues === queues && context.database === database
   }
 
-  addGuard(guard: TransactionGuard): () => void {
-    this.guards.push(guard)
-    return this.#context.addGuard(guard)
-  }
-
-  /** Begins the transaction unless that was done. */
   async begin(): Promise<void> {
-    if (this.#begun) return
     using deadline = this.#deadline()
     await this.#begin(deadline)
-  }
-
-  /** Runs the statements of another transaction. Returns whether each has the same outcome here. */
-  repeat(statements: readonly LoggedStatement[]): Promise<boolean> {
-    return this.enqueue(async () => {
-      for (const logged of statements) {
-        const again = await this.send(logged.statement).then(
-          encodeStatementResult,
-          toQuorumliteError,
-        )
-        if (this.ended) throw this.ended
-        if (!hasSameOutcome(logged, again)) return false
-      }
-      return true
-    })
   }
 
   rollback(): Promise<void> {
@@ -165,26 +131,27 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
         (code === 'TRANSACTION_LOST' || code === 'TRANSACTION_CONFLICT')
       return isFinal ? error : lost(error)
     }
-    return (this.#confirmation ??= this.#begun!.end('rollback').then(() => undefined, toLoss))
+    return (this.#confirmation ??= this.begun.end('rollback').then(() => undefined, toLoss))
   }
 
   /** If BEGIN fails, the transaction ends with the same error. */
-  async #begin(until: Deadline, first?: () => Uint8Array | undefined): Promise<MovingTransaction> {
-    let site: LocalTransaction | NodeTransaction
+  async #begin(until: Deadline, first?: Uint8Array): Promise<MovingTransaction> {
+    assert(!this.#begun, 'a transaction begins once')
+    let beginning: Beginning
     try {
-      site = await this.#context.begin(until, first)
+      beginning = await this.#context.begin(until, first)
     } catch (error) {
       if (!this.ended) this.queue.end((this.#beginError = toQuorumliteError(error)))
       throw error
     }
+    const begun = new MovingTransaction(this.#context, beginning)
     if (this.ended) {
-      if ('connection' in site) rollBack(site)
-      else site.abandon()
+      begun.abandon()
       throw this.ended
     }
-    this.start = site
+    this.start = beginning.site
     this.#isUnconfirmed = !this.#context.readOnly
-    return (this.#begun = new MovingTransaction(this.#context, site))
+    return (this.#begun = begun)
   }
 
   /**
@@ -225,22 +192,24 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
 
   async send(statement: Statement): Promise<StatementResult> {
     if (this.ended) throw this.ended
-    let deadline: Deadline | undefined
-    let encoded: Uint8Array | undefined
-    const first = (): Uint8Array | undefined =>
-      (encoded ??= encodeStatement(statement)).length <= INLINE_BATCH_BYTES ? encoded : undefined
+    const { queues, database, continuedTurn } = this.#context
+    const attempt = this.#begun?.runLocally(statement)
+    const local = attempt instanceof Promise ? await attempt : attempt
+    const result = local ?? (await this.#sendToNode(statement))
+    if (result.columns.length > 0) queues.find(database)?.onRows(continuedTurn)
+    return result
+  }
+
+  async #sendToNode(statement: Statement): Promise<StatementResult> {
+    if (this.ended) throw this.ended
+    using deadline = this.#deadline()
+    const encoded = encodeStatement(statement)
+    const first = encoded.length <= INLINE_BATCH_BYTES ? encoded : undefined
+    const begun = this.#begun ?? (await this.#begin(deadline, first))
     try {
-      const begun = this.#begun ?? (await this.#begin((deadline = this.#deadline()), first))
-      const attempt = begun.runLocally(statement)
-      const result = attempt instanceof Promise ? await attempt : attempt
-      if (result) return result
-      if (this.ended) throw this.ended
-      const until = (deadline ??= this.#deadline())
-      return await begun
-        .send(statement, encoded ?? encodeStatement(statement), until)
-        .catch((error: QuorumliteError) => Promise.reject(this.#onFailure(begun, error, until)))
-    } finally {
-      deadline?.[Symbol.dispose]()
+      return await begun.send(statement, encoded, deadline)
+    } catch (error) {
+      throw this.#onFailure(begun, toQuorumliteError(error), deadline)
     }
   }
 
@@ -254,7 +223,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   ): QuorumliteError {
     if (error === begun.failure) {
       if (this.ended) return this.ended
-      this.queue.end(error)
+      this.abandon(error)
     } else if (deadline.reason) {
       this.abandon(lost(error))
       if (this.#context.concurrent && error.code === 'TIMEOUT')

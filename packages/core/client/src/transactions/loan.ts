@@ -19,6 +19,7 @@ import {
   type StatementLog,
   type TransactionLog,
 } from '@quorumlite/wire'
+import assert from 'node:assert'
 import { WriteError } from '../api/write-error.ts'
 import { LOAN_MS, LOG_DELAY_MS } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
@@ -29,13 +30,11 @@ export interface LoanOptions {
   readonly database: string
   /** The transaction on the leader that holds the writer. */
   readonly node: NodeTransaction
-  /** When the answer to its BEGIN arrived. */
-  readonly grantedAtMs: number
+  /** The time of the leader at the grant, less that of `clock` when the grant arrived. */
+  readonly leaderOffsetMs: number
   readonly thread: LocalTransactions
   readonly writer: LocalWriter
   readonly clock: Clock
-  /** Called when the next transaction may be able to begin. */
-  readonly onChange: () => void
   /** Called when `failure` is set. */
   readonly onFailure: () => void
 }
@@ -60,7 +59,7 @@ export class Loan {
   readonly #endsAtMs: number
   /** Undefined once the loan takes no more transactions. */
   #writer: LocalWriter | undefined
-  #isInUse = false
+  #running: LoanTransaction | undefined
   /** Whether a statement has run since the timer of the unsent group was set. */
   #hasRun = false
   #unsent: Group | undefined
@@ -82,35 +81,35 @@ export class Loan {
     return this.#writer !== undefined
   }
 
-  /** Whether a transaction is running. */
-  get isInUse(): boolean {
-    return this.#isInUse && this.isOpen
-  }
-
   get hasTimeLeft(): boolean {
     return this.#options.clock.nowMs() < this.#endsAtMs
   }
 
-  /** Whether all transactions so far are committed. */
-  get isCommitted(): boolean {
-    return !this.#unsent && this.#unanswered.size === 0
+  /** Resolves when all transactions so far are committed, or the loan has failed. */
+  whenAnswered(): Promise<unknown> {
+    this.flush()
+    return Promise.all(this.#unanswered)
   }
 
   begin(): LoanTransaction {
-    this.#isInUse = true
-    return new LoanTransaction(this, this.#options.thread)
+    assert(this.isOpen && !this.#running, 'a loan runs one transaction at a time')
+    return (this.#running = new LoanTransaction(this))
   }
 
-  run(statement: Statement): LocalOutcome | undefined {
-    this.#hasRun = true
-    return this.#writer?.run(statement, this.#leaderTimeMs)
+  run(transaction: LoanTransaction, statement: Statement): NowOrSoon<LocalOutcome | undefined> {
+    return this.#options.thread.inTurn(() => {
+      // The transaction may have been abandoned while it waited for the thread.
+      if (this.#running !== transaction) return undefined
+      this.#hasRun = true
+      return this.#writer?.run(statement, this.#leaderTimeMs)
+    })
   }
 
   /** Undoes the running transaction, whose outcomes nobody relies on. */
   abandon(): void {
-    this.#isInUse = false
+    assert(this.#running)
+    this.#running = undefined
     if (this.#writer?.endTransaction(true) === false) this.giveBack()
-    this.#options.onChange()
   }
 
   /**
@@ -126,15 +125,15 @@ export class Loan {
     deadline: Deadline,
   ): Promise<void> | undefined {
     const writer = this.#writer
-    if (!statements || !writer?.endTransaction(rollsBack)) return undefined
-    this.#isInUse = false
+    assert(this.#running && statements, 'the log has all statements of the running transaction')
+    if (!writer?.endTransaction(rollsBack)) return undefined
+    this.#running = undefined
     this.#unsettled.add(settled)
     void settled.then(() => this.#unsettled.delete(settled))
     const group = (this.#unsent ??= this.#createGroup())
     group.logs.push({ statements, rollsBack })
     group.bytes += bytes
     if (group.bytes > STATEMENT_LOG_BYTES_MAX || !writer.mayShareCommit) this.flush()
-    this.#options.onChange()
     return this.#awaitOutcome(group, deadline)
   }
 
@@ -145,10 +144,9 @@ export class Loan {
    * @throws the `failure` of the loan; the deadline's reason
    */
   async handOver(deadline: Deadline): Promise<NodeTransaction> {
-    this.flush()
+    assert(this.#running)
     this.#close()
-    this.#options.onChange()
-    await deadline.race(Promise.all(this.#unanswered)).catch((error: QuorumliteError) => {
+    await deadline.race(this.whenAnswered()).catch((error: QuorumliteError) => {
       rollBack(this.node)
       throw error
     })
@@ -172,8 +170,9 @@ export class Loan {
     this.#send(true)
   }
 
-  /** Sends the logs that wait, and frees the writer. No transaction may be running. */
+  /** Sends the logs that wait, and frees the writer. */
   giveBack(): void {
+    assert(!this.#running, 'a transaction holds the writer until its end')
     this.#close()
     if (this.#unsent) this.#send(false)
     else rollBack(this.node)
@@ -189,17 +188,18 @@ export class Loan {
    * grant, so it never goes back from one loan to the next, whatever the clocks of the machines say.
    */
   readonly #leaderTimeMs = (): number => {
-    const { clock, grantedAtMs } = this.#options
-    return Math.floor(this.node.begun.grant!.timeMs + clock.nowMs() - grantedAtMs)
+    const { clock, leaderOffsetMs } = this.#options
+    return Math.floor(clock.nowMs() + leaderOffsetMs)
   }
 
   #mayHaveWritten(sql: string): boolean {
     const { thread, database } = this.#options
     const written = this.#writer?.writtenTables
-    const read = written === undefined ? undefined : thread.tablesOf(database, sql)
+    if (written === undefined) return true
+    const read = thread.tablesOf(database, sql)
     // A query without tables serves as a barrier for all earlier writes.
     if (!read?.length) return true
-    const names = fromTableList(written!).map(foldName)
+    const names = fromTableList(written).map(foldName)
     return read.some((table) => names.includes(foldName(table)))
   }
 
@@ -212,7 +212,8 @@ export class Loan {
   #flushOnPause(): Timer {
     this.#hasRun = false
     return this.#options.clock.setTimer(LOG_DELAY_MS, () => {
-      if (this.#hasRun && this.hasTimeLeft) this.#unsent!.timer = this.#flushOnPause()
+      assert(this.#unsent, 'the timer of a group ends when that is sent')
+      if (this.#hasRun && this.hasTimeLeft) this.#unsent.timer = this.#flushOnPause()
       else this.flush()
     })
   }
@@ -234,7 +235,7 @@ export class Loan {
     const sent = this.failure ? undefined : commits.sendShared(connection, send, unlimited)
     group.onSent(sent)
     if (!sent) return this.#fail(notCommitted('its commit had no sequence number'))
-    const answered = sent.answer
+    const answered: Promise<void> = sent.answer
       .then(
         ({ result }) => {
           if (result.kind === 'ok') this.#count(group, result.value.hasChanged)
@@ -242,10 +243,7 @@ export class Loan {
         },
         (error: QuorumliteError) => this.#onRefused(group, error),
       )
-      .then(() => {
-        this.#unanswered.delete(answered)
-        this.#options.onChange()
-      })
+      .then(() => void this.#unanswered.delete(answered))
     this.#unanswered.add(answered)
   }
 
@@ -254,7 +252,8 @@ export class Loan {
     const sent = await group.sent
     unsubscribe()
     if (!sent) {
-      const cause = this.failure!
+      const cause = this.failure
+      assert(cause, 'only a loan that has failed leaves a group unsent')
       throw new WriteError('NOT_EXECUTED', 'not-executed', cause.message, { cause })
     }
     this.#count(group, (await this.node.commits.awaitShared(sent, deadline)).hasChanged)
@@ -267,7 +266,9 @@ export class Loan {
 
   #onRefused({ logs }: Group, error: QuorumliteError): void {
     if (error.code !== 'TRANSACTION_CONFLICT') return this.#fail(error)
-    const differing = logs.flatMap(({ statements }) => statements)[error.details.statementIndex!]
+    const differing = logs.flatMap(({ statements }) => statements)[
+      error.details.statementIndex ?? -1
+    ]
     if (differing) this.avoid(differing.statement)
     this.#fail(notCommitted(error.message))
   }
@@ -279,7 +280,6 @@ export class Loan {
     this.#close()
     this.flush()
     rollBack(this.node)
-    this.#options.onChange()
   }
 
   #close(): void {
@@ -291,11 +291,9 @@ export class Loan {
 /** One transaction of a loan. */
 export class LoanTransaction implements LocalTransaction {
   readonly loan: Loan
-  readonly #thread: LocalTransactions
 
-  constructor(loan: Loan, thread: LocalTransactions) {
+  constructor(loan: Loan) {
     this.loan = loan
-    this.#thread = thread
   }
 
   get position(): LogPosition {
@@ -306,12 +304,8 @@ export class LoanTransaction implements LocalTransaction {
     return this.loan.node.nodeId
   }
 
-  inTurn<T>(work: () => T): NowOrSoon<T> {
-    return this.#thread.inTurn(work)
-  }
-
-  run(statement: Statement): LocalOutcome | undefined {
-    return this.loan.run(statement)
+  run(statement: Statement): NowOrSoon<LocalOutcome | undefined> {
+    return this.loan.run(this, statement)
   }
 
   handOver(deadline: Deadline): Promise<NodeTransaction> {

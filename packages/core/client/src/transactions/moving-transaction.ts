@@ -2,134 +2,173 @@
 // not fit into the calling thread, or on the next leader after a failover. In both cases the log of
 // the transaction runs again, and each statement has to have the outcome that its caller has seen.
 
-import type { Clock, Timer } from '@quorumlite/runtime'
+import { type Clock, type Timer, withResolvers } from '@quorumlite/runtime'
 import {
   decodeStatementResult,
   encodeStatement,
-  isSameTimeline,
+  type LocalOutcome,
   type NowOrSoon,
   QuorumliteError,
   type Statement,
   StatementLog,
   type StatementResult,
-  STEPS_PER_TRANSACTION_MAX,
 } from '@quorumlite/wire'
+import assert from 'node:assert'
 import { ConnectionLostError, type NodeConnection } from '../connections/node-connection.ts'
 import { encodeStatement as toStatement } from '../encoding/encode-statement.ts'
 import { LOCAL_TRANSACTION_MS } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
 import { endedWrite } from '../writes/outcome-resolver.ts'
 import { type Loan, LoanTransaction } from './loan.ts'
-import { findMismatch, sendCommit, sendRollback, sendStatement, sendStep } from './node-requests.ts'
+import { sendCommit, sendRollback, sendStatement, sendStep } from './node-requests.ts'
+import { findMismatch, isUnchanged, whyNotRunAgain } from './replay.ts'
 import { END_CODES, isLoss, lost, toQuorumliteError } from './transaction-errors.ts'
 import { type LocalTransaction, type NodeTransaction, rollBack } from './transaction-sites.ts'
-import type { WriterHolder, WriterHolders } from './writer-holders.ts'
+import type { WriterHolder, WriterTurn } from './writer-turn.ts'
 
 export interface MovingContext {
-  readonly database: string
   readonly readOnly: boolean
   readonly concurrent: boolean
   /** False if the transaction never runs again, so that its statements need not be recorded. */
   readonly keepsLog: boolean
   /** The time limit for BEGIN, for each statement, and for COMMIT. */
   readonly timeoutMs: number
+  /** For how long the transaction may stay open. The node may have granted less. */
+  readonly durationMs: number
   /** The deadline of the whole transaction. */
   readonly scope: Deadline
   readonly clock: Clock
-  readonly holders: WriterHolders
   /** Sends BEGIN to the present leader, for a transaction that has this much time left. */
   readonly beginAgain: (deadline: Deadline, durationMs: number) => Promise<NodeTransaction>
 }
 
+/** Where a transaction has begun. It has a turn unless it is read-only or concurrent. */
+export interface Beginning {
+  readonly site: LocalTransaction | NodeTransaction
+  readonly turn?: WriterTurn
+}
+
+type State =
+  /** Statements run on the machine of the caller. */
+  | { readonly name: 'local'; readonly site: LocalTransaction }
+  /** The transaction has ended in its loan, and the leader has yet to verify its log. */
+  | { readonly name: 'verifying' }
+  /** It is on its way to a node, and keeps its writer or its snapshot. */
+  | { readonly name: 'handingOver' }
+  /** It has lost the writer, and asks the present leader for it. */
+  | { readonly name: 'lost' }
+  /** Its log runs again. */
+  | { readonly name: 'replaying'; readonly node: NodeTransaction; readonly wasLost: boolean }
+  /** Statements run on a node. */
+  | { readonly name: 'onNode'; readonly node: NodeTransaction; readonly hold?: Disposable }
+  /** The node has ended it, and can still be asked to confirm what it has read. */
+  | { readonly name: 'rolledBack'; readonly node: NodeTransaction }
+  | { readonly name: 'ended'; readonly reason: QuorumliteError }
+
+const TRANSITIONS: Readonly<Record<State['name'], readonly State['name'][]>> = {
+  local: ['verifying', 'handingOver', 'ended'],
+  verifying: ['lost', 'ended'],
+  handingOver: ['replaying', 'onNode', 'lost', 'ended'],
+  lost: ['replaying', 'ended'],
+  replaying: ['onNode', 'lost', 'ended'],
+  onNode: ['lost', 'rolledBack', 'ended'],
+  rolledBack: ['ended'],
+  ended: [],
+}
+
 /** No result of a statement in the calling thread is larger. */
 const LOCAL_RESULT_BYTES_MAX = 512 * 1024
+/** A transaction that may stay open for longer gets no timer in the driver. */
+const TIMER_MS_MAX = 24 * 3_600_000
 /** Shows whether a node still has a transaction. */
 const PROBE = encodeStatement(toStatement('select 1'))
+const ENDED = new QuorumliteError('TRANSACTION_LOST', 'the transaction was rolled back')
 
 /** A transaction that has begun, wherever its statements run. Its calls must not overlap. */
 export class MovingTransaction implements WriterHolder {
+  /** A deferred transaction passes its log on when it gives up the writer, or takes it again. */
   log: StatementLog = new StatementLog()
-  /** Why the transaction cannot go on. If it has moved by itself, its caller may not know yet. */
-  failure: QuorumliteError | undefined
+  readonly turn: WriterTurn | undefined
   readonly #context: MovingContext
-  /** At most one of these two is set, and none while the transaction moves. */
-  #local: LocalTransaction | undefined
-  #node: NodeTransaction | undefined
+  readonly #loan: Loan | undefined
+  readonly #durationMs: number
+  readonly #endsAtMs: number
+  #state: State
   /** The BEGIN by which the transaction has last got the writer, or that of its loan. */
   #origin: NodeTransaction | undefined
-  readonly #loan: Loan | undefined
-  readonly #endsAtMs: number
+  /** Limits the time in the state `local`, and after that the time of the turn. */
   #timer: Timer | undefined
-  #keptAlive: Disposable | undefined
   /** Resolves when the present request or move has ended. */
   #busy: Promise<void> | undefined
-  #isReplaying = false
-  #isEnding = false
-  #hasReadBeside = false
-  #removeHolder: (() => void) | undefined
-  #onSettled: (() => void) | undefined
 
-  constructor(context: MovingContext, site: LocalTransaction | NodeTransaction) {
-    const { clock, database, holders, readOnly, concurrent } = context
+  constructor(context: MovingContext, { site, turn }: Beginning) {
+    const { clock, readOnly, concurrent } = context
+    assert.equal(turn === undefined, readOnly || concurrent)
     this.#context = context
+    this.turn = turn
+    if (turn) turn.holder = this
     if (!context.keepsLog) this.log.discard()
-    if ('connection' in site) this.#useNode(site)
-    else {
-      this.#local = site
+    this.#loan = site instanceof LoanTransaction ? site.loan : undefined
+    this.#origin = 'connection' in site ? site : this.#loan?.node
+    this.#durationMs = this.#origin?.begun.grant?.durationMs ?? context.durationMs
+    this.#endsAtMs = clock.nowMs() + this.#durationMs
+    if ('connection' in site) {
+      this.#state = this.#stateOn(site)
+      this.#limitTurn()
+    } else {
+      this.#state = { name: 'local', site }
       this.#timer = clock.setTimer(LOCAL_TRANSACTION_MS, () => void this.#moveInPause())
-      this.#loan = site instanceof LoanTransaction ? site.loan : undefined
-      this.#origin = this.#loan?.node
     }
-    this.#endsAtMs = clock.nowMs() + (this.#origin?.begun.grant?.durationMs ?? 0)
-    if (!readOnly && !concurrent) this.#removeHolder = holders.add(database, this)
   }
 
-  get isRunning(): boolean {
-    return !this.#isEnding
+  get failure(): QuorumliteError | undefined {
+    return this.#state.name === 'ended' ? this.#state.reason : undefined
   }
 
-  get isLost(): boolean {
-    const hasFailedLoan = this.#loan?.failure !== undefined && this.#origin === this.#loan.node
-    return this.#isReplaying || hasFailedLoan
+  get origin(): NodeTransaction {
+    assert(this.#origin, 'a transaction that can write has got the writer from a node')
+    return this.#origin
   }
 
-  isElsewhere(leader: NodeConnection): boolean {
-    const { connection } = this.#origin!
-    return connection.nodeId !== leader.nodeId || !connection.isOpen
+  mayHaveLostWriter(leader?: NodeConnection): boolean {
+    const state = this.#state
+    if (state.name === 'ended') return false
+    if (state.name === 'lost' || (state.name === 'replaying' && state.wasLost)) return true
+    if (this.#loan?.failure && this.origin === this.#loan.node) return true
+    const { connection } = this.origin
+    return leader !== undefined && (connection.nodeId !== leader.nodeId || !connection.isOpen)
   }
 
   recover(): Promise<void> {
     return this.#exclusively(async () => {
-      if (this.failure || (!this.#local && !this.#node)) return
-      using deadline = this.deadline()
+      using deadline = this.#deadline()
       const probe = (node: NodeTransaction): Promise<unknown> => sendStep(node, PROBE, deadline)
-      // An error is left to the next call. If it ended the transaction now, the writes that wait
-      // for it would be sent, although its function may be waiting for one of them.
-      await this.#onNode(probe, deadline).catch(toQuorumliteError)
+      await this.#onNode(probe, deadline).catch((cause: unknown) => {
+        const error = toQuorumliteError(cause)
+        if (END_CODES.has(error.code)) this.#fail(error)
+        else if (isLoss(error)) this.#fail(lost(error))
+      })
     })
   }
 
-  beforeRead(sql: string | undefined): Promise<unknown> | undefined {
-    if (this.#isEnding) return undefined
-    this.#hasReadBeside = true
+  awaitEarlier(sql: string | undefined): Promise<unknown> | undefined {
     return this.#loan?.awaitEarlier(sql)
   }
 
-  deadline(): Deadline {
-    const { clock, timeoutMs, scope } = this.#context
-    return new Deadline({ clock, timeoutMs, parent: scope })
-  }
-
-  /** Returns undefined unless the statement has run in the calling thread. */
+  /** Returns undefined unless the statement has run on the machine of the caller. */
   runLocally(statement: Statement): NowOrSoon<StatementResult | undefined> {
-    const local = this.#local
-    return local?.inTurn(() => {
-      // The leader has to run all that the transaction has run here.
-      const fits = !this.#loan || this.log.hasRoomFor(statement, LOCAL_RESULT_BYTES_MAX)
-      const outcome = fits && this.#local === local ? local.run(statement) : undefined
+    const state = this.#state
+    if (state.name !== 'local') return undefined
+    // The leader has to run all that the transaction has run here.
+    if (this.#loan && !this.log.hasRoomFor(statement, LOCAL_RESULT_BYTES_MAX)) return undefined
+    const record = (outcome: LocalOutcome | undefined): StatementResult | undefined => {
       if (outcome) this.log.add(outcome.statement, outcome.encoded)
       return outcome?.result
-    })
+    }
+    const attempt = state.site.run(statement)
+    if (!(attempt instanceof Promise)) return record(attempt)
+    // No move may begin before the log has the statement.
+    return this.#exclusively(() => attempt.then(record))
   }
 
   /** Runs a statement on a node. `encoded` is its encoded form. */
@@ -151,22 +190,25 @@ export class MovingTransaction implements WriterHolder {
   }
 
   /**
-   * Commits, or rolls back and has the leader confirm all that the transaction has seen.
+   * Commits, or rolls back and has the leader confirm all that the transaction has seen. `yield` is
+   * such a rollback, after which the caller has to end the turn, or to take it again.
    *
    * @throws TRANSACTION_LOST if nothing was committed for reasons of the cluster
    */
-  end(how: 'commit' | 'rollback'): Promise<void> {
-    this.#isEnding = true
+  end(how: 'commit' | 'rollback' | 'yield'): Promise<void> {
     return this.#exclusively(async () => {
-      using deadline = this.deadline()
-      if (how === 'commit' && this.#origin) deadline.endWith(this.#origin.majority.calls)
+      using deadline = this.#deadline()
+      if (how === 'commit') deadline.endWith(this.origin.majority.calls)
       const end = (node: NodeTransaction): Promise<void> =>
         how === 'commit' ? sendCommit(node, deadline) : sendRollback(node, true, deadline)
       try {
-        const sent = this.#endInLoan(how === 'rollback', deadline)
+        // The next transaction resumes in a later microtask, when this one has left the loan.
+        if (how !== 'yield') this.#ownTurn?.become('ending')
+        const sent = this.#endInLoan(how !== 'commit', deadline)
         const loss = sent && (await sent.then(undefined, (error) => toLoss(error, deadline)))
         if (!sent || loss) await this.#onNode(end, deadline, loss ?? undefined)
-        this.#node = undefined
+        if (!this.failure) this.#become({ name: 'ended', reason: ENDED })
+        if (how === 'yield') this.#ownTurn?.become('yielded')
       } finally {
         this.abandon()
       }
@@ -175,49 +217,65 @@ export class MovingTransaction implements WriterHolder {
 
   /** Rolls back without a confirmation, and resolves when the node has answered. */
   async rollback(): Promise<void> {
-    const node = this.#node
-    this.#node = undefined
-    this.abandon()
-    if (!node) return
-    using deadline = this.deadline()
+    const state = this.#state
+    if (state.name !== 'onNode') return this.abandon()
+    this.#become({ name: 'ended', reason: ENDED })
+    this.#endTurn()
+    using deadline = this.#deadline()
     // A lost connection is not an error here, because the node rolls back its transactions.
-    await sendRollback(node, false, deadline).catch((error: unknown) => {
+    await sendRollback(state.node, false, deadline).catch((error: unknown) => {
       if (!(error instanceof ConnectionLostError)) throw error
     })
   }
 
   /** Rolls back without waiting. The transaction does not run again. */
   abandon(): void {
-    this.#isEnding = true
-    this.#leaveThread()?.abandon()
-    this.#leaveNode()
-    this.failure ??= ABANDONED
-    this.#removeHolder?.()
-    this.#onSettled?.()
+    this.#fail(ENDED)
+    this.#endTurn()
   }
 
-  /** Called when the node has ended the transaction. It may still be asked to confirm the reads. */
+  /** To be called when the caller learns from a statement that the transaction has ended. */
   onEnded(): void {
-    this.#isEnding = true
-    this.#keptAlive?.[Symbol.dispose]()
-    this.#removeHolder?.()
+    const state = this.#state
+    if (state.name === 'onNode') this.#become({ name: 'rolledBack', node: state.node })
+    this.#endTurn()
+  }
+
+  /**
+   * Continues a transaction that has given up the writer, which it had got by `before`. Resolves with
+   * the reason if that is impossible. The caller then rolls this one back.
+   */
+  resume(log: StatementLog, before: NodeTransaction): Promise<string | undefined> {
+    return this.#exclusively(async () => {
+      const { statements } = log
+      if (!statements) return 'it has read too much to check that'
+      using deadline = this.#deadline()
+      const check = async (node: NodeTransaction): Promise<string | undefined> => {
+        if (await findMismatch(node, statements, false, deadline))
+          return 'one of its queries has another result now'
+        return whyNotRunAgain(before, node, this.turn)
+      }
+      const refusal = await this.#onNode(check, deadline)
+      this.log = log
+      return refusal
+    })
   }
 
   /** Moves the transaction to a node while its caller does something else. */
   #moveInPause(): Promise<void> {
     return this.#exclusively(async () => {
-      using deadline = this.deadline()
-      if (this.#local) await this.#move(undefined, deadline)
+      using deadline = this.#deadline()
+      if (this.#state.name === 'local') await this.#move(undefined, deadline)
     })
   }
 
   /** Sends the log of a transaction that has run in a loan. Returns undefined if it cannot end so. */
   #endInLoan(rollsBack: boolean, deadline: Deadline): Promise<void> | undefined {
-    if (!this.#local || !this.#loan) return undefined
+    if (this.#state.name !== 'local') return undefined
+    assert(this.#loan && this.#busy, 'only a transaction that can write has its end verified')
     if (deadline.reason) throw endedWrite(deadline.reason, 'not-executed', undefined)
-    const settled = new Promise<void>((resolve) => (this.#onSettled = resolve))
-    const sent = this.#loan.end(this.log, rollsBack, settled, deadline)
-    if (sent) this.#leaveThread()
+    const sent = this.#loan.end(this.log, rollsBack, this.#busy, deadline)
+    if (sent) this.#become({ name: 'verifying' })
     return sent
   }
 
@@ -230,11 +288,14 @@ export class MovingTransaction implements WriterHolder {
     deadline: Deadline,
     loss?: QuorumliteError,
   ): Promise<T> {
+    assert(this.#busy, 'requests do not overlap')
     for (;;) {
-      if (this.#local || loss) await this.#move(loss, deadline)
-      if (this.failure) throw this.failure
+      if (this.#state.name === 'local' || loss) await this.#move(loss, deadline)
+      const state = this.#state
+      if (state.name === 'ended') throw state.reason
+      assert(state.name === 'onNode' || state.name === 'rolledBack', 'the move has ended')
       try {
-        return await request(this.#node!)
+        return await request(state.node)
       } catch (error) {
         loss = toQuorumliteError(error)
         if (deadline.reason || !isLoss(loss) || !this.#mayRunAgain) throw error
@@ -243,20 +304,21 @@ export class MovingTransaction implements WriterHolder {
   }
 
   get #mayRunAgain(): boolean {
-    // A leader that sends no grant would not say that it has cancelled a transaction, either.
-    return !this.failure && this.log.statements !== undefined && !!this.#origin?.begun.grant
+    if (this.#state.name === 'ended' || this.#state.name === 'rolledBack') return false
+    // A read-only transaction has no grant.
+    return this.log.statements !== undefined && this.#origin?.begun.grant !== undefined
   }
 
-  /** Never rejects. If the transaction cannot go on, it sets `failure`. */
+  /** Leads to the state `onNode`, or to `ended` if the transaction cannot go on. It never rejects. */
   async #move(firstLoss: QuorumliteError | undefined, deadline: Deadline): Promise<void> {
     for (let loss = firstLoss; !this.failure;) {
       try {
-        const local = this.#leaveThread()
-        const node = await (local ? local.handOver(deadline) : this.#beginAgain(loss!, deadline))
+        const node = await (loss ? this.#beginAgain(loss, deadline) : this.#handOver(deadline))
         if (this.failure) return rollBack(node)
-        this.#useNode(node)
+        this.#origin = node
         if (!this.#context.readOnly) await this.#replay(node, loss, deadline)
-        break
+        if (!this.failure) this.#become(this.#stateOn(node))
+        return
       } catch (cause) {
         const error = toQuorumliteError(cause)
         const isEndOfLoan = error === this.#loan?.failure && !END_CODES.has(error.code)
@@ -266,42 +328,43 @@ export class MovingTransaction implements WriterHolder {
         else this.#fail(lost(error))
       }
     }
-    this.#isReplaying = false
+  }
+
+  #handOver(deadline: Deadline): Promise<NodeTransaction> {
+    const state = this.#become({ name: 'handingOver' })
+    assert(state.name === 'local')
+    this.#limitTurn()
+    return state.site.handOver(deadline)
   }
 
   /** @throws the error of BEGIN, or the reason why the transaction must not run again */
   async #beginAgain(loss: QuorumliteError, deadline: Deadline): Promise<NodeTransaction> {
-    const { clock, holders, database, beginAgain } = this.#context
-    const before = this.#origin!
+    const { turn, origin: before } = this
     const { connection, begun } = before
-    const wasInLoan = before === this.#loan?.node && !this.#node
-    this.#isReplaying = true
-    this.#leaveNode()
-    // The time of a loan is not that of a transaction which has ended in it.
+    const state = this.#become({ name: 'lost' })
+    if ('node' in state) rollBack(state.node)
+    const wasInLoan = !('node' in state)
     const ended =
-      connection.endOf(begun.transaction) ?? (wasInLoan ? this.#loan!.failure : undefined)
-    const isOwnTimeout = ended?.code === 'TRANSACTION_TIMEOUT' && !(wasInLoan && this.#isEnding)
+      connection.endOf(begun.transaction) ?? (wasInLoan ? this.#loan?.failure : undefined)
+    // The time of a loan is not that of a transaction which has ended in it.
+    const isOwnTimeout = ended?.code === 'TRANSACTION_TIMEOUT' && state.name !== 'verifying'
     if (ended && (ended.code === 'CANCELLED' || isOwnTimeout)) throw this.#fail(ended)
-    await deadline.race(holders.afterEarlier(database, this))
-    const leftMs = Math.floor(this.#endsAtMs - clock.nowMs())
-    if (leftMs <= 0) throw this.#fail(timedOut(begun.grant!.durationMs))
-    const node = await beginAgain(deadline, leftMs).catch((error: QuorumliteError) => {
-      throw deadline.reason
-        ? error
-        : this.#fail(error.retryable && error.code !== 'DISK_LOW' ? lost(loss) : error)
-    })
-    const { grant } = node.begun
-    const isSameDatabase =
-      isSameTimeline(node.begun.position!, begun.position!) &&
-      grant?.database === begun.grant!.database
+    if (turn) await deadline.race(turn.queue.afterEarlier(turn))
+    const leftMs = Math.floor(this.#endsAtMs - this.#context.clock.nowMs())
+    if (leftMs <= 0) throw this.#fail(timedOut(this.#durationMs))
+    const node = await this.#context
+      .beginAgain(deadline, leftMs)
+      .catch((error: QuorumliteError) => {
+        if (deadline.reason) throw error
+        throw this.#fail(error.retryable && error.code !== 'DISK_LOW' ? lost(loss) : error)
+      })
+    const refusal = whyNotRunAgain(before, node, turn)
     // The same leader may have cancelled the transaction while the driver could not hear that.
-    const isHeard =
-      (wasInLoan && connection.isOpen) || node.begun.position!.term! > begun.position!.term!
-    const isUnchanged = grant?.sequence === before.ownSequence.value
-    if (isSameDatabase && isHeard && (isUnchanged || !this.#hasReadBeside))
-      return isUnchanged ? { ...node, ownSequence: before.ownSequence } : node
+    const isHeard = (wasInLoan && connection.isOpen) || termOf(node) > termOf(before)
+    if (isHeard && !refusal)
+      return isUnchanged(before, node) ? { ...node, ownSequence: before.ownSequence } : node
     rollBack(node)
-    throw this.#fail(lost(loss, isSameDatabase && isHeard ? READ_BESIDE : undefined))
+    throw this.#fail(lost(loss, refusal && `it did not run again, because ${refusal}`))
   }
 
   /** Runs the log again. `loss` is undefined if the transaction has kept the writer meanwhile. */
@@ -310,60 +373,101 @@ export class MovingTransaction implements WriterHolder {
     loss: QuorumliteError | undefined,
     deadline: Deadline,
   ): Promise<void> {
-    const statements = this.log.statements!
-    // A concurrent transaction takes one request at a time.
-    const window = this.#context.concurrent ? 1 : STEPS_PER_TRANSACTION_MAX
-    const differing = await findMismatch(node, statements, window, deadline)
+    const { statements } = this.log
+    assert(statements, 'a transaction that moves has a log')
+    this.#become({ name: 'replaying', node, wasLost: loss !== undefined })
+    using _hold = node.connection.keepAlive(node.begun.transaction)
+    const differing = await findMismatch(node, statements, this.#context.concurrent, deadline)
     if (!differing) return
-    if (!loss) this.#loan!.avoid(differing.statement)
-    this.#leaveNode(!loss)
+    if (!loss) this.#loan?.avoid(differing.statement)
     const where = loss ? 'when it ran again' : 'on the leader than in this thread'
-    this.#fail(
-      lost(loss, `its statement ${statements.indexOf(differing) + 1} had another outcome ${where}`),
-    )
+    const why = `its statement ${statements.indexOf(differing) + 1} had another outcome ${where}`
+    this.#fail(lost(loss, why), !loss)
   }
 
-  #fail(error: QuorumliteError): QuorumliteError {
-    this.failure ??= error
-    this.abandon()
-    return this.failure
+  /** Ends the transaction unless it has ended, and returns the reason of its end. */
+  #fail(reason: QuorumliteError, isMismatch = false): QuorumliteError {
+    if (this.failure) return this.failure
+    const state = this.#become({ name: 'ended', reason })
+    if (state.name === 'local') state.site.abandon()
+    else if ('node' in state) rollBack(state.node, isMismatch)
+    this.#onUnnoticedEnd(reason)
+    return reason
   }
 
-  #useNode(node: NodeTransaction): void {
-    this.#node = this.#origin = node
-    if (!this.#context.readOnly) this.#keptAlive = node.connection.keepAlive()
+  /**
+   * The code of an explicit transaction may be waiting for a write of its client, which must not be
+   * committed alone. So its turn lasts until that code learns of the end, or an operator has decided.
+   */
+  #onUnnoticedEnd({ code }: QuorumliteError): void {
+    if (this.turn?.state !== 'active') return
+    if (this.turn.kind === 'function' || code === 'CANCELLED') this.#endTurn()
   }
 
-  #leaveNode(isMismatch = false): void {
-    this.#keptAlive?.[Symbol.dispose]()
-    if (this.#node) rollBack(this.#node, isMismatch)
-    this.#node = undefined
-  }
-
-  #leaveThread(): LocalTransaction | undefined {
-    const local = this.#local
-    this.#local = undefined
+  /** Ends the turn when the leader ends the transaction for its time, whether it can be reached or not. */
+  #limitTurn(): void {
+    const { clock } = this.#context
+    const { turn } = this
     this.#timer?.cancel()
-    return local
+    if (!turn || this.#durationMs > TIMER_MS_MAX) return
+    this.#timer = clock.setTimer(Math.max(0, this.#endsAtMs - clock.nowMs()), () => {
+      turn.queue.failCallsDuring(turn, 'that transaction has timed out')
+      this.#endTurn()
+    })
+  }
+
+  get #ownTurn(): WriterTurn | undefined {
+    return this.turn?.holder === this ? this.turn : undefined
+  }
+
+  #endTurn(): void {
+    this.#timer?.cancel()
+    this.#ownTurn?.become('ended')
+  }
+
+  #stateOn(node: NodeTransaction): State {
+    if (this.#context.readOnly) return { name: 'onNode', node }
+    const onEnded = (error: QuorumliteError): void => this.#onUnnoticedEnd(error)
+    return {
+      name: 'onNode',
+      node,
+      hold: node.connection.keepAlive(node.begun.transaction, onEnded),
+    }
+  }
+
+  /** Changes the state, and returns the previous one. */
+  #become(next: State): State {
+    const previous = this.#state
+    if (!TRANSITIONS[previous.name].includes(next.name))
+      assert.fail(`a transaction cannot go from ${previous.name} to ${next.name}`)
+    if (previous.name === 'local') this.#timer?.cancel()
+    if (previous.name === 'onNode') previous.hold?.[Symbol.dispose]()
+    this.#state = next
+    return previous
+  }
+
+  #deadline(): Deadline {
+    const { clock, timeoutMs, scope } = this.#context
+    return new Deadline({ clock, timeoutMs, parent: scope })
   }
 
   /** Keeps the requests of the caller apart from the moves that a timer or another call begins. */
   async #exclusively<T>(work: () => Promise<T>): Promise<T> {
     while (this.#busy) await this.#busy
-    let release!: () => void
-    this.#busy = new Promise((resolve) => (release = resolve))
+    const { promise, resolve } = withResolvers<void>()
+    this.#busy = promise
     try {
       return await work()
     } finally {
       this.#busy = undefined
-      release()
+      resolve()
     }
   }
 }
 
-const ABANDONED = new QuorumliteError('TRANSACTION_LOST', 'the transaction was rolled back')
-const READ_BESIDE =
-  'it did not run again, because its client has read the database beside it, and others have committed since'
+function termOf({ begun }: NodeTransaction): number {
+  return begun.position?.term ?? 0
+}
 
 /** Returns why a log was not committed, if the transaction can run again. Throws other errors. */
 function toLoss(cause: unknown, deadline: Deadline): QuorumliteError {

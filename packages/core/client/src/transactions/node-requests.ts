@@ -1,13 +1,6 @@
 // The requests of a transaction that a node has begun.
 
-import {
-  encodeStatement,
-  hasSameOutcome,
-  INLINE_PARAMETERS_BYTES_MAX,
-  type LoggedStatement,
-  QuorumliteError,
-  type StepRequest,
-} from '@quorumlite/wire'
+import { INLINE_PARAMETERS_BYTES_MAX, QuorumliteError, type StepRequest } from '@quorumlite/wire'
 import { INLINE_BATCH_BYTES, STEP_RETRY_MS } from '../limits.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { toRereadable, withUpload } from '../writes/chunked-upload.ts'
@@ -59,40 +52,6 @@ export function sendStep(
 ): Promise<Uint8Array> {
   const value = { transaction: begun.transaction, statement }
   return connection.request({ kind: 'step', value }, 'stepResult', deadline, onSent && { onSent })
-}
-
-/**
- * Runs logged statements again, `window` at a time. Resolves with the first one that has another
- * outcome, if there is one. None is retried, because that could change their order.
- *
- * @throws an error that does not follow from the rows, such as DATABASE_FULL
- */
-export async function findMismatch(
-  node: NodeTransaction,
-  statements: readonly LoggedStatement[],
-  window: number,
-  deadline: Deadline,
-): Promise<LoggedStatement | undefined> {
-  for (let at = 0; at < statements.length; at += window) {
-    const batch = statements.slice(at, at + window)
-    const outcomes: Promise<Uint8Array | QuorumliteError>[] = []
-    // Each is sent only after the one before it, because a congested connection reorders waiting requests.
-    const send = (index: number): Promise<Uint8Array | QuorumliteError> => {
-      const sendNext = index + 1 < batch.length ? () => void send(index + 1) : undefined
-      const statement = encodeStatement(batch[index]!.statement)
-      return (outcomes[index] = sendStep(node, statement, deadline, sendNext).catch(
-        toQuorumliteError,
-      ))
-    }
-    for (const [index, logged] of batch.entries()) {
-      const again = await (outcomes[index] ?? send(index))
-      if (hasSameOutcome(logged, again)) continue
-      const isError = again instanceof QuorumliteError
-      if (isError && again.code !== 'SQL_ERROR' && !again.code.startsWith('CONSTRAINT')) throw again
-      return logged
-    }
-  }
-  return undefined
 }
 
 /** @throws TRANSACTION_LOST if nothing was committed for reasons of the cluster */

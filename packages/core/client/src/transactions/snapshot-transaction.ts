@@ -10,6 +10,7 @@ import {
   QuorumliteError,
   type Statement,
 } from '@quorumlite/wire'
+import assert from 'node:assert'
 import type { Deadline } from '../timing/deadline.ts'
 import { sendStep } from './node-requests.ts'
 import { type LocalTransaction, type NodeTransaction, rollBack } from './transaction-sites.ts'
@@ -27,6 +28,7 @@ export class SnapshotTransaction implements LocalTransaction {
   readonly #thread: LocalTransactions
   readonly #snapshot: LocalSnapshot
   readonly #beginOnWorker: BeginOnWorker
+  #isReleased = false
 
   constructor(
     thread: LocalTransactions,
@@ -42,18 +44,8 @@ export class SnapshotTransaction implements LocalTransaction {
     this.#beginOnWorker = beginOnWorker
   }
 
-  /** Whether no commit has changed the database between the two snapshots. */
-  hasVersionOf(other: SnapshotTransaction): boolean {
-    const [own, theirs] = [this.#snapshot.pinned, other.#snapshot.pinned]
-    return own.store === theirs.store && own.version === theirs.version
-  }
-
-  inTurn<T>(work: () => T): NowOrSoon<T> {
-    return this.#thread.inTurn(work)
-  }
-
-  run(statement: Statement): LocalOutcome | undefined {
-    return this.#snapshot.run(statement)
+  run(statement: Statement): NowOrSoon<LocalOutcome | undefined> {
+    return this.#thread.inTurn(() => (this.#isReleased ? undefined : this.#snapshot.run(statement)))
   }
 
   async handOver(deadline: Deadline): Promise<NodeTransaction> {
@@ -62,7 +54,7 @@ export class SnapshotTransaction implements LocalTransaction {
     try {
       // After a move of the database, a node of another cluster answers, with its own version.
       const { position } = node.begun
-      if (!isSameTimeline(position!, this.position) || position!.index !== pinned.index)
+      if (position?.index !== pinned.index || !isSameTimeline(position, this.position))
         throw new QuorumliteError('TRANSACTION_LOST', 'no worker has its version of the database')
       for (const setting of settings) await sendStep(node, encodeStatement(setting), deadline)
     } catch (error) {
@@ -73,6 +65,8 @@ export class SnapshotTransaction implements LocalTransaction {
   }
 
   abandon(): void {
+    assert(!this.#isReleased)
+    this.#isReleased = true
     this.#snapshot.release()
   }
 }

@@ -1,46 +1,55 @@
-// Prevents a partial commit when the function of a transaction writes through the outer database
-// object instead of `tx`, which is an easy mistake with an ORM. Such a write waits for the
-// transaction, which waits for the write. If the write were sent, the node would run it as soon as
-// the transaction has timed out, and commit it without the rest of the work.
-
 import { RunningFunction } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Transaction } from '../api/transaction.ts'
-import { WriteError } from '../api/write-error.ts'
-import type { Deadline } from '../timing/deadline.ts'
+import type { WriterQueues } from './writer-queue.ts'
+import type { WriterTurn } from './writer-turn.ts'
 
 /** What a guard needs from the driver's transaction. */
 export interface Guardable extends Transaction {
   readonly ended: QuorumliteError | undefined
-  /** Whether the transaction blocks other writers: it has begun, and is not concurrent. */
-  readonly holdsWriter: boolean
+  /** Set if the transaction has begun, and holds the writer from then on. */
+  readonly turn: WriterTurn | undefined
+  /** Whether it can write to this database of the client that has these queues. */
+  writesTo(queues: WriterQueues, database: string): boolean
   abandon(reason: QuorumliteError): void
-  /**
-   * Makes the client pass its other writes to the database through `guard`. Returns a function that
-   * ends this.
-   */
-  addGuard(guard: TransactionGuard): () => void
 }
 
 /**
- * Guards one transaction of an adapter or of `begin()` against other writes of the same client:
- * - A write from the async context of the transaction's function fails at once, and rolls the
- *   transaction back.
- * - Any other write may come from that function too, because not all tools pass their context on.
- *   While the transaction holds the writer, such a write is held back until `release` shows that
- *   the function is not waiting for it.
+ * What happens if the code of a transaction writes to its database through the outer object.
+ * - `wait`: the write waits for the transaction, as any other does.
+ * - `refuse`: the write fails at once, unless the transaction has ended.
+ * - `rollBack`: the write fails at once, and so does the transaction.
+ */
+export type OwnWrites = 'wait' | 'refuse' | 'rollBack'
+
+/**
+ * Tells the driver which code belongs to a transaction, by its async context. The driver can then fail
+ * a call that would wait for the transaction that makes it, directly or through another database.
  */
 export class TransactionGuard {
   readonly #function = new RunningFunction(this)
-  readonly #end: Promise<'released' | 'expired'>
-  #settle!: (end: 'released' | 'expired') => void
+  readonly #ownWrites: OwnWrites
   #transaction: Guardable | undefined
-  #remove: (() => void) | undefined
-  #isProbing = false
-  #isExpired = false
 
-  constructor() {
-    this.#end = new Promise((resolve) => (this.#settle = resolve))
+  /** The transactions whose code makes the present call. */
+  static currentTransactions(): Guardable[] {
+    return currentGuards().flatMap((guard) => guard.#transaction ?? [])
+  }
+
+  /** @throws QuorumliteError INVALID_ARGUMENT if the present write is refused: see `OwnWrites` */
+  static checkWrite(queues: WriterQueues, database: string): void {
+    for (const guard of currentGuards()) {
+      const [transaction, ownWrites] = [guard.#transaction, guard.#ownWrites]
+      if (ownWrites === 'wait' || !transaction?.writesTo(queues, database)) continue
+      if (ownWrites === 'refuse' && transaction.ended) continue
+      const error = writeWithinTransaction(database)
+      if (ownWrites === 'rollBack') transaction.abandon(error)
+      throw error
+    }
+  }
+
+  constructor(ownWrites: OwnWrites = 'rollBack') {
+    this.#ownWrites = ownWrites
   }
 
   /** Whether the caller is in the context of `call` or `enter`. */
@@ -48,104 +57,40 @@ export class TransactionGuard {
     return RunningFunction.holds(this)
   }
 
-  get delaysWrites(): boolean {
-    return this.#transaction?.holdsWriter ?? false
-  }
-
-  /** Resolves when the guard delays no more writes. */
-  get ended(): Promise<unknown> {
-    return this.#end
-  }
-
   call<T>(work: () => T): T {
     return this.#function.call(work)
   }
 
   /**
-   * Marks the rest of the calling async function as the transaction's function. It replaces `call`
-   * for tools that call that function themselves, and needs `trackAsyncContext`.
+   * Marks the rest of the calling async function as the code of the transaction. It replaces `call`
+   * for tools that call that code themselves, and needs `trackAsyncContext`.
    */
   enter(): void {
-    this.#function.enter()
+    if (!this.isCurrent) this.#function.enter()
   }
 
-  /**
-   * Begins to guard a transaction that can write. A wrapper around the driver's transaction is not
-   * guarded.
-   */
+  /** Names the transaction. A wrapper around the driver's transaction is not guarded. */
   watch(transaction: Transaction): void {
-    if (!('addGuard' in transaction)) return
-    this.#transaction = transaction as Guardable
-    this.#remove = this.#transaction.addGuard(this)
+    if ('writesTo' in transaction) this.#transaction = transaction as Guardable
   }
 
-  /**
-   * Lets the waiting writes be sent. Called when the transaction's function has returned or thrown.
-   */
+  /** To be called when the code of the transaction has returned or thrown. */
   release(): void {
     this.#function[Symbol.dispose]()
-    this.#remove?.()
-    this.#remove = undefined
-    this.#settle('released')
   }
 
-  /**
-   * Fails the waiting writes, and lets later ones pass without waiting. Called when the transaction
-   * has ended while its function still runs.
-   */
+  /** To be called before a tool rolls back for its own time limit, while that code still runs. */
   expire(): void {
-    this.#isExpired = true
-    this.#settle('expired')
-  }
-
-  /**
-   * Called when the transaction has ended. Usually its owner knows that, and the waiting writes are
-   * sent. If only `#probe` has found it out, the owner may still be waiting for them, so they fail.
-   */
-  onEnded(): void {
-    if (this.#isProbing) this.expire()
-    this.release()
-  }
-
-  /**
-   * Refuses a write from within the transaction's function, and rolls the transaction back.
-   *
-   * @throws QuorumliteError INVALID_ARGUMENT if the caller is that function
-   */
-  checkOutside(database: string): void {
-    if (!this.isCurrent) return
-    const error = writeWithinTransaction(database)
-    this.#transaction?.abandon(error)
-    throw error
-  }
-
-  /** Resolves when a write may be sent. @throws WriteError NOT_EXECUTED, ABORTED, CLOSED */
-  async admit(deadline: Deadline): Promise<void> {
-    if (this.#isExpired) return
-    const end = await deadline.race(this.#end).catch((reason: QuorumliteError) => {
-      this.#probe()
-      throw notSent(reason.message, reason)
-    })
-    if (end === 'expired') throw notSent('that transaction has timed out')
-  }
-
-  /**
-   * Sends a query to find out whether the node has ended the transaction. Otherwise a transaction
-   * that its owner never ends would delay this client's writes forever.
-   */
-  #probe(): void {
-    const transaction = this.#transaction
-    if (!transaction || this.#isProbing) return
-    this.#isProbing = true
-    const check = (): void => {
-      this.#isProbing = false
-      if (transaction.ended) this.expire()
-    }
-    transaction.query('select 1').then(check, check)
+    const turn = this.#transaction?.turn
+    turn?.queue.failCallsDuring(turn, 'that transaction has timed out')
   }
 }
 
-export function writeWithinTransaction(database: string): QuorumliteError {
+function currentGuards(): TransactionGuard[] {
+  return RunningFunction.owners().filter((owner) => owner instanceof TransactionGuard)
+}
+
+function writeWithinTransaction(database: string): QuorumliteError {
   return new QuorumliteError(
     'INVALID_ARGUMENT',
     `use \`tx\` inside transaction(): this write to database '${database}' would wait for the transaction that it is called from`,
@@ -153,15 +98,4 @@ export function writeWithinTransaction(database: string): QuorumliteError {
       hint: 'Write through the `tx` that the function receives. Start a write that is not part of the transaction after the transaction has ended.',
     },
   )
-}
-
-function notSent(why: string, cause?: QuorumliteError): WriteError {
-  const isCancelled = cause?.code === 'ABORTED' || cause?.code === 'CLOSED'
-  const message = `the write was not executed: it waited for an open transaction of this client, and ${why}`
-  const hint =
-    'Within a transaction, write through its `tx`. Otherwise send the write again: it had no effect.'
-  return new WriteError(isCancelled ? cause.code : 'NOT_EXECUTED', 'not-executed', message, {
-    cause,
-    hint,
-  })
 }

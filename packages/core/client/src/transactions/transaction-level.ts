@@ -7,6 +7,7 @@ import {
   type Statement,
   type StatementResult,
 } from '@quorumlite/wire'
+import assert from 'node:assert'
 import { callError } from '../api/call-error.ts'
 import { checkCallOptions } from '../api/check-options.ts'
 import type { ExecuteManyOptions, RowOptions } from '../api/options.ts'
@@ -77,7 +78,7 @@ export abstract class TransactionLevel implements Transaction {
     return this.#context.pragmas
   }
 
-  /** Undefined until the transaction has begun, which may be delayed until the first statement. */
+  /** Undefined until the transaction has begun, which a concurrent one does with its first statement. */
   abstract readonly start: TransactionStart | undefined
   abstract rollback(): Promise<void>
   /** Executes a statement now, without the queue. */
@@ -107,8 +108,9 @@ export abstract class TransactionLevel implements Transaction {
     options?: Pick<ExecuteManyOptions, 'chunkRows'>,
   ): Promise<Omit<ExecuteManyResult, 'position'>> {
     const executeChunk = async ([chunk]: Statement[]): Promise<ExecuteResult[]> => {
+      assert(chunk, 'each chunk is executed by itself')
       this.#counters.check(sql)
-      const result = await traced(this.#context.tracer.startStatement(sql), this.send(chunk!))
+      const result = await traced(this.#context.tracer.startStatement(sql), this.send(chunk))
       return [decodeStatementResult(result, this.position, this.#format())]
     }
     // The nested transaction keeps other statements waiting, and undoes all chunks if one fails.
@@ -134,13 +136,14 @@ export abstract class TransactionLevel implements Transaction {
     options?: RowOptions,
   ): Promise<Rows<T>> {
     return this.#enqueueStatement(statement, params, options, (result) => {
+      assert(this.start, 'a transaction with a result has begun')
       const { columns, columnTypes } = result
       const rows = formatRows(result, columns, this.#format(options)) as T[]
       return toRows(rows, {
         columns,
         columnTypes,
         position: this.position,
-        nodeId: this.start!.nodeId,
+        nodeId: this.start.nodeId,
       })
     })
   }

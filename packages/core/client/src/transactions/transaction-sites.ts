@@ -31,12 +31,13 @@ export interface NodeTransaction extends TransactionStart {
   readonly observe: (position: LogPosition | undefined) => void
 }
 
-/** A transaction that runs in the calling thread. */
+/** A transaction that runs on the machine of its caller. */
 export interface LocalTransaction extends TransactionStart {
-  /** Calls `work` now, or in a later turn of the event loop if SQL has had its time in this one. */
-  inTurn<T>(work: () => T): NowOrSoon<T>
-  /** Returns undefined if the statement does not fit. `handOver` or `abandon` has to follow then. */
-  run(statement: Statement): LocalOutcome | undefined
+  /**
+   * Returns undefined if the statement does not fit. `handOver` or `abandon` has to follow then. The
+   * outcome may come later, as from another thread. Only `abandon` is called meanwhile.
+   */
+  run(statement: Statement): NowOrSoon<LocalOutcome | undefined>
   /** Ends the transaction in this thread, and resolves with one that has the same state on a node. */
   handOver(deadline: Deadline): Promise<NodeTransaction>
   abandon(): void

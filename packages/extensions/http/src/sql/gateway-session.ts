@@ -40,6 +40,7 @@ export class GatewaySession extends SqlSession<SqlValue[]> {
       memory,
       // Migration tools rebuild a table on the assumption that foreign keys are off, as in SQLite.
       keepsChildRows: true,
+      yieldsWhileReading: true,
     })
     this.client = client
     this.database = database

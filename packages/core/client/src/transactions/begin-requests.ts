@@ -1,0 +1,104 @@
+import type { ClientRequestBody, LogPosition } from '@quorumlite/wire'
+import type { BeginOptions } from '../api/options.ts'
+import type { MajorityWatch } from '../connections/majority-watch.ts'
+import type { NodeConnection } from '../connections/node-connection.ts'
+import type { Router } from '../connections/request-router.ts'
+import { toAttachments } from '../reads/attachments.ts'
+import type { ReadRequests, ReadRequirement } from '../reads/read-requests.ts'
+import type { Deadline } from '../timing/deadline.ts'
+import type { ExactlyOnceRequests } from '../writes/exactly-once-requests.ts'
+import type { WriteSessions } from '../writes/write-sessions.ts'
+import { type NodeTransaction, rollBack } from './transaction-sites.ts'
+import type { WriterQueue } from './writer-queue.ts'
+
+type BeginRequest = Extract<ClientRequestBody, { kind: 'begin' }>['value']
+export type BeginMode = Omit<BeginRequest, keyof ReadRequirement>
+
+/** What the transactions of a client need to reach one cluster. */
+export interface ClusterAccess {
+  readonly router: Router
+  readonly reads: ReadRequests
+  /**
+   * The sessions for COMMITs. They are separate from those of other writes, which may be waiting
+   * for this transaction and would then delay its COMMIT.
+   */
+  readonly commitSessions: WriteSessions
+  readonly commits: ExactlyOnceRequests
+  readonly majority: MajorityWatch
+}
+
+/** How one BEGIN is sent. */
+export interface BeginAttempt {
+  readonly mode: BeginMode
+  readonly deadline: Deadline
+  /** The encoded statement that follows the BEGIN of a concurrent transaction at once. */
+  readonly first?: Uint8Array | undefined
+  /** The queue whose transactions have to run again first, if they have lost the writer. */
+  readonly queue?: WriterQueue
+  /** Set if the transaction has begun elsewhere. Its caller may not be waiting for this BEGIN. */
+  readonly isMove?: true
+}
+
+/** Begins a transaction on the leader, or a read-only one on the node that `options` choose. */
+export async function beginOnNode(
+  cluster: ClusterAccess,
+  attempt: BeginAttempt,
+  options: BeginOptions,
+): Promise<NodeTransaction> {
+  const { router, reads, commitSessions, majority } = cluster
+  const { mode, deadline, queue } = attempt
+  const { readOnly } = mode
+  const attach = toAttachments(options)
+  const request = Object.assign({}, mode, reads.requirement(options), attach && { attach })
+  if (!readOnly || options.consistency !== 'stale') deadline.endWith(majority.calls)
+  const send = (to: NodeConnection): Promise<NodeTransaction> =>
+    sendBegin(cluster, to, request, attempt)
+  if (readOnly) return reads.tryNodes(options.readFrom, deadline, send)
+  // The session for COMMIT is opened before BEGIN, so that COMMIT need not wait for one while the
+  // transaction blocks other writers.
+  await commitSessions.prepare(deadline)
+  return router.withLeader(deadline, async (to) => {
+    for (let replays = queue?.afterReplays(to); ;) {
+      if (replays) await deadline.race(replays)
+      const node = await send(to)
+      // Transactions may have lost the writer while this one was waiting for it.
+      replays = queue?.afterReplays()
+      if (!replays) return node
+      rollBack(node)
+    }
+  })
+}
+
+/**
+ * Neither BEGIN nor the first statement commits anything, so both can be sent again. If the answer
+ * arrives after the deadline, the transaction is rolled back.
+ */
+async function sendBegin(
+  { reads, commits, majority }: ClusterAccess,
+  connection: NodeConnection,
+  value: BeginRequest,
+  { deadline, first: statement, isMove }: BeginAttempt,
+): Promise<NodeTransaction> {
+  // The error is thrown only once, so it is left to a call that has a caller.
+  if (!isMove) reads.throwIfTimelineChanged()
+  let first: Promise<Uint8Array> | undefined
+  const begun = await connection.request({ kind: 'begin', value }, 'begun', deadline, {
+    onSent: (beginRequest) => {
+      if (!statement) return
+      const step = { transaction: 0, beginRequest, statement }
+      first = connection.request({ kind: 'step', value: step }, 'stepResult', deadline)
+      // The statement fails whenever BEGIN does, and nobody awaits it then.
+      first.catch(() => undefined)
+    },
+    onLate: (late) => {
+      if (late.kind !== 'begun') return
+      const { transaction } = late.value
+      connection.send({ kind: 'rollback', value: { transaction } })
+    },
+  })
+  const observe = (position: LogPosition | undefined): void => void reads.observe(position)
+  const { nodeId, grant } = begun
+  const position = reads.observe(begun.position)
+  const ownSequence = { value: grant?.sequence ?? 0 }
+  return { connection, begun, position, nodeId, first, ownSequence, commits, majority, observe }
+}

@@ -1,0 +1,59 @@
+// Each database has its own writer, so transactions that take two in opposite order wait for each
+// other. As in PostgreSQL, a cycle in the graph of waits shows that, and one transaction is rolled
+// back (https://www.postgresql.org/docs/current/explicit-locking.html#LOCKING-DEADLOCKS). A
+// transaction that has just got a writer waits for nothing, so only a new wait can close a cycle.
+
+import { WriteError } from '../api/write-error.ts'
+import { type Guardable, TransactionGuard } from './transaction-guard.ts'
+import type { WriterQueue } from './writer-queue.ts'
+import type { WriterTurn } from './writer-turn.ts'
+
+/** A transaction that holds a writer, and whose code makes the present call. */
+export interface Caller {
+  readonly transaction: Guardable
+  readonly turn: WriterTurn
+}
+
+/** Returns the transactions that count as waiting for the present call, which goes to `queue`. */
+export function callersOf(queue: WriterQueue): readonly Caller[] {
+  const callers = TransactionGuard.currentTransactions().flatMap((transaction) => {
+    const { turn } = transaction
+    return turn?.state === 'active' ? { transaction, turn } : []
+  })
+  // Code that holds this very writer cannot be waiting for the call, or else it needs no cycle to hang.
+  return callers.some(({ turn }) => turn.queue === queue) ? [] : callers
+}
+
+/**
+ * Rolls one of `callers` back if their wait in `queue` would close a cycle.
+ *
+ * @throws WriteError TRANSACTION_CONFLICT in that case
+ */
+export function refuseDeadlock(callers: readonly Caller[], queue: WriterQueue): void {
+  for (const { transaction, turn } of callers) {
+    const path = findWaits(queue, turn.queue, new Set())
+    if (!path) continue
+    const waits = path.map(({ database }) => `'${database}'`).join(', whose transaction waits for ')
+    const message = `deadlock: the transaction in database '${turn.queue.database}' was rolled back, because it asked for the writer of ${waits}`
+    const hint = 'Run it again. To prevent deadlocks, always take the databases in the same order.'
+    const error = new WriteError('TRANSACTION_CONFLICT', 'not-executed', message, { hint })
+    transaction.abandon(error)
+    throw error
+  }
+}
+
+/** Returns a path between two queues, in which the active turn of each waits in the next one. */
+function findWaits(
+  from: WriterQueue,
+  to: WriterQueue,
+  visited: Set<WriterQueue>,
+): WriterQueue[] | undefined {
+  if (from === to) return [to]
+  if (!from.active || visited.has(from)) return undefined
+  visited.add(from)
+  for (const next of from.active.awaited) {
+    const rest = findWaits(next, to, visited)
+    if (rest) return [from, ...rest]
+  }
+  return undefined
+}

@@ -1,0 +1,89 @@
+import { trackAsyncContext } from '@quorumlite/runtime'
+import type { QuorumliteError } from '@quorumlite/wire'
+import type { OpenTransaction } from '../api/transaction.ts'
+import { rolledBack } from '../api/write-error.ts'
+import { InteractiveTransaction, type TransactionContext } from './interactive-transaction.ts'
+import { TransactionGuard } from './transaction-guard.ts'
+
+/** A transaction that the caller commits or rolls back. It disposes its scope at the end. */
+export class ExplicitTransaction extends InteractiveTransaction implements OpenTransaction {
+  readonly #context: TransactionContext
+  /**
+   * The transaction has no function, so the code that uses it counts as its code in the search for
+   * deadlocks. The call of `begin()` cannot be marked: that would also mark the caller's caller.
+   */
+  readonly #guard: TransactionGuard | undefined
+  #isCommitted = false
+  #committing: Promise<void> | undefined
+
+  /** `marksUser` is false for adapters and sessions, whose calls come from contexts of their own. */
+  constructor(context: TransactionContext, marksUser: boolean) {
+    super(context)
+    const { scope, readOnly, concurrent } = context
+    this.#context = context
+    scope.onEnd(() => this.abandon(rolledBack(scope.reason as QuorumliteError)))
+    if (!marksUser || readOnly || concurrent) return
+    const [guard, tracking] = [new TransactionGuard('wait'), trackAsyncContext()]
+    guard.watch(this)
+    this.#guard = guard
+    this.queue.onEnd(() => {
+      guard.release()
+      tracking[Symbol.dispose]()
+    })
+  }
+
+  /**
+   * Commits the transaction. Repeated calls share one COMMIT and its error, because the outcome may
+   * be unknown even though the transaction has ended in the driver.
+   */
+  override async commit(): Promise<void> {
+    if (!this.#committing || this.#isCommitted) {
+      if (this.ended) throw await this.fail(this.ended)
+      this.#committing = this.#commit()
+    }
+    await this.#committing
+  }
+
+  override async rollback(): Promise<void> {
+    if (this.#isCommitted) throw this.ended
+    using _scope = this.#context.scope
+    if (!this.ended) await super.rollback()
+    else if (this.#mayActOnReads(this.ended)) await this.confirm()
+  }
+
+  /** `await using` reads this property in the function that owns the transaction. */
+  get [Symbol.asyncDispose](): () => Promise<void> {
+    this.#markUser()
+    return async () => {
+      // A lost transaction is not rolled back again: its error is already leaving the `using` block,
+      // and a second error would hide it.
+      if (!this.ended || this.ended.code === 'TRANSACTION_ROLLED_BACK') await this.rollback()
+      this.#context.scope[Symbol.dispose]()
+    }
+  }
+
+  protected override enqueue<T>(run: () => Promise<T>): Promise<T> {
+    this.#markUser()
+    return super.enqueue(run)
+  }
+
+  #markUser(): void {
+    if (!this.ended) this.#guard?.enter()
+  }
+
+  /**
+   * Whether the caller may still rely on what the ended transaction has read, so that `rollback`
+   * has to confirm it. In the other cases the caller knows of the failure, and a second error would
+   * hide it.
+   */
+  #mayActOnReads({ code }: QuorumliteError): boolean {
+    if (code === 'TRANSACTION_ROLLED_BACK') return true
+    return this.#context.concurrent && code !== 'INVALID_ARGUMENT'
+  }
+
+  async #commit(): Promise<void> {
+    using _scope = this.#context.scope
+    await super.commit()
+    this.#isCommitted = true
+  }
+}

@@ -1,0 +1,316 @@
+// The one place that decides who in a client may write to a database. Transactions that hold the
+// writer get it one at a time, in the order of their calls. The README of this package has the rules.
+
+import type { Clock } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import assert from 'node:assert'
+import { WriteError } from '../api/write-error.ts'
+import type { NodeConnection } from '../connections/node-connection.ts'
+import { CONCURRENT_BEGINS_MAX } from '../limits.ts'
+import { type Deadline, withCause } from '../timing/deadline.ts'
+import { Semaphore } from '../timing/semaphore.ts'
+import { Borrower, FailedLoans } from './borrower.ts'
+import { type Caller, callersOf, refuseDeadlock } from './deadlocks.ts'
+import type { WriterTurn } from './writer-turn.ts'
+
+/** The queues of one client. A database has one only while it is in use. */
+export class WriterQueues {
+  readonly #clock: Clock
+  readonly #failedLoans: FailedLoans
+  readonly #byDatabase = new Map<string, WriterQueue>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+    this.#failedLoans = new FailedLoans(clock)
+  }
+
+  find(database: string): WriterQueue | undefined {
+    return this.#byDatabase.get(database)
+  }
+
+  /** Returns the queue of a database. The caller has to call its `take` or `write` at once. */
+  of(database: string): WriterQueue {
+    const known = this.find(database)
+    if (known) return known
+    const borrower = new Borrower(database, this.#clock, this.#failedLoans)
+    const queue = new WriterQueue(database, this.#clock, borrower, () => {
+      if (this.find(database) === queue) this.#byDatabase.delete(database)
+    })
+    this.#byDatabase.set(database, queue)
+    return queue
+  }
+}
+
+/** A BEGIN or a single write that waits in the client. */
+interface Waiter {
+  /** The transaction of `begin()` that was open at the call, whose code may be waiting for it. */
+  readonly openAtCall: WriterTurn | undefined
+  /** Ends the wait, and removes the waiter from the queue. */
+  readonly settle: (error?: QuorumliteError) => void
+}
+
+/** A write outside of a transaction, from its call until its outcome. */
+interface Write {
+  /** The transactions of other databases whose code has made it. */
+  readonly callers: readonly Caller[]
+}
+
+export class WriterQueue {
+  readonly database: string
+  /** Only the transaction of the active turn may use it. */
+  readonly borrower: Borrower
+  /** Limits the unanswered BEGINs of concurrent transactions, which take no turn. */
+  readonly concurrentBegins: Semaphore = new Semaphore(CONCURRENT_BEGINS_MAX)
+  readonly #clock: Clock
+  readonly #onIdle: () => void
+  readonly #waitingTurns = new Map<WriterTurn, Waiter>()
+  readonly #waitingWrites = new Map<Write, Waiter>()
+  /** The active turn and the ending ones, in the order in which they have got the writer. */
+  readonly #holding = new Set<WriterTurn>()
+  /** The turns that have given up the writer, also while they wait for it again. */
+  readonly #yielded = new Set<WriterTurn>()
+  /**
+   * The unanswered writes that have callers. No transaction begins meanwhile, because such a write
+   * could wait for it on the leader, where the search for deadlocks does not see it.
+   */
+  readonly #nestedWrites = new Set<Write>()
+  #active: WriterTurn | undefined
+  /** The deferred turn for which later deferred ones wait, even if it has given up the writer. */
+  #reader: WriterTurn | undefined
+  #writeCount = 0
+  #isReturnDue = false
+  #isProbing = false
+
+  constructor(database: string, clock: Clock, borrower: Borrower, onIdle: () => void) {
+    this.database = database
+    this.borrower = borrower
+    this.#clock = clock
+    this.#onIdle = onIdle
+  }
+
+  get active(): WriterTurn | undefined {
+    return this.#active
+  }
+
+  /** Whether a write of the client is waiting, or a transaction that is not deferred. */
+  get isWriterWanted(): boolean {
+    if (this.#writeCount > 0) return true
+    return [...this.#waitingTurns.keys()].some(({ kind }) => kind !== 'deferred')
+  }
+
+  /**
+   * Resolves when a waiting turn has become the active one. The caller has to end it in any case.
+   *
+   * @throws QuorumliteError TRANSACTION_CONFLICT for a deadlock; NOT_EXECUTED; the deadline's reason
+   */
+  take(turn: WriterTurn, deadline: Deadline): Promise<void> {
+    assert(turn.queue === this && turn.state === 'waiting')
+    return this.#wait(this.#waitingTurns, turn, callersOf(this), deadline, notBegun)
+  }
+
+  /**
+   * Calls `send` when a write outside of a transaction may be sent.
+   *
+   * The code of an open transaction may have made the write through the outer object, and may be
+   * waiting for it, which is an easy mistake with an ORM. The leader would run it when the transaction
+   * has timed out, and so commit it without the rest of the work. So it waits here instead.
+   *
+   * @throws QuorumliteError TRANSACTION_CONFLICT for a deadlock; WriteError if it was not sent
+   */
+  async write<T>(deadline: Deadline, send: () => Promise<T>): Promise<T> {
+    const write: Write = { callers: callersOf(this) }
+    this.#writeCount++
+    try {
+      if (write.callers.length > 0 || this.#openExplicit)
+        await this.#wait(this.#waitingWrites, write, write.callers, deadline, notSentInTime)
+      return await send()
+    } finally {
+      this.#writeCount--
+      this.#nestedWrites.delete(write)
+      this.#advance()
+    }
+  }
+
+  /**
+   * The rule for a read beside a transaction: the transaction may write what the read returns. So the
+   * read has to see all that the transaction has seen, and this returns a promise if it must wait for
+   * that. If the transaction loses or gives up the writer, it goes on only with an unchanged database.
+   * `sql` is undefined if any table may be read.
+   */
+  beforeRead(sql?: string): Promise<unknown> | undefined {
+    this.onRows(undefined)
+    const turn = this.#active
+    if (!turn?.holder) return undefined
+    turn.hasReadBeside = true
+    return turn.holder.awaitEarlier(sql)
+  }
+
+  /** Notes that a write or the transaction of `source` has returned rows, which is a read, too. */
+  onRows(source: WriterTurn | undefined): void {
+    for (const turn of this.#yielded) if (turn !== source) turn.hasReadBeside = true
+  }
+
+  /**
+   * Returns a promise if a write or a BEGIN has to wait for transactions that run again after a
+   * failover, which would otherwise generate other keys. With `leader`, to which it is about to be
+   * sent, it also waits for those that may have to.
+   */
+  afterReplays(leader?: NodeConnection): Promise<unknown> | undefined {
+    const waits = []
+    for (const { holder } of this.#holding)
+      if (holder?.mayHaveLostWriter(leader)) waits.push(holder.recover())
+    return waits.length > 0 ? Promise.all(waits) : undefined
+  }
+
+  /** Resolves when the transactions that have got the writer before this one have ended. */
+  async afterEarlier(turn: WriterTurn): Promise<void> {
+    const turns = [...this.#holding]
+    const earlier = turns.slice(0, Math.max(0, turns.indexOf(turn)))
+    await Promise.all(earlier.flatMap(({ holder }) => holder?.recover() ?? []))
+  }
+
+  /** Fails the calls for which the code of a transaction may be waiting, when that cannot commit. */
+  failCallsDuring(turn: WriterTurn, why: string): void {
+    for (const waiter of [...this.#waitingTurns.values(), ...this.#waitingWrites.values()])
+      if (waiter.openAtCall === turn) waiter.settle(notSent(why))
+  }
+
+  /** Lets the next deferred turn become active, although this one may still want to write. */
+  endReading(turn: WriterTurn): void {
+    if (this.#reader === turn) this.#reader = undefined
+    this.#advance()
+  }
+
+  /** Called by `WriterTurn.become`. */
+  onTurnChanged(turn: WriterTurn): void {
+    const { state } = turn
+    if (state === 'waiting' || state === 'active') return
+    if (state !== 'ending') this.#holding.delete(turn)
+    if (state === 'yielded') this.#yielded.add(turn)
+    else this.#yielded.delete(turn)
+    if (state !== 'yielded' && this.#reader === turn) this.#reader = undefined
+    this.#waitingTurns.get(turn)?.settle(new QuorumliteError('CLOSED', 'the transaction has ended'))
+    if (this.#active === turn) {
+      this.#active = undefined
+      // A write waits for one transaction, however many are queued.
+      this.#admitWrites()
+    }
+    this.#advance()
+  }
+
+  /** The open transaction whose code the driver cannot tell from other code, if there is one. */
+  get #openExplicit(): WriterTurn | undefined {
+    const turn = this.#active
+    return turn?.holder && turn.kind !== 'function' ? turn : undefined
+  }
+
+  #wait<Key>(
+    waiters: Map<Key, Waiter>,
+    key: Key,
+    callers: readonly Caller[],
+    deadline: Deadline,
+    toError: (reason: QuorumliteError) => QuorumliteError,
+  ): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (deadline.reason) throw toError(deadline.reason)
+      refuseDeadlock(callers, this)
+      const settle: Waiter['settle'] = (error) => {
+        waiters.delete(key)
+        unsubscribe()
+        for (const { turn } of callers) turn.awaited.splice(turn.awaited.indexOf(this), 1)
+        if (error) reject(error)
+        else resolve()
+      }
+      const unsubscribe = deadline.onEnd(() => {
+        assert(deadline.reason)
+        settle(toError(deadline.reason))
+        if (deadline.reason.code === 'TIMEOUT') void this.#probeActive()
+      })
+      for (const { turn } of callers) turn.awaited.push(this)
+      waiters.set(key, { openAtCall: this.#openExplicit, settle })
+      this.#advance()
+    })
+  }
+
+  #advance(): void {
+    if (this.#active) return
+    const next = this.#nextTurn()
+    if (next && this.#nestedWrites.size === 0) return this.#activate(next)
+    if (!next) this.#admitWrites()
+    if (this.borrower.hasLoan) return this.#returnLoanSoon()
+    const turnCount = this.#waitingTurns.size + this.#holding.size + this.#yielded.size
+    if (turnCount === 0 && this.#writeCount === 0) this.#onIdle()
+  }
+
+  #nextTurn(): WriterTurn | undefined {
+    for (const turn of this.#waitingTurns.keys())
+      if (!this.#reader || !this.#beginsReading(turn)) return turn
+    return undefined
+  }
+
+  #beginsReading(turn: WriterTurn): boolean {
+    return turn.kind === 'deferred' && !this.#yielded.has(turn)
+  }
+
+  #activate(turn: WriterTurn): void {
+    if (this.#beginsReading(turn)) this.#reader = turn
+    this.#active = turn
+    this.#holding.add(turn)
+    turn.become('active')
+    this.#waitingTurns.get(turn)?.settle()
+  }
+
+  #admitWrites(): void {
+    for (const [write, waiter] of this.#waitingWrites) {
+      if (write.callers.length > 0) this.#nestedWrites.add(write)
+      waiter.settle()
+    }
+  }
+
+  /** Transactions that arrive in this turn of the event loop can still use the loan. */
+  #returnLoanSoon(): void {
+    if (this.#isReturnDue) return
+    this.#isReturnDue = true
+    this.#clock.setImmediate(() => {
+      this.#isReturnDue = false
+      if (!this.#active) this.borrower.giveBack()
+      this.#advance()
+    })
+  }
+
+  /**
+   * Finds out whether the leader still has the open transaction. If its code never ends it, a lost one
+   * would otherwise hold up the client for all of its duration, and no operator could cancel it.
+   */
+  async #probeActive(): Promise<void> {
+    const turn = this.#active
+    const holder = turn?.holder
+    if (!holder || this.#isProbing) return
+    this.#isProbing = true
+    await holder.recover()
+    this.#isProbing = false
+    if (turn.state !== 'active' || turn.holder !== holder || !holder.failure) return
+    this.failCallsDuring(turn, `that transaction has ended: ${holder.failure.message}`)
+    turn.become('ended')
+  }
+}
+
+function notBegun(reason: QuorumliteError): QuorumliteError {
+  const message = 'earlier transactions of this client held or waited for the writer'
+  return withCause(reason, new QuorumliteError('TIMEOUT', message))
+}
+
+function notSentInTime(reason: QuorumliteError): WriteError {
+  return notSent(reason.message, reason)
+}
+
+function notSent(why: string, cause?: QuorumliteError): WriteError {
+  const isCancelled = cause?.code === 'ABORTED' || cause?.code === 'CLOSED'
+  const message = `the write was not executed: it waited for an open transaction of this client, and ${why}`
+  const hint =
+    'Within a transaction, write through its `tx`. Otherwise send the write again: it had no effect.'
+  return new WriteError(isCancelled ? cause.code : 'NOT_EXECUTED', 'not-executed', message, {
+    cause,
+    hint,
+  })
+}

@@ -1,0 +1,70 @@
+import type { QuorumliteError } from '@quorumlite/wire'
+import assert from 'node:assert'
+import type { NodeConnection } from '../connections/node-connection.ts'
+import type { WriterQueue } from './writer-queue.ts'
+
+/** What the queue needs from a transaction that has got the writer. */
+export interface WriterHolder {
+  /** Why the transaction cannot go on. Its caller may not know that yet. */
+  readonly failure: QuorumliteError | undefined
+  /** Whether it has lost the writer. With `leader`, also whether it has got it from another node. */
+  mayHaveLostWriter(leader?: NodeConnection): boolean
+  /** Resolves when it has the writer again, if it had lost it, or has ended. It never rejects. */
+  recover(): Promise<void>
+  /** As `Loan.awaitEarlier`. */
+  awaitEarlier(sql: string | undefined): Promise<unknown> | undefined
+}
+
+/**
+ * - `function`: a transaction of `transaction()`. The driver knows which calls its function makes.
+ * - `explicit`: one of `begin()`. Its code may be waiting for any call that was made during it.
+ * - `deferred`: an explicit one that may give up the writer while it only reads.
+ */
+export type TurnKind = 'function' | 'explicit' | 'deferred'
+
+/**
+ * - `waiting` for earlier transactions of the client.
+ * - `active`: it holds the writer, or has asked the leader for it. A queue has at most one such turn.
+ * - `yielded`: it has given up the writer, and may ask for it again.
+ * - `ending`: it waits for the outcome of its COMMIT or ROLLBACK, and may still have to run again.
+ */
+type TurnState = 'waiting' | 'active' | 'yielded' | 'ending' | 'ended'
+
+const TRANSITIONS: Readonly<Record<TurnState, readonly TurnState[]>> = {
+  waiting: ['active', 'ended'],
+  active: ['yielded', 'ending', 'ended'],
+  yielded: ['waiting', 'ended'],
+  ending: ['ended'],
+  ended: [],
+}
+
+/** The place of one transaction in a `WriterQueue`. */
+export class WriterTurn {
+  readonly queue: WriterQueue
+  readonly kind: TurnKind
+  /** Set when the transaction has got the writer, and until it gives that up. */
+  holder: WriterHolder | undefined
+  /** Whether the client has read the database outside of the transaction since that began. */
+  hasReadBeside = false
+  /** The queues of other databases in which calls from the code of the transaction wait. */
+  readonly awaited: WriterQueue[] = []
+  #state: TurnState = 'waiting'
+
+  constructor(queue: WriterQueue, kind: TurnKind) {
+    this.queue = queue
+    this.kind = kind
+  }
+
+  get state(): TurnState {
+    return this.#state
+  }
+
+  /** Does nothing after the end of the turn, which a time limit can cause at any moment. */
+  become(next: TurnState): void {
+    if (this.#state === 'ended') return
+    assert(TRANSITIONS[this.#state].includes(next), 'the turn may change to this state')
+    this.#state = next
+    if (next === 'yielded') this.holder = undefined
+    this.queue.onTurnChanged(this)
+  }
+}
