@@ -135,6 +135,7 @@ export class Instance {
   isCutOff = false
   requests = 0
   readonly writes: Write[] = []
+  readonly #steps: archives.AutomaticRestore
   readonly #service: DisklessService
   readonly #clock: StoppableClock
   readonly #store: archives.StoreOptions & { readonly clock: Clock }
@@ -160,7 +161,7 @@ export class Instance {
     }
     this.#store = { ...s3.options, fetch, clock: this.#clock, keys: settings.keys }
     this.#settings = { url: s3.url, ...settings, ...options.settings, ...this.#store }
-    const steps = new archives.AutomaticRestore(this.#settings)
+    const steps = (this.#steps = new archives.AutomaticRestore(this.#settings))
     this.#start(steps, options.restoreByHand).catch(async (error: QuorumliteError) => {
       await steps.close()
       if (!this.isAlive) return
@@ -208,6 +209,7 @@ export class Instance {
       this.#archivedIndex = Infinity
       await this.#service.run(this.#heartbeat.close([1]))
     }
+    await this.#service.run(this.#steps.close())
     this.#end('closed')
     return error
   }

@@ -33,6 +33,17 @@ async function expectReports(service: DisklessService, sides: Instance[]): Promi
 }
 
 describe('an empty instance', () => {
+  test('does not wait for a closed one whose store has failed when it gave up its claim', async () => {
+    const service = new DisklessService({})
+    const old = service.launch({})
+    await service.until(() => old.phase === 'uploading', SILENCE_MS)
+    service.s3.fault = ({ key }) => (key.includes('claims/') ? '500' : undefined)
+    await service.settle(old)
+    service.s3.fault = () => undefined
+    expect(await old.close()).toBeUndefined()
+    expect((await service.start()).reason).toBeUndefined()
+  })
+
   test('waits for an idle one, also while the store takes no writes', async () => {
     const service = new DisklessService({ ltxEvery: '1h' })
     const old = await service.start()

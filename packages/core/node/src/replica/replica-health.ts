@@ -31,9 +31,12 @@ export interface ReplicaHealthOptions {
  * writes. An ordinary start of all machines is over by then.
  */
 const RECOVERY_ADVICE_MS = 300_000
+/** A founding, a join or an election is over by this time, and needs nothing from the operator. */
+const START_ADVICE_MS = 5_000
 
 /** Returns advice for the operator about a majority that has been missing for `waitedMs`. */
 export function noMajorityRemedy(waitedMs: number): string {
+  if (waitedMs < START_ADVICE_MS) return 'That is normal for a few seconds'
   const start = 'Start a majority of the voters with their data'
   if (waitedMs < RECOVERY_ADVICE_MS) return start
   return `${start}. If their disks are lost for good, stop the remaining nodes and run 'quorumlite recover'`

@@ -64,6 +64,8 @@ export class AutomaticRestore {
   readonly #timeoutMs: number
   #seen: Observation | undefined
   #claim: Heartbeat | undefined
+  /** The last claim that was given up. If the store has missed that, a successor would wait for it. */
+  #released: Heartbeat | undefined
   /** Set when a cluster has written although it seemed to have ended. Only silence counts then. */
   #wasMistaken = false
 
@@ -154,15 +156,16 @@ export class AutomaticRestore {
   /** Gives the claim up, if this node has one. If the store fails, the claim expires instead. */
   async release(): Promise<void> {
     if (!this.#claim) return
+    this.#released = this.#claim
     await this.#claim.close()
     this.#claim = undefined
     this.#seen = undefined
   }
 
   /** Aborts all calls, and gives the claim up. */
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.#scope.abort()
-    return this.release()
+    return this.#claim ? this.release() : this.#released?.closeAgain()
   }
 
   async #observe(previous: Observation | undefined): Promise<Observation> {

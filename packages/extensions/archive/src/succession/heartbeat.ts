@@ -52,7 +52,7 @@ export class Heartbeat implements Disposable {
   readonly name: string
   readonly #key: string
   readonly #writer = Buffer.from(systemRandom.bytes(16)).toString('hex')
-  readonly #scope = new AbortScope()
+  #scope = new AbortScope()
   readonly #options: HeartbeatOptions
   readonly #clock: Clock
   readonly #timeoutMs: number
@@ -61,6 +61,7 @@ export class Heartbeat implements Disposable {
   #count = 0
   #closedAmong: Beat['closedAmong']
   #closing: Promise<void> | undefined
+  #hasFailedToClose = false
   /** The beat that is being written. Only one is at a time, so that none overtakes the last one. */
   #writing: Promise<void> | undefined
 
@@ -107,6 +108,16 @@ export class Heartbeat implements Disposable {
     return (this.#closing ??= this.#writeLast())
   }
 
+  /** Tries once more if the store has not taken the record of `close`. It never rejects. */
+  async closeAgain(): Promise<void> {
+    if (!this.#hasFailedToClose) return
+    this.#hasFailedToClose = false
+    this.#scope.abort()
+    this.#scope = new AbortScope()
+    this.#store = undefined
+    await (this.#closing = this.#writeLast())
+  }
+
   [Symbol.dispose](): void {
     this.#scope.abort()
   }
@@ -114,7 +125,7 @@ export class Heartbeat implements Disposable {
   async #writeLast(): Promise<void> {
     using _scope = this.#scope.abortAfter(this.#clock, CLOSE_MS)
     await this.#writing?.catch(() => undefined)
-    await this.beat().catch(() => undefined)
+    await this.beat().catch(() => (this.#hasFailedToClose = true))
   }
 
   async #write(): Promise<void> {

@@ -75,13 +75,14 @@ ${URL_HELP}`)
     .option('--keys <FILE>', KEYS_HELP, keyFile)
     .option('--timeline <TIMELINE>', TIMELINE_HELP)
     .action(async (url, { timeline, keys }) => {
-      const result = await (
-        await openArchive(url, { keys })
-      ).verify({ ...showProgress(io), timeline })
+      const archive = await openArchive(url, { keys })
+      const result = await archive.verify({ ...showProgress(io), timeline })
       const { objects, bytes, databases } = result
       const read = `${counted(objects, 'object')} (${toMib(bytes)} MiB) of ${counted(databases, 'database')}`
       io.out(isJson() ? toJson(result) : `No damage was found in ${read}.`)
       if (!isJson() && keys) io.out(`Keys in use: ${result.keys.join(', ')}`)
+      if (isJson() || timeline) return
+      for (const fork of describeForks(await archive.list({ signal: io.signal }))) io.out(fork)
     })
   command
     .command('prune')
