@@ -131,7 +131,7 @@ export function hotRow(callers: number, readsBeside = false): StartWorkload {
   }
 }
 
-/** Two queries in an SQL session, between a plain BEGIN and COMMIT, as Strapi sends every read. */
+/** Two queries in an SQL session, between BEGIN READ ONLY and COMMIT. */
 export const wrappedReads: StartWorkload = async (context) => {
   const { table } = context
   const client = await connectSql(context)
@@ -143,7 +143,7 @@ export const wrappedReads: StartWorkload = async (context) => {
     `SELECT count(*) FROM ${table}_customer WHERE id=?`,
   ].map((sql) => parseSql(sql))
   const isWrapped = context.contestant !== 'no transaction'
-  const [begin, commit] = [parseSql('BEGIN'), parseSql('COMMIT')]
+  const [begin, commit] = [parseSql('BEGIN READ ONLY'), parseSql('COMMIT')]
   const call = async (): Promise<void> => {
     if (isWrapped) await session.run({ parsed: begin, params: [] })
     for (const parsed of queries) {

@@ -226,7 +226,7 @@ export const ERROR_CODES = {
   },
   TRANSACTION_CONFLICT: {
     retryable: true,
-    hint: 'Run the transaction again: nothing was committed. Without `concurrent`, it never conflicts.',
+    hint: 'Run the transaction again: nothing was committed. One that holds the writer conflicts only in a deadlock.',
   },
   TRANSACTION_ROLLED_BACK: {
     retryable: false,

@@ -176,6 +176,7 @@ export interface Database {
    *
    * @throws QuorumliteError TRANSACTION_LOST: it could not go on after a failover, and nothing was
    *   committed;
+   *   TRANSACTION_CONFLICT: it was in a deadlock with a transaction in another database;
    *   TRANSACTION_TIMEOUT; OUTCOME_UNKNOWN, as for any write, if the outcome of COMMIT could not be
    *   found out
    * @example

@@ -227,7 +227,8 @@ export interface ExecuteManyOptions extends OperationOptions {
 
 /**
  * The options of a transaction. Those of {@link ReadOptions} and `attach` apply only to read-only
- * transactions. All other transactions run on the leader.
+ * transactions. A transaction holds the writer of its database from its beginning to its end, unless
+ * it is `readOnly` or `concurrent`.
  */
 export interface BeginOptions extends ReadOptions, AttachOptions {
   /** Reads from one snapshot, on any node, and does not block writers. */
@@ -249,8 +250,7 @@ export interface BeginOptions extends ReadOptions, AttachOptions {
   /**
    * Runs the transaction in one of the leader's write threads, and waits for one if all are busy.
    * Each statement may then take the whole `timeoutMs` instead of a second, and costs a little
-   * more. For a client with the cluster secret, `transactionTotalMs` does not apply. Default: a
-   * write thread is used if these options set `timeoutMs` above 10 s and a thread is free.
+   * more. For a client with the cluster secret, `transactionTotalMs` does not apply. Default: false.
    *
    * @example
    * await db.transaction((tx) => tx.execute('DELETE FROM visit'), {
@@ -296,8 +296,8 @@ export interface BeginOptions extends ReadOptions, AttachOptions {
 
 export interface TransactionOptions extends BeginOptions {
   /**
-   * How often the function may run again after its leader was lost and nothing was committed.
-   * Conflicts do not count. Default: 0.
+   * How often the function may run again after the loss of its leader, a timeout or a deadlock, if
+   * nothing was committed. The conflicts of a concurrent transaction do not count. Default: 0.
    */
   readonly retries?: number
 }

@@ -15,8 +15,8 @@ import type { RowSource, StatementInput } from './sql-template.ts'
  */
 export interface Transaction {
   /**
-   * The log position that this transaction reads from. A transaction that can write gets it with
-   * its first statement. A concurrent transaction also sees later commits.
+   * The log position that this transaction reads from. A concurrent transaction gets it with its
+   * first statement, and also sees later commits.
    */
   readonly position: LogPosition
 
