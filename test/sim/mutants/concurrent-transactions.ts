@@ -2,7 +2,7 @@
 
 import { type Mutant, mutantsOf, mutantsOfTests } from './mutant.ts'
 
-const LOG = 'sql/src/writer/transactions/concurrent-log.ts'
+const LOG = 'sql/src/writer/transactions/replay-log.ts'
 const DRIVER = 'client/src/transactions/interactive-transaction.ts'
 const ENGINE = 'sqlite/src/engine/engine-base.ts'
 
@@ -10,8 +10,8 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('full', {
     'a concurrent transaction ignores that its results have changed': [
       LOG,
-      "'result' in again && hasSameOutcome(logged, again.result)",
-      "'result' in again",
+      '!hasSameOutcome(logged, again.result)',
+      'false',
     ],
     'a concurrent transaction commits without its earlier statements': [
       'sql/src/writer/transactions/concurrent-executor.ts',
@@ -23,8 +23,8 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
     'conflicts when another write changes': {
       'a statement that failed may succeed when it runs again': [
         LOG,
-        "'result' in again && hasSameOutcome(logged, again.result)",
-        "'result' in again && (logged.outcome[0] === 1 || hasSameOutcome(logged, again.result))",
+        '!hasSameOutcome(logged, again.result)',
+        'logged.outcome[0] !== 1 && !hasSameOutcome(logged, again.result)',
       ],
     },
     'rolls back after a very large write runs again': {

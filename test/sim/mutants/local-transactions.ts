@@ -45,7 +45,7 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
   ...mutantsOfTests('test/integration/transactions/local-transactions.test.ts', {
     'is not committed if the leader finds another outcome': {
       '1: the leader commits a log without comparing its outcomes': [
-        'sql/src/writer/transactions/run-logs.ts',
+        'sql/src/writer/transactions/replay-log.ts',
         '!hasSameOutcome(logged, again.result)',
         'false',
       ],

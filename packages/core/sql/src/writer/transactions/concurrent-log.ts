@@ -2,13 +2,13 @@
 // of the database after the transaction has given up the writer. If a statement then has another
 // outcome than its client has seen, the transaction has a conflict.
 
+import assert from 'node:assert'
 import type { Connection, StatementInputs } from '@quorumlite/sqlite'
 import {
   decodeParameters,
   decodeRows,
   firstTokens,
   firstWord,
-  hasSameOutcome,
   type SqlValue,
   type Statement,
   STATEMENT_LOG_BYTES_MAX as BYTES_MAX,
@@ -20,6 +20,7 @@ import { failure } from '../../execution/errors.ts'
 import type { RequestTimer } from '../../execution/request-timer.ts'
 import { EMPTY_RESULT, ResultBudget } from '../../execution/result-encoding.ts'
 import { inputsOf, isRepeatable, withUsedInputs } from '../../execution/repeatable-statements.ts'
+import { replayLog } from './replay-log.ts'
 import type { StepOutcome, TransactionStatements } from './transaction-statements.ts'
 import type { WriterServices } from '../writer-services.ts'
 
@@ -110,25 +111,23 @@ export class ConcurrentLog {
   repeat(statements: TransactionStatements, timer: RequestTimer): StepOutcome | undefined {
     const { engine } = this.#services
     this.#steps = this.#timeMs = 0
-    for (const [index, logged] of this.#log.statements!.entries()) {
-      const { statement } = logged
+    const log = this.#log.statements
+    assert(log, 'a transaction without a log keeps the writer')
+    const difference = replayLog(log, (statement) => {
       const budget = new ResultBudget(BYTES_MAX, statement.rowsBytesMax)
-      const again = this.#measure(() =>
+      return this.#measure(() =>
         statements.step(statement, budget, timer, (run) => {
           timer.check()
           const result = engine.withInputs(inputsOf(statement), run)
           return visiblePart(result, this.#hidesRowid.has(statement))
         }),
       )
-      if ('result' in again && hasSameOutcome(logged, again.result)) continue
-      if ('failure' in again) {
-        if (!again.endsTransaction && hasSameOutcome(logged, again.failure)) continue
-        if (FINAL_CODES.has(again.failure.code)) return again
-      }
-      const message = `another transaction has changed the outcome of statement ${index + 1} of this one, which was rolled back`
-      return { failure: failure('TRANSACTION_CONFLICT', message), endsTransaction: true }
-    }
-    return undefined
+    })
+    if (!difference) return undefined
+    if (difference.failure && FINAL_CODES.has(difference.failure.code))
+      return { failure: difference.failure, endsTransaction: true }
+    const message = `another transaction has changed the outcome of statement ${difference.index + 1} of this one, which was rolled back`
+    return { failure: failure('TRANSACTION_CONFLICT', message), endsTransaction: true }
   }
 
   #measure(run: () => StepOutcome): StepOutcome {

@@ -1,15 +1,16 @@
 // Runs the transactions again that a client has run by itself while it had borrowed the writer. The
-// loan only prevents conflicts. What makes the commit safe is the comparison in this file.
+// loan only prevents conflicts. What makes the commit safe is the comparison of the outcomes.
 
 import type { Connection } from '@quorumlite/sqlite'
-import { decodeTransactionLogs, type Failure, hasSameOutcome } from '@quorumlite/wire'
+import { decodeTransactionLogs, type Failure, type Statement } from '@quorumlite/wire'
 import { failure, toStatementFailure } from '../../execution/errors.ts'
 import { inputsOf } from '../../execution/repeatable-statements.ts'
 import type { RequestTimer } from '../../execution/request-timer.ts'
 import { ResultBudget } from '../../execution/result-encoding.ts'
 import { beginInner, endInner } from '../../execution/shared-transactions.ts'
 import type { WriterServices } from '../writer-services.ts'
-import type { TransactionStatements } from './transaction-statements.ts'
+import { replayLog } from './replay-log.ts'
+import type { StepOutcome, TransactionStatements } from './transaction-statements.ts'
 
 /**
  * Runs encoded TransactionLogs in the open transaction of `statements`. Returns why they must not be
@@ -23,24 +24,26 @@ export function runLogs(
   statements: TransactionStatements,
   timer: RequestTimer,
 ): Failure | undefined {
-  let statementIndex = 0
+  const step = (statement: Statement): StepOutcome => {
+    const budget = new ResultBudget(limits.resultBytesMax, statement.rowsBytesMax)
+    return statements.step(statement, budget, timer, (run) =>
+      statement.inputs ? engine.withInputs(inputsOf(statement), run) : run(),
+    )
+  }
+  let firstIndex = 0
   try {
     for (const [position, log] of decodeTransactionLogs(encoded).entries()) {
       // The deferred constraints of the last transaction are checked by COMMIT.
       if (position > 0) writer.nextRequest()
       statements.beginNext()
       beginInner(writer)
-      for (const logged of log.statements) {
-        const { statement } = logged
-        const budget = new ResultBudget(limits.resultBytesMax, statement.rowsBytesMax)
-        const again = statements.step(statement, budget, timer, (run) =>
-          statement.inputs ? engine.withInputs(inputsOf(statement), run) : run(),
-        )
-        if ('failure' in again && !isOfData(again.failure)) return again.failure
-        if ('failure' in again || !hasSameOutcome(logged, again.result))
-          return { ...failure('TRANSACTION_CONFLICT', MISMATCH), statementIndex }
-        statementIndex++
+      const difference = replayLog(log.statements, step)
+      if (difference) {
+        if (difference.failure && !isOfData(difference.failure)) return difference.failure
+        const statementIndex = firstIndex + difference.index
+        return { ...failure('TRANSACTION_CONFLICT', MISMATCH), statementIndex }
       }
+      firstIndex += log.statements.length
       endInner(writer, log.rollsBack)
       timer.check()
     }
