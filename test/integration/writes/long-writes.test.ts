@@ -151,17 +151,17 @@ describe('in virtual time', () => {
     return { cluster, client }
   }
 
-  test('a transaction of the shell is in a write thread with a raised timeout', async () => {
+  test('a transaction of the shell is in a write thread', async () => {
     const { cluster } = await start(1)
     const scratch = cluster.machines[await cluster.awaitLeader()]!.scratch!
-    for (const timeoutMs of [undefined, PATIENT.timeoutMs]) {
+    for (const begin of ['begin', 'begin immediate', 'savepoint s']) {
       let usesScratch = false
       scratch.onOperation = () => void (usesScratch = true)
       const terminal = new FakeTerminal({ isTTY: false })
-      const { exit } = startShell(cluster, terminal, { timeoutMs })
-      terminal.input.end('begin; insert into t values (1); commit;')
+      const { exit } = startShell(cluster, terminal)
+      terminal.input.end(`${begin}; insert into t values (1); commit;`)
       expect(await cluster.run(exit)).toBe(0)
-      expect(usesScratch).toBe(timeoutMs !== undefined)
+      expect(usesScratch, begin).toBe(true)
     }
     await cluster.close()
   })

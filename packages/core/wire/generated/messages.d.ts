@@ -706,7 +706,7 @@ export interface BeginRequest {
   readonly isDefaultDuration: boolean
   /** The transaction runs in a write thread, and waits for one if all are busy. */
   readonly long?: boolean | undefined
-  /** The caller has raised the timeout, so the transaction runs in a write thread if one is free. */
+  /** Only clients of 0.5.0 send this. The transaction then runs in a write thread if one is free. */
   readonly hasRaisedTimeout?: boolean | undefined
   /** The transaction releases the writer between its statements. Ignored with `long`. */
   readonly concurrent?: boolean | undefined

@@ -13,7 +13,7 @@ const PARENT_VARIABLE = 'QUORUMLITE_PARENT_FILE'
 const PATIENCE_MS = 10_000
 const POLL_MS = 1_000
 /** Until the application listens, it may migrate. Its writes then get this time, and a write thread. */
-const MIGRATING = { timeoutMs: 600_000 }
+const MIGRATING = { timeoutMs: 600_000, long: true }
 
 export class Application implements ReplicatedFile {
   #path: string | undefined

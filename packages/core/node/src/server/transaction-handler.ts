@@ -271,6 +271,8 @@ export class TransactionHandler {
       this.abandon(transaction)
       responder.fail(error)
     }
+    // Only clients of 0.5.0 send `hasRaisedTimeout`. Their shell and `quorumlite/register` have no
+    // other way to get a write thread for a migration during a rolling upgrade.
     const long = isLong ? 'always' : hasRaisedTimeout ? 'if free' : undefined
     const requestId: number = sql.ask(
       {

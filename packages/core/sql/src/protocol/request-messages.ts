@@ -186,7 +186,8 @@ export interface BeginCommand extends FromStream {
    */
   readonly time?: TransactionTime | undefined
   /**
-   * Whether the transaction runs in a write thread: always, or only if one is free. Default: no.
+   * Whether the transaction runs in a write thread: always, or only if one is free, which only
+   * clients of 0.5.0 ask for. Default: no.
    */
   readonly long?: 'always' | 'if free' | undefined
   /**

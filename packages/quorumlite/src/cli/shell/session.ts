@@ -9,7 +9,7 @@ export interface SessionOptions extends AttachOptions {
   readonly consistency: ConsistencyLevel
   readonly mode: OutputMode
   readonly timer: boolean
-  /** If it is raised, transactions run in a write thread. Default: that of the client. */
+  /** The time limit of the statements in a transaction. Default: that of the client. */
   readonly timeoutMs?: number | undefined
 }
 
@@ -72,8 +72,9 @@ export class Session {
     return (this.#sql ??= new SqlSession({
       database: async (signal) => (await this.client(signal)).database(this.#database),
       statementOptions: { values: true },
-      // The duration is unlimited, because a person types the statements.
-      beginOptions: { durationMs: Infinity, ...(timeoutMs && { timeoutMs }) },
+      // The duration is unlimited, because a person types the statements. Any of them may be
+      // slow, and an open transaction cannot move to a write thread.
+      beginOptions: { long: true, durationMs: Infinity, ...(timeoutMs && { timeoutMs }) },
       foreignKeyRules: 'script',
     }))
   }
