@@ -38,7 +38,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 20                   /* is raised whenever a signature or a layout below changes */
+#define QL_ABI 21                   /* is raised whenever a signature or a layout below changes */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 28) - 1) /* a database can have about 1 TiB */
 #define QL_ROOT_BYTES 32
@@ -429,6 +429,9 @@ int QL_EXPORT(ql_conn_set_view)(sqlite3 *conn, int speculative);
 ** does. */
 void QL_EXPORT(ql_conn_poll_every)(sqlite3 *conn, int operations);
 
+/* Whether the running statement is reading the statistics of ANALYZE. It is for env.poll and env.watchdog. */
+int QL_EXPORT(ql_is_loading_statistics)(void);
+
 /* Changes a setting until ql_conn_reset, also inside a transaction. `setting` is 0 for foreign_keys, 1 for
 ** defer_foreign_keys, 2 for recursive_triggers, 3 for legacy_alter_table, and 4 for writable_schema. */
 int QL_EXPORT(ql_conn_set)(sqlite3 *conn, uint32_t setting, int on);
@@ -465,7 +468,8 @@ int QL_EXPORT(ql_conn_next_request)(sqlite3 *conn);
 **    4 u32 sqlite3_txn_state            24 i64 changes of the last statement (0 if none since ql_conn_reset)
 **    8 u32 1 if doomed                  32 f64 pinned version, -1 if none
 **   12 u32 extended error code          40 u32 frames in the open write transaction
-**   44 u32 1 if there may be temporary objects or changed settings of an FTS5 table, which ql_conn_reset cannot undo */
+**   44 u32 1 if there may be state that ql_conn_reset cannot undo: temporary objects, changed settings of an FTS5 table,
+**          or estimates for the planner that a new connection would not have */
 void QL_EXPORT(ql_conn_state)(sqlite3 *conn, uint8_t *out);
 
 enum { QL_FUNCTION_SCALAR, QL_FUNCTION_AGGREGATE, QL_FUNCTION_WINDOW };

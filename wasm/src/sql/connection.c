@@ -4,6 +4,7 @@
 #include "base/bytes.h"
 #include "memory/heap.h"
 #include "base/wasm-imports.h"
+#include "sql/planning.h"
 
 #define CLIENT_DATA "quorumlite"
 /* What SQLite's last rowid is set to from ql_conn_next_statement until a row is inserted. */
@@ -214,5 +215,5 @@ void ql_conn_state(sqlite3 *db, uint8_t *out) {
   ql_put_u64(out + 24, (uint64_t)ql_conn_changes(conn, db));
   ql_put_f64(out + 32, file && file->pin ? (double)file->pin->mark.version : -1);
   ql_put_u32(out + 40, file && ql_file_writes(file) ? file->store->transaction.frame_count : 0);
-  ql_put_u32(out + 44, conn && (conn->has_fts_settings || conn->has_temp) ? 1 : 0);
+  ql_put_u32(out + 44, conn && (conn->has_fts_settings || conn->has_temp || ql_has_own_estimates(db)) ? 1 : 0);
 }

@@ -35,6 +35,8 @@ typedef struct {
   /* Set if FTS5 has changed its settings, which it keeps in the connection even after a
   ** rollback. */
   int has_fts_settings;
+  int parsed_cookie;         /* the schema cookie at the last time that the whole schema was read */
+  int has_parsed_statistics; /* whether that schema had statistics */
   uint32_t temp_pages_max; /* 0: temporary objects are refused */
   int has_temp;            /* a statement that creates a temporary object was compiled */
   int is_temp_limited;     /* the temporary database has temp_pages_max as its limit */
@@ -63,7 +65,7 @@ int ql_conn_exec(ql_conn *conn, const char *sql);
 ** database. */
 int ql_conn_limit_temp(ql_conn *conn);
 
-/* quoted-strings.h */
+/* sqlite-internals.h */
 void ql_allow_quoted_strings(sqlite3 *db, int allow);
 
 /* settings.c */

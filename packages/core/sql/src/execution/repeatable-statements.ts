@@ -13,16 +13,23 @@ import { prepareOrNot } from './prepare-and-run.ts'
 
 const DATA_VERBS = new Set(['select', 'values', 'with', 'insert', 'replace', 'update', 'delete'])
 const CONTROL_VERBS = new Set(['savepoint', 'release', 'rollback', 'pragma'])
+/**
+ * SQLite numbers equal names among the columns of a view or subquery. After `id:4`, it draws the
+ * numbers at random in each compilation.
+ */
+const RANDOM_NAME = /:\d\d+$/
 
 /**
- * Whether a statement may run again. That is false for changes of the schema, for scripts, and for
- * calls of functions in JavaScript, which may have side effects.
+ * Whether a statement may run again. That is false for changes of the schema, for scripts, for
+ * calls of functions in JavaScript, which may have side effects, and for random names of columns.
  */
 export function isRepeatable(connection: Connection, { sql, describe }: Statement): boolean {
   const verb = firstWord(sql)
   if (describe) return true
   if (CONTROL_VERBS.has(verb)) return sql.length <= STATEMENT_LOG_BYTES_MAX && isOnlyControl(sql)
-  return DATA_VERBS.has(verb) && prepareOrNot(connection, sql)?.mayCallFunction === false
+  const prepared = DATA_VERBS.has(verb) ? prepareOrNot(connection, sql) : undefined
+  if (!prepared || prepared.mayCallFunction) return false
+  return !prepared.columns.some((name) => RANDOM_NAME.test(name))
 }
 
 /** Returns the statement with the time and the random values that it has used, if there are any. */

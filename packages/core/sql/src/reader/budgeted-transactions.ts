@@ -114,7 +114,8 @@ export class BudgetedTransactions {
       connection.nextRequest()
       beginInner(connection)
       runner = new StatementRunner(connection, 'interactive')
-      // The settings of an FTS5 table outlast a rollback to a savepoint.
+      // The settings of an FTS5 table outlast a rollback to a savepoint, and changed statistics
+      // take effect only in a new connection.
       return connection.isResettable
     }
     return {

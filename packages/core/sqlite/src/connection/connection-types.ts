@@ -63,8 +63,8 @@ export interface Connection extends Disposable {
   /** Number of rows that the last completed INSERT, UPDATE or DELETE changed. */
   readonly changes: number
   /**
-   * False once SQL has changed state that `resetRequestState` cannot restore: temporary objects, or
-   * the settings of an FTS5 table.
+   * False once SQL has changed state that `resetRequestState` cannot restore: temporary objects, the
+   * settings of an FTS5 table, or the estimates of the planner ("Plans" in wasm/README.md).
    */
   readonly isResettable: boolean
 

@@ -9,6 +9,12 @@ import { SQLITE_INTERRUPT } from './abi.ts'
  * runs reach a poll by then, where SQLite ends them without losing the connection.
  */
 const GRACE_CALLS = 8
+/**
+ * A shorter time limit than this does not interrupt the reading of statistics. That happens once for
+ * each schema, and takes about ten times as long as parsing it. With the time limit of a calling
+ * thread, no query could run there after the ANALYZE of a few hundred indexes.
+ */
+const STATISTICS_MS = 100
 
 export interface InterruptSources {
   readonly flag?: Int32Array | undefined
@@ -37,13 +43,15 @@ export class Interrupts {
   totalPolls = 0
 
   readonly #sources: InterruptSources
+  readonly #isLoadingStatistics: () => boolean
   #startedMs: number | undefined
   #polls = 0
   #watchdogCalls = 0
   #overdueCalls = 0
   #reason: InterruptReason | undefined
 
-  constructor(sources: InterruptSources) {
+  constructor(sources: InterruptSources, isLoadingStatistics: () => boolean) {
+    this.#isLoadingStatistics = isLoadingStatistics
     this.#sources = sources
     this.onPoll = sources.onPoll
   }
@@ -123,6 +131,8 @@ export class Interrupts {
     if (this.timeLimitMs === undefined) return undefined
     const nowMs = monotonicMs()
     this.#startedMs ??= nowMs
-    return nowMs - this.#startedMs < this.timeLimitMs ? undefined : 'time-limit'
+    const elapsedMs = nowMs - this.#startedMs
+    if (elapsedMs < this.timeLimitMs) return undefined
+    return elapsedMs < STATISTICS_MS && this.#isLoadingStatistics() ? undefined : 'time-limit'
   }
 }
