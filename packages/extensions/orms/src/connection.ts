@@ -5,17 +5,24 @@ import {
   NO_RESULT,
   type ParsedSql,
   parseScript,
+  parseSql,
   type RunResult,
   type SettingChange,
   SqlSession,
 } from '@quorumlite/client/internal'
-import { allowingQuotedStrings, QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import {
+  allowingQuotedStrings,
+  parsePragma,
+  QuorumliteError,
+  type SqlParameters,
+} from '@quorumlite/wire'
 import { SQLITE_READONLY } from './native-errors.ts'
 import { fromDriverRows } from './shared/adapter-values.ts'
 import { MigrationScope } from './shared/migration-scope.ts'
 import {
   type AdapterOptions,
   type AdapterSettings,
+  mayWrite,
   toAdapterSettings,
 } from './shared/run-statement.ts'
 import { editSchema, editsSchema } from './sqlite3/schema-edit.ts'
@@ -33,6 +40,7 @@ export interface Target extends AdapterSettings {
    * DROP TABLE acts on child rows as in SQLite.
    */
   readonly emulates?: 'sqlite3' | 'better-sqlite3'
+  /** Whether writes are refused. Each transaction is then a read-only one. */
   readonly isReadOnly?: boolean
   /** Returns options that replace some of `options` for now. */
   readonly overrides?: () => AdapterOptions | undefined
@@ -43,6 +51,7 @@ export interface Target extends AdapterSettings {
 }
 
 const FOREIGN_KEYS_OFF = [{ name: 'foreign_keys', on: false }]
+const BEGIN_READ_ONLY = parseSql('BEGIN READ ONLY')
 
 /**
  * `reportsRollbacks` says that the error of a ROLLBACK reaches the application. Otherwise it would not
@@ -115,7 +124,7 @@ export class Connection {
   async #run(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
     if (this.#isClosed) throw new QuorumliteError('CLOSED', 'the connection is closed')
     const { database, isReadOnly, overrides } = this.#target
-    if (parsed.kind === 'empty') return { ...NO_RESULT, rows: [] }
+    if (hasNoEffect(parsed)) return { ...NO_RESULT, rows: [] }
     if (isReadOnly && mayWrite(parsed)) {
       const details = { sqliteCode: SQLITE_READONLY }
       throw new QuorumliteError('SQL_ERROR', 'attempt to write a readonly database', { details })
@@ -130,8 +139,9 @@ export class Connection {
   }
 
   #translate(parsed: ParsedSql): ParsedSql {
-    const { emulates, rewrite } = this.#target
+    const { emulates, isReadOnly, rewrite } = this.#target
     const { sql, kind, verb } = parsed
+    if (isReadOnly && kind === 'begin') return BEGIN_READ_ONLY
     if (emulates === 'sqlite3' && kind === 'script') {
       const texts = parseScript(sql).map((each) => this.#translate(each).sql)
       return { kind, sql: texts.join(sql.includes('--') ? '\n;' : ';') }
@@ -223,12 +233,13 @@ export class Connection {
   }
 }
 
-/** Whether the text can change the database. */
-export function mayWrite({ sql, kind, verb }: ParsedSql): boolean {
-  if (kind === 'script') return parseScript(sql).some(mayWrite)
-  // Programs also send pragmas such as `busy_timeout` to a connection that only reads.
-  if (verb === 'pragma') return kind === 'write' && /user_version|application_id/i.test(sql)
-  return kind === 'write'
+/**
+ * Sequelize and TypeORM set the isolation level with `read_uncommitted`, which changes nothing here.
+ * As a write, that pragma would make a read-only transaction wait for the writer.
+ */
+function hasNoEffect({ sql, kind, verb }: ParsedSql): boolean {
+  if (kind === 'empty') return true
+  return kind === 'write' && verb === 'pragma' && parsePragma(sql)?.name === 'read_uncommitted'
 }
 
 /** Whether the statements end each transaction that they begin, and no other. */

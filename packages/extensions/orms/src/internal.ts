@@ -18,7 +18,8 @@ import type { Sqlite3Database } from './sqlite3/types.ts'
 import { adaptDataSource } from './typeorm.ts'
 
 export { synchronousUse } from './better-sqlite3-handle.ts'
-export { type Connection, mayWrite } from './connection.ts'
+export type { Connection } from './connection.ts'
+export { mayWrite } from './shared/run-statement.ts'
 
 /** The file that a cluster stands in for. */
 export interface ReplicatedFile {

@@ -33,9 +33,18 @@ export function knexOptions(
   const sqlite3 = createModule(() => target)
   // Without a connection, Knex loads no driver and opens no pool.
   const { client } = createKnex({ client: 'sqlite3', useNullAsDefault: true }) as { client: object }
-  class QuorumliteClient extends (client.constructor as new () => object) {
+  class QuorumliteClient extends (client.constructor as new () => KnexClient) {
     _driver(): Sqlite3Module {
       return sqlite3
+    }
+
+    override transaction(work: Work, ...rest: unknown[]): KnexTransaction {
+      const tx = super.transaction(work, ...rest)
+      // Knex's own method ignores `readOnly`, and lets the function run after a BEGIN that has failed.
+      tx.begin = (handle) => {
+        return tx.trxClient.query(handle, tx.readOnly ? 'BEGIN READ ONLY;' : 'BEGIN;')
+      }
+      return tx
     }
   }
   reportFailedCommits(QuorumliteClient.prototype as never, () => true)
@@ -51,7 +60,17 @@ export interface KnexTransactions<Client> {
   transaction: (this: Client, ...args: unknown[]) => KnexTransaction
 }
 
+type Work = (trx: unknown) => unknown
+
+interface KnexClient {
+  transaction(work: Work, ...rest: unknown[]): KnexTransaction
+}
+
 interface KnexTransaction {
+  readonly readOnly?: boolean
+  readonly trxClient: { query(handle: object, sql: string): Promise<unknown> }
+  /** Knex calls it only for the outermost transaction. `handle` is a connection of sqlite3. */
+  begin: (handle: object) => Promise<unknown>
   commit: (this: KnexTransaction, ...args: unknown[]) => Promise<unknown>
   _rejecter: (error: unknown) => void
 }

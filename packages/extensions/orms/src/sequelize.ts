@@ -1,4 +1,5 @@
 import type { Database } from '@quorumlite/client'
+import { parseSql } from '@quorumlite/client/internal'
 import { toTarget } from './connection.ts'
 import { inMigration } from './in-migration.ts'
 import type { AdapterOptions } from './shared/run-statement.ts'
@@ -11,16 +12,29 @@ export interface SequelizeOptions {
   readonly dialectModule: Sqlite3Module
   readonly dialectOptions: { readonly mode: number }
   readonly storage: string
-  /** Makes each rebuild of a table one transaction. Add your own hooks with `addHook()`. */
-  readonly hooks: { readonly beforeQuery: () => void }
+  /** They adapt transactions and the rebuilds of tables. Add your own hooks with `addHook()`. */
+  readonly hooks: {
+    readonly beforeDefine: () => void
+    readonly beforeQuery: (options: object, query: object) => void
+  }
 }
 
 interface SequelizeInternals {
   /** `_cls` is set by `useCLS()`, with which queries find their transaction by themselves. */
   readonly constructor: { readonly _cls?: { get(name: string): unknown } }
   getQueryInterface(): Record<(typeof REBUILDING)[number], (...args: unknown[]) => Promise<unknown>>
-  removeHook(name: string, hook: () => void): void
 }
+
+interface SequelizeTransaction {
+  readonly options: { readonly readOnly?: boolean }
+}
+
+interface SequelizeQuery {
+  readonly options: { readonly transaction?: SequelizeTransaction | null }
+  run: (sql: string, parameters: unknown) => Promise<unknown>
+}
+
+const ADAPTED = new WeakSet<SequelizeInternals>()
 
 /** The methods of the query interface that copy a table, drop it and create it again. */
 const REBUILDING = [
@@ -48,12 +62,30 @@ export function sequelizeOptions(
   // default mode, Sequelize would create the folder of the file, synchronously.
   const dialectOptions = { mode: dialectModule.OPEN_READWRITE }
   // A hook is the only way from the options to the instance, which sequelize-cli creates itself.
-  function beforeQuery(this: SequelizeInternals): void {
-    this.removeHook('beforeQuery', beforeQuery)
-    makeRebuildsAtomic(this, database)
+  const hooks = {
+    beforeDefine(this: SequelizeInternals): void {
+      adaptOnce(this, database)
+    },
+    beforeQuery(this: SequelizeInternals, _options: object, query: object): void {
+      adaptOnce(this, database)
+      passOnReadOnly(query as SequelizeQuery)
+    },
   }
-  const hooks = { beforeQuery }
   return { dialect: 'sqlite', dialectModule, dialectOptions, storage: 'quorumlite', hooks }
+}
+
+function adaptOnce(sequelize: SequelizeInternals, database: Database): void {
+  if (ADAPTED.has(sequelize)) return
+  ADAPTED.add(sequelize)
+  makeRebuildsAtomic(sequelize, database)
+}
+
+/** Sequelize uses `readOnly` only to choose a replica, and sends the same BEGIN with it. */
+function passOnReadOnly(query: SequelizeQuery): void {
+  if (!query.options.transaction?.options.readOnly) return
+  const run = query.run.bind(query)
+  query.run = (sql, parameters) =>
+    run(parseSql(sql).kind === 'begin' ? 'BEGIN READ ONLY;' : sql, parameters)
 }
 
 /**

@@ -14,7 +14,8 @@ import type { AdapterOptions } from './shared/run-statement.ts'
 /**
  * Creates a data source of TypeORM 1 that uses `database`. `DataSource` is the class of `typeorm`,
  * and `dataSourceOptions` are its options, without `type` and `database`. Migrations and
- * `synchronize` run as in `inMigration`. `destroy()` does not close the database.
+ * `synchronize` run as in `inMigration`. With TypeORM's option `readonly`, writes are refused, and
+ * transactions read a snapshot without holding the writer. `destroy()` does not close the database.
  *
  * @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database
  * @example
@@ -30,7 +31,8 @@ export function createDataSource<Source extends object, Options>(
   >,
   options: AdapterOptions = {},
 ): Source {
-  const target = toTarget(database, options, true)
+  const isReadOnly = (dataSourceOptions as { readonly?: boolean } | undefined)?.readonly === true
+  const target = { ...toTarget(database, options, true), isReadOnly }
   // Any `driver` keeps TypeORM from loading better-sqlite3.
   const fixed = { type: 'better-sqlite3', database: 'quorumlite', driver: {} }
   const dataSource = new DataSource({ ...dataSourceOptions, ...fixed } as Options)

@@ -24,10 +24,13 @@ import { type AdapterSettings, runStatement } from '../shared/run-statement.ts'
 export type QuorumliteRunResult = RunResult<SqlValue[]>
 
 /**
- * The options of a transaction. Drizzle's `behavior` makes no difference: a transaction blocks
- * other writers from its first statement on, unless it is `readOnly` or `concurrent`.
+ * The options of a transaction. Drizzle's `behavior` makes no difference: a transaction holds
+ * the writer from its beginning to its end, unless it is `readOnly` or `concurrent`.
  */
-export interface QuorumliteTransactionConfig extends SQLiteTransactionConfig, TransactionOptions {}
+export interface QuorumliteTransactionConfig extends SQLiteTransactionConfig, TransactionOptions {
+  /** As in Drizzle for PostgreSQL and MySQL. `read only` is the same as `readOnly: true`. */
+  readonly accessMode?: 'read only' | 'read write'
+}
 
 export type Schema = Record<string, unknown>
 
@@ -92,8 +95,9 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
   /** Runs `work` in a transaction. Inside another transaction it uses a savepoint. */
   transaction<T>(
     work: TransactionWork<S, T>,
-    { behavior: _behavior, ...config }: QuorumliteTransactionConfig = {},
+    { behavior: _behavior, accessMode, ...given }: QuorumliteTransactionConfig = {},
   ): Promise<T> {
+    const config = accessMode === 'read only' ? { ...given, readOnly: true } : given
     const context = {
       ...this.#context,
       options: { ...this.#context.options, ...config },

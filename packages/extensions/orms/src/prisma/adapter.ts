@@ -11,12 +11,18 @@ import {
 import type { Database, OpenTransaction } from '@quorumlite/client'
 import {
   checkDatabase,
+  parseSql,
   type RunResult,
   trackAsyncContext,
   TransactionGuard,
 } from '@quorumlite/client/internal'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
-import { type AdapterOptions, runStatement, toAdapterSettings } from '../shared/run-statement.ts'
+import {
+  type AdapterOptions,
+  mayWrite,
+  runStatement,
+  toAdapterSettings,
+} from '../shared/run-statement.ts'
 import { throwForPrisma } from './errors.ts'
 import { type TimestampFormat, toParameter, toResultSet } from './values.ts'
 
@@ -27,6 +33,11 @@ export interface PrismaQuorumliteOptions extends Omit<AdapterOptions, 'integers'
    * Prisma wrote without a driver adapter.
    */
   readonly timestampFormat?: TimestampFormat
+  /**
+   * Refuses writes, and lets each transaction read a snapshot without holding the writer. Prisma has
+   * no such option for one transaction, so give this one to a second client. Default: false.
+   */
+  readonly readOnly?: boolean
 }
 
 const ADAPTER_NAME = '@quorumlite/orms/prisma'
@@ -78,7 +89,7 @@ export class PrismaQuorumlite implements SqlDriverAdapterFactory {
 }
 
 interface Settings {
-  readonly options: AdapterOptions
+  readonly options: AdapterOptions & Pick<PrismaQuorumliteOptions, 'readOnly'>
   readonly timestampFormat: TimestampFormat
 }
 
@@ -106,6 +117,8 @@ class Queryable<Target extends Database | OpenTransaction> implements SqlQueryab
   }
 
   #run({ sql, args, argTypes }: SqlQuery): Promise<RunResult<SqlValue[]>> {
+    if (this.settings.options.readOnly && mayWrite(parseSql(sql)))
+      throwForPrisma(new QuorumliteError('STATEMENT_REFUSED', 'this Prisma client is read-only'))
     const params = args.map((arg, i) =>
       toParameter(arg, argTypes[i], this.settings.timestampFormat),
     )
@@ -129,7 +142,7 @@ class Adapter extends Queryable<Database> implements SqlDriverAdapter {
       // rolls the transaction back by itself.
       const options = { ...this.settings.options, durationMs: Infinity }
       const transaction = await this.target.begin(options)
-      guard.watch(transaction)
+      if (!options.readOnly) guard.watch(transaction)
       return new AdapterTransaction(transaction, this.settings, guard)
     } catch (error) {
       guard.release()

@@ -7,6 +7,8 @@ import {
   HandleSettings,
   keepingForeignKeys,
   NO_RESULT,
+  type ParsedSql,
+  parseScript,
   parseSql,
   RemoteDatabase,
   type RunResult,
@@ -21,7 +23,7 @@ import { fromDriverRows, toDriverParameters } from './adapter-values.ts'
  * or the client has set it to `mixed` or `bigint`.
  */
 export type AdapterOptions = Omit<QueryOptions, 'values' | 'columnTypes'> &
-  Pick<BeginOptions, 'concurrent' | 'pipelined'>
+  Pick<BeginOptions, 'concurrent' | 'long' | 'pipelined'>
 
 export interface AdapterSettings {
   /** The options that the adapter passes to each call of the driver. */
@@ -58,6 +60,14 @@ export async function runStatement<T extends object>(
 export function isRead(sql: string): boolean {
   const { kind, verb } = parseSql(sql)
   return kind === 'read' && verb !== 'pragma'
+}
+
+/** Whether the text can change the database. */
+export function mayWrite({ sql, kind, verb }: ParsedSql): boolean {
+  if (kind === 'script') return parseScript(sql).some(mayWrite)
+  // Programs also send pragmas such as `busy_timeout` to a connection that only reads.
+  if (verb === 'pragma') return kind === 'write' && /user_version|application_id/i.test(sql)
+  return kind === 'write'
 }
 
 /**
