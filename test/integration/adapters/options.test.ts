@@ -126,6 +126,26 @@ describe.each(Object.entries(ADAPTERS))('%s', (_, open) => {
     ])
   })
 
+  test('long', async () => {
+    using begin = vi.spyOn(node, 'begin')
+    using transaction = vi.spyOn(node, 'transaction')
+    const adapter = await open(node, { long: true })
+    await adapter.transaction(async (inTransaction) => void (await inTransaction('select 1')))
+    expect(begin.mock.lastCall?.[0] ?? transaction.mock.lastCall?.[1]).toMatchObject({ long: true })
+    expect(Number(await adapter.run('select 7'))).toBe(7)
+  })
+
+  test('a signal that aborts after the last statement prevents the commit', async () => {
+    const controller = new AbortController()
+    const adapter = await open(node, { signal: controller.signal })
+    const aborted = adapter.transaction(async (inTransaction) => {
+      await inTransaction('insert into wallet values (3, 0)')
+      controller.abort()
+    })
+    expect(await failureOf(aborted)).toContain('abort')
+    expect(await node.query('select * from wallet where id = 3')).toEqual([])
+  })
+
   test('integers', async () => {
     expect(String(await run({ integers: 'mixed' }, 'select 9007199254740993'))).toBe(
       '9007199254740993',
@@ -152,6 +172,22 @@ describe.each(Object.entries(ADAPTERS))('%s', (_, open) => {
     const failure = await failureOf(run({ timeoutMs: 50 }, 'update wallet set n = 1'))
     expect(failure).toContain('50 ms')
   })
+})
+
+test('the adapter for Prisma refuses a single write with readOnly', async () => {
+  const db = await new PrismaQuorumlite(node, { readOnly: true }).connect()
+  onTestFinished(() => db.dispose())
+  await expect(db.executeScript('delete from wallet')).rejects.toMatchObject({
+    code: 'STATEMENT_REFUSED',
+  })
+})
+
+test('a transaction of a connection with OPEN_READONLY does not wait for the writer', async () => {
+  await using _holder = await node.begin()
+  const sqlite3 = createSqlite3(node)
+  const connection = new sqlite3.Database('main', sqlite3.OPEN_READONLY)
+  const script = 'BEGIN; select * from wallet; COMMIT'
+  expect(await new Promise((resolve) => connection.exec(script, resolve))).toBeNull()
 })
 
 test('with concurrent, a token that may only read has a read-only transaction after a plain BEGIN', async () => {

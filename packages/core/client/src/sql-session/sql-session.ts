@@ -59,6 +59,8 @@ interface Open {
   /** The transaction with which it has begun. `txOf` returns the present one. */
   readonly first: OpenTransaction
   readonly controller?: AbortController
+  /** Lets the signal of `beginOptions` abort the transaction, also between its statements. */
+  readonly abortListener?: Disposable
   readonly isReadOnly?: boolean
   readonly isConcurrent?: boolean
   /** Set from a plain BEGIN that has become a concurrent one until its first statement. */
@@ -496,7 +498,7 @@ export class SqlSession<T = Row> {
   }
 
   async #openTransaction(given: BeginMode | 'long', call: SessionCall): Promise<Open> {
-    const { concurrent, long } = this.#options.beginOptions ?? {}
+    const { concurrent, long, signal } = this.#options.beginOptions ?? {}
     const mode = given === 'deferred' && concurrent && !long ? 'concurrent' : given
     const controller = new AbortController()
     const isReadOnly = mode === 'readOnly'
@@ -515,6 +517,7 @@ export class SqlSession<T = Row> {
       return tx
     }
     const mayYield = mode === 'deferred' && !long && this.#options.yieldsWhileReading
+    const abortListener = onAbort(signal, () => controller.abort(signal?.reason))
     try {
       const first = await abortingWith(call.signal, controller, () =>
         begin(mayYield ? { [DEFERRED]: {} } : {}),
@@ -523,11 +526,20 @@ export class SqlSession<T = Row> {
         const clock =
           this.#options.clock ?? RemoteDatabase.contextOf(database)?.clock ?? systemClock
         const deferred = new DeferredTransaction(first, begin, clock)
-        return { kind: 'open', first, controller, deferred }
+        return { kind: 'open', first, controller, abortListener, deferred }
       }
       const [isConcurrent, mayBeDenied] = [mode === 'concurrent', mode !== given]
-      return { kind: 'open', first, controller, isReadOnly, isConcurrent, mayBeDenied }
+      return {
+        kind: 'open',
+        first,
+        controller,
+        abortListener,
+        isReadOnly,
+        isConcurrent,
+        mayBeDenied,
+      }
     } catch (error) {
+      abortListener[Symbol.dispose]()
       controller.abort(error)
       if (given === 'deferred' && isDenied(error)) return this.#openTransaction('readOnly', call)
       throw error
@@ -555,6 +567,7 @@ export class SqlSession<T = Row> {
 
   #forgetTransaction(): void {
     this.#open?.deferred?.end()
+    this.#open?.abortListener?.[Symbol.dispose]()
     this.#transaction = undefined
     this.#settings.endTransaction()
   }
