@@ -127,6 +127,12 @@ export function beginsConcurrent(database: Database, options: BeginOptions): boo
   return isConcurrent(options, RemoteDatabase.contextOf(database)?.concurrent ?? false)
 }
 
+/** Whether the client of a handle has handles of several databases, which a deadlock needs. */
+export function usesSeveralDatabases(database: Database): boolean {
+  const context = RemoteDatabase.contextOf(database)
+  return context !== undefined && RemoteClient.ownerOf(context)?.hasOtherDatabases === true
+}
+
 function asRemote(client: Client): RemoteClient {
   assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
   return client

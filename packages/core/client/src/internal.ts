@@ -21,6 +21,7 @@ export {
   nodeRequestsOf,
   originOf,
   sharedClientOf,
+  usesSeveralDatabases,
 } from './client-internals.ts'
 export { fleetStateOf, reachesFleet, requireAllDatabases } from './fleet-membership.ts'
 export { MIRRORS } from './reads/attachments.ts'

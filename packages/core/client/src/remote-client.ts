@@ -82,6 +82,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
   readonly closeBegun: Deadline
   readonly #beforeClose = new Set<(drainMs: number) => Promise<void>>()
   #closing: Promise<void> | undefined
+  #hasOtherDatabases = false
 
   /** `shared`: the client of which this one is a view. See `forwarding`. */
   constructor(database: string, options: RemoteClientOptions, shared?: RemoteClient) {
@@ -137,7 +138,13 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return this.#options.topology.leader?.nodeId
   }
 
+  /** Whether `database()` has returned a handle of another database than the default one. */
+  get hasOtherDatabases(): boolean {
+    return this.#hasOtherDatabases
+  }
+
   database(name: string): Database {
+    this.#hasOtherDatabases ||= name !== this.name
     return new RemoteDatabase(name, this.context)
   }
 

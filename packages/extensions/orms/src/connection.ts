@@ -9,6 +9,8 @@ import {
   type RunResult,
   type SettingChange,
   SqlSession,
+  TransactionGuard,
+  usesSeveralDatabases,
 } from '@quorumlite/client/internal'
 import {
   allowingQuotedStrings,
@@ -82,6 +84,8 @@ export class Connection {
   #turn: Promise<unknown> = Promise.resolve()
   #queuedCount = 0
   #isClosed = false
+  /** Marks the code of the open transaction, until the tool sends its COMMIT or ROLLBACK. */
+  #guard: TransactionGuard | undefined
 
   constructor(target: Target, settings: readonly SettingChange[] = []) {
     this.#target = target
@@ -98,9 +102,27 @@ export class Connection {
 
   /** Runs a statement or a script after the earlier ones. */
   run(parsed: ParsedSql, params: SqlParameters = []): Promise<RunResult<object>> {
+    if (parsed.kind === 'commit' || parsed.kind === 'rollback') this.#releaseGuard()
     const outcome = this.#run(this.#translate(parsed), params)
     this.#target.observe?.(outcome, parsed, this)
     return outcome
+  }
+
+  /**
+   * Calls the function of the open transaction in an async context by which the driver finds a deadlock
+   * between databases. A client with one database does without it, because on Node 20 such a context
+   * adds about a fifth to the processor time of an ORM.
+   */
+  callInTransaction(work: () => unknown): unknown {
+    const { transaction, holdsWriter } = this.#session
+    if (!transaction || !holdsWriter || !usesSeveralDatabases(this.#target.database)) return work()
+    this.#guard ??= new TransactionGuard('wait')
+    this.#guard.watch(transaction)
+    return this.#guard.call(() => {
+      const result = work()
+      // A query of Knex starts when its `then` is called, which has to happen within the context.
+      return isThenable(result) ? Promise.resolve(result) : result
+    })
   }
 
   /** Compiles a statement after the earlier ones, and rejects with its error. Runs nothing. */
@@ -117,8 +139,14 @@ export class Connection {
   /** Waits for the queued statements, and rolls an open transaction back. */
   async close(): Promise<void> {
     this.#isClosed = true
+    this.#releaseGuard()
     await this.#turn
     this.#session.close()
+  }
+
+  #releaseGuard(): void {
+    this.#guard?.release()
+    this.#guard = undefined
   }
 
   async #run(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
@@ -231,6 +259,28 @@ export class Connection {
       }),
     })
   }
+}
+
+/**
+ * Makes `owner.transaction()` call its function with `Connection.callInTransaction`. `findConnection`
+ * gets the argument of that function.
+ */
+export function guardTransactions<Tx>(
+  owner: { transaction: (...args: unknown[]) => Promise<unknown> },
+  findConnection: (tx: Tx) => Connection,
+): void {
+  const { transaction } = owner
+  const guarded = (argument: unknown): unknown =>
+    typeof argument === 'function'
+      ? (tx: Tx): unknown => findConnection(tx).callInTransaction(() => argument(tx))
+      : argument
+  owner.transaction = function (...args) {
+    return transaction.apply(this, args.map(guarded))
+  }
+}
+
+function isThenable(value: unknown): boolean {
+  return typeof (value as Partial<PromiseLike<unknown>> | undefined)?.then === 'function'
 }
 
 /**

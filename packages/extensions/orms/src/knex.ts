@@ -1,6 +1,7 @@
 import type { Database } from '@quorumlite/client'
-import { toTarget } from './connection.ts'
+import { type Connection, toTarget } from './connection.ts'
 import type { AdapterOptions } from './shared/run-statement.ts'
+import { connectionOf } from './sqlite3/emulated-database.ts'
 import type { Sqlite3Module } from './sqlite3/types.ts'
 import { createModule } from './sqlite3/module.ts'
 
@@ -39,9 +40,13 @@ export function knexOptions(
     }
 
     override transaction(work: Work, ...rest: unknown[]): KnexTransaction {
-      const tx = super.transaction(work, ...rest)
+      let connection: Connection | undefined
+      const call: Work = (trx) =>
+        connection ? connection.callInTransaction(() => work(trx)) : work(trx)
+      const tx = super.transaction(call, ...rest)
       // Knex's own method ignores `readOnly`, and lets the function run after a BEGIN that has failed.
       tx.begin = (handle) => {
+        connection = connectionOf(handle)
         return tx.trxClient.query(handle, tx.readOnly ? 'BEGIN READ ONLY;' : 'BEGIN;')
       }
       return tx

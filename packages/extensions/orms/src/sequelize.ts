@@ -1,8 +1,9 @@
 import type { Database } from '@quorumlite/client'
 import { parseSql } from '@quorumlite/client/internal'
-import { toTarget } from './connection.ts'
+import { guardTransactions, toTarget } from './connection.ts'
 import { inMigration } from './in-migration.ts'
 import type { AdapterOptions } from './shared/run-statement.ts'
+import { connectionOf } from './sqlite3/emulated-database.ts'
 import type { Sqlite3Module } from './sqlite3/types.ts'
 import { createModule } from './sqlite3/module.ts'
 
@@ -23,9 +24,11 @@ interface SequelizeInternals {
   /** `_cls` is set by `useCLS()`, with which queries find their transaction by themselves. */
   readonly constructor: { readonly _cls?: { get(name: string): unknown } }
   getQueryInterface(): Record<(typeof REBUILDING)[number], (...args: unknown[]) => Promise<unknown>>
+  transaction: (...args: unknown[]) => Promise<unknown>
 }
 
 interface SequelizeTransaction {
+  readonly connection: object
   readonly options: { readonly readOnly?: boolean }
 }
 
@@ -78,6 +81,7 @@ function adaptOnce(sequelize: SequelizeInternals, database: Database): void {
   if (ADAPTED.has(sequelize)) return
   ADAPTED.add(sequelize)
   makeRebuildsAtomic(sequelize, database)
+  guardTransactions(sequelize, (tx: SequelizeTransaction) => connectionOf(tx.connection))
 }
 
 /** Sequelize uses `readOnly` only to choose a replica, and sends the same BEGIN with it. */

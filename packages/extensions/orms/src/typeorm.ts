@@ -6,7 +6,7 @@ import type { Database } from '@quorumlite/client'
 import { parseSql, type SettingChange } from '@quorumlite/client/internal'
 import { QuorumliteError, quoteName } from '@quorumlite/wire'
 import { type FinishedStatement, finishStatement } from './better-sqlite3-handle.ts'
-import { Connection, type Target, toTarget } from './connection.ts'
+import { Connection, guardTransactions, type Target, toTarget } from './connection.ts'
 import { inMigration } from './in-migration.ts'
 import { MigrationScope } from './shared/migration-scope.ts'
 import type { AdapterOptions } from './shared/run-statement.ts'
@@ -37,6 +37,7 @@ export function createDataSource<Source extends object, Options>(
   const fixed = { type: 'better-sqlite3', database: 'quorumlite', driver: {} }
   const dataSource = new DataSource({ ...dataSourceOptions, ...fixed } as Options)
   adaptDataSource(dataSource, target)
+  guardManagers(dataSource as ManagerSource)
   return dataSource
 }
 
@@ -59,6 +60,17 @@ type DataSourceInternals = { readonly driver: Driver } & Record<
   (argument: unknown) => Promise<unknown>
 >
 
+interface ManagerSource {
+  readonly manager: EntityManager
+  createEntityManager: (runner: unknown) => EntityManager
+}
+
+interface EntityManager {
+  /** The manager that the function of a transaction gets has a query runner. */
+  readonly queryRunner: { readonly quorumliteConnection: Connection }
+  transaction: (...args: unknown[]) => Promise<unknown>
+}
+
 interface Driver {
   createQueryRunner(): QueryRunner
 }
@@ -67,6 +79,17 @@ interface QueryRunner {
   readonly isTransactionActive: boolean
   query(sql: string, parameters?: unknown[], isStructured?: boolean): Promise<unknown>
   release(): Promise<void>
+}
+
+/** Lets the driver find the deadlocks of `transaction()`, on each entity manager of the source. */
+function guardManagers(source: ManagerSource): void {
+  const guard = (manager: EntityManager): EntityManager => {
+    guardTransactions(manager, (own: EntityManager) => own.queryRunner.quorumliteConnection)
+    return manager
+  }
+  const createEntityManager = source.createEntityManager.bind(source)
+  source.createEntityManager = (runner) => guard(createEntityManager(runner))
+  guard(source.manager)
 }
 
 /** TypeORM has one query runner for a whole file. Here each has a connection, as with PostgreSQL. */

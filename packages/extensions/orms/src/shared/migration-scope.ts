@@ -10,6 +10,7 @@ import {
   type ParsedSql,
   parseSql,
   type RunResult,
+  TransactionGuard,
 } from '@quorumlite/client/internal'
 import { settlesWithin, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
@@ -65,10 +66,13 @@ export class MigrationScope {
     const run = new MigratorRun(database, toAdapterSettings(database, options).options, false)
     const transaction = await database.begin({ ...run.beginOptions, concurrent: false })
     const scope = new MigrationScope(database, run, transaction)
+    const guard = new TransactionGuard('wait')
+    guard.watch(transaction)
     openScopes.add(scope)
     try {
       // The function is async so that a lazy query, such as Knex's, starts within the context.
-      const result = await storage.run([...(storage.getStore() ?? []), scope], async () => work())
+      const call = (): Promise<T> => guard.call(async () => work()).finally(() => guard.release())
+      const result = await storage.run([...(storage.getStore() ?? []), scope], call)
       await scope.#commit()
       return result
     } catch (error) {

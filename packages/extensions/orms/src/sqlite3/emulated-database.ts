@@ -2,6 +2,7 @@
 // https://github.com/TryGhost/node-sqlite3/tree/master/src. Each object here belongs to one of the
 // application, its `owner`, which emits the events and is `this` in callbacks.
 
+import assert from 'node:assert/strict'
 import type { EventEmitter } from 'node:events'
 import { type ParsedSql, parseScript, parseSql, type RunResult } from '@quorumlite/client/internal'
 import { systemClock } from '@quorumlite/runtime'
@@ -18,6 +19,15 @@ export const ALLOW_OVERLAP = 'quorumlite:overlap'
 const SQLITE_ERROR = 1
 const SQLITE_BUSY = 5
 const SQLITE_MISUSE = 21
+
+const CONNECTIONS = new WeakMap<object, Connection>()
+
+/** Returns the connection behind an open `Database` of the emulated module. */
+export function connectionOf(owner: object): Connection {
+  const connection = CONNECTIONS.get(owner)
+  assert(connection, 'the object is an open connection of the emulated module')
+  return connection
+}
 
 export class EmulatedDatabase {
   readonly owner: EventEmitter
@@ -39,7 +49,9 @@ export class EmulatedDatabase {
     this.owner = owner
     this.#connection = target.then((it) => {
       this.#target = { ...it }
-      return new Connection(this.#target)
+      const connection = new Connection(this.#target)
+      CONNECTIONS.set(owner, connection)
+      return connection
     })
     Object.defineProperty(owner, 'open', { get: () => this.#state === 'open' })
     owner.on('newListener', (event) => {
