@@ -3,6 +3,7 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { parseSql, SqlSession } from '@quorumlite/client/internal'
 import type { Activity } from '@quorumlite/cluster'
 import { connect, migrate, open, type Database, type Quorumlite } from 'quorumlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -119,13 +120,12 @@ describe('in real threads', () => {
     await a.transaction((tx) => tx.execute(LONG), { long: true })
   })
 
-  test('a transaction is in a write thread with `long` or a raised timeout', async () => {
+  test('a transaction is in a write thread with `long`, and not for its time limits', async () => {
     const threadOf = async (options: object): Promise<unknown> =>
       (await ql.db.transaction((tx) => tx.query('select thread() as id'), options))[0]!['id']
     const sqlWorker = await threadOf({})
-    for (const options of [{ long: true }, PATIENT])
-      expect(await threadOf(options)).not.toBe(sqlWorker)
-    for (const options of [{ ...PATIENT, long: false }, { durationMs: Infinity }])
+    expect(await threadOf({ long: true })).not.toBe(sqlWorker)
+    for (const options of [PATIENT, { durationMs: Infinity }])
       expect(await threadOf(options)).toBe(sqlWorker)
   })
 
@@ -151,18 +151,36 @@ describe('in virtual time', () => {
     return { cluster, client }
   }
 
-  test('a transaction of the shell is in a write thread', async () => {
+  test('a transaction of the shell is in a write thread, unless it is concurrent', async () => {
     const { cluster } = await start(1)
     const scratch = cluster.machines[await cluster.awaitLeader()]!.scratch!
-    for (const begin of ['begin', 'begin immediate', 'savepoint s']) {
+    for (const begin of ['begin', 'begin immediate', 'savepoint s', 'begin concurrent']) {
       let usesScratch = false
       scratch.onOperation = () => void (usesScratch = true)
       const terminal = new FakeTerminal({ isTTY: false })
       const { exit } = startShell(cluster, terminal)
       terminal.input.end(`${begin}; insert into t values (1); commit;`)
       expect(await cluster.run(exit)).toBe(0)
-      expect(usesScratch, begin).toBe(true)
+      expect(usesScratch, begin).toBe(begin !== 'begin concurrent')
     }
+    await cluster.close()
+  })
+
+  test('a plain BEGIN that may give up the writer also does so if it is long', async () => {
+    const { cluster, client } = await start(1)
+    await cluster.run(client.execute('create table other (v)'))
+    const session = new SqlSession({
+      database: () => client,
+      beginOptions: { long: true },
+      yieldsWhileReading: true,
+    })
+    const send = (sql: string) => cluster.run(session.run({ parsed: parseSql(sql) }))
+    await send('begin')
+    await send('select * from t')
+    await cluster.run(client.execute('insert into other values (1)'))
+    await send(LONG)
+    await send('commit')
+    expect(await cluster.run(client.query('select count(*) as n from t'))).toEqual([{ n: 5_000 }])
     await cluster.close()
   })
 

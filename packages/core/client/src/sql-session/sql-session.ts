@@ -507,6 +507,7 @@ export class SqlSession<T = Row> {
       this.#options.beginOptions,
       isReadOnly && call.readOptions,
       mode === 'long' && { long: true },
+      mode === 'concurrent' && { long: false },
       { readOnly: isReadOnly, concurrent: mode === 'concurrent', signal: controller.signal },
     )
     const database = await this.#options.database(call.signal)
@@ -516,7 +517,7 @@ export class SqlSession<T = Row> {
       if (keepsChildRows) await tx.execute(KEEP_CHILD_ROWS)
       return tx
     }
-    const mayYield = mode === 'deferred' && !long && this.#options.yieldsWhileReading
+    const mayYield = mode === 'deferred' && this.#options.yieldsWhileReading
     const abortListener = onAbort(signal, () => controller.abort(signal?.reason))
     try {
       const first = await abortingWith(call.signal, controller, () =>

@@ -205,7 +205,8 @@ export class TransactionRunner {
         this.#beginOnNode(plan, { mode: { ...mode, durationMs: leftMs }, deadline, isMove: true }),
       position: reads.observe(undefined),
       readOnly,
-      keepsLog: !readOnly && !long,
+      // A plain BEGIN needs its log to write after it has given up the writer.
+      keepsLog: !readOnly && (!long || DEFERRED in options),
       attach,
       durationMs,
       clock,
