@@ -96,7 +96,11 @@ async function main(args: readonly string[]): Promise<number> {
   try {
     const parsed = parseArguments(args, SUITES)
     if (parsed && !HAS_ROUND_TRIP) {
-      await parsed.suite.install?.({ selects: matcherOf(parsed.only), progress: progress.show })
+      await parsed.suite.install?.({
+        selects: matcherOf(parsed.only),
+        progress: progress.show,
+        base: parsed.base,
+      })
       progress.clear()
       if (parsed.roundTripMs > 0) return await runWithRoundTrip(parsed.roundTripMs)
     }

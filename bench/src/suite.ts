@@ -51,7 +51,7 @@ export interface Suite {
   /** For a suite with so many measurements that the usual durations would take too long. */
   readonly defaults?: Pick<SuiteOptions, 'seconds' | 'warmUpSeconds'>
   /** Installs what the selected measurements need. With `--round-trip`, `run` has no network. */
-  readonly install?: (options: Pick<SuiteOptions, 'selects' | 'progress'>) => Promise<void>
+  readonly install?: (options: Pick<SuiteOptions, 'selects' | 'progress' | 'base'>) => Promise<void>
   /** Measures, and returns the median repeat of each measurement. */
   readonly run: (options: SuiteOptions) => Promise<readonly Result[]>
 }

@@ -23,8 +23,9 @@ export const peers: Suite = {
   name: 'peers',
   summary: 'all kinds of load beside PostgreSQL and etcd, which it starts; and beside --base',
   defaults: { seconds: 1, warmUpSeconds: 3 },
-  async install({ selects, progress }) {
-    if (LOADS.some((load) => 'usesOrm' in load && selects(load.name))) await installOrms(progress)
+  async install({ selects, progress, base }) {
+    if (LOADS.some((load) => 'usesOrm' in load && selects(load.name)))
+      await installOrms(progress, base)
   },
   async run(options) {
     const loads = LOADS.filter(({ name }) => options.selects(name)).map((load) =>

@@ -46,11 +46,11 @@ export type Load = RateLoad | CostLoad
 
 const PAUSE_MS = 2
 
-/** Transactions without any option, between the zones of a region. `base` is meant to be 0.4.0. */
+/** Transactions without any option, between the zones of a region. `base` is meant to be 0.5.0. */
 const DISTANT_LOADS: readonly RateLoad[] = [
   {
     name: "save, 1 caller in a follower's process",
-    bars: { PostgreSQL: null, base: 1.4 },
+    bars: { PostgreSQL: null, base: 0.95 },
     workload: save({ callers: 1 }),
     embedded: 'follower',
   },
@@ -62,38 +62,38 @@ const DISTANT_LOADS: readonly RateLoad[] = [
   },
   {
     name: 'save, 15 callers',
-    bars: { PostgreSQL: 0.8, base: 5 },
+    bars: { PostgreSQL: 0.8, base: 0.95 },
     workload: save({ callers: 15 }),
     embedded: 'all',
   },
   {
     name: 'save, 48 callers',
-    bars: { PostgreSQL: 1.4, base: 12 },
+    bars: { PostgreSQL: 1.4, base: 0.95 },
     workload: save({ callers: 48 }),
     embedded: 'all',
   },
   ...ORMS.map((orm): RateLoad => ({
     name: `save through ${orm}, 48 callers`,
-    bars: { PostgreSQL: 0.7, base: false },
+    bars: { PostgreSQL: 0.7, base: 0.95 },
     workload: saveThrough(orm, 48),
     embedded: 'all',
     usesOrm: true,
   })),
   {
     name: 'save with pauses, 15 callers',
-    bars: { PostgreSQL: null, base: 0.9 },
+    bars: { PostgreSQL: null, base: 0.95 },
     workload: save({ callers: 15, pauseMs: PAUSE_MS }),
     embedded: 'all',
   },
   {
     name: 'save with a slow query, 15 callers',
-    bars: { PostgreSQL: null, base: 0.9 },
+    bars: { PostgreSQL: null, base: 0.95 },
     workload: save({ callers: 15, hasSlowQuery: true }),
     embedded: 'all',
   },
   {
     name: 'save from a remote client, 15 callers',
-    bars: { PostgreSQL: null, base: 0.9 },
+    bars: { PostgreSQL: null, base: 0.95 },
     workload: save({ callers: 15 }),
   },
   {

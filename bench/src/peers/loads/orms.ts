@@ -3,9 +3,17 @@
 
 import { execFile } from 'node:child_process'
 import { randomInt } from 'node:crypto'
-import { cpSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { homedir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import type { Database } from 'quorumlite'
@@ -29,6 +37,8 @@ type Connect = (
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url))
 const CACHE = process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache')
 const PROJECT = join(CACHE, 'quorumlite', 'bench-orms')
+/** A copy with the adapters of `--base`. It finds the ORMs in the folder above it. */
+const BASE_PROJECT = join(PROJECT, 'base')
 /** The tables have fixed names, because Prisma generates its client for them. */
 const PREFIX = 'orm'
 const OWN_TABLES = ['customer', 'order', 'item']
@@ -45,7 +55,8 @@ export function saveThrough(orm: Orm, callers: number): StartWorkload {
         await client.execute(`CREATE TABLE IF NOT EXISTS ${PREFIX}_other${i}(id ${client.generatedKey},
           name TEXT NOT NULL UNIQUE, owner INTEGER, created TEXT, updated TEXT, state TEXT DEFAULT 'new')`)
     }
-    const url = pathToFileURL(join(PROJECT, 'save.js')).href
+    const project = context.contestant === 'base' ? BASE_PROJECT : PROJECT
+    const url = pathToFileURL(join(project, 'save.js')).href
     const [name, option] = orm.split(', ') as [string, string?]
     const connect = ((await import(url)) as Record<string, Connect>)[name]!
     const { save, close } = await connect(
@@ -61,8 +72,8 @@ export function saveThrough(orm: Orm, callers: number): StartWorkload {
   }
 }
 
-/** Installs the ORMs unless that was done, and gives them the adapters of this checkout. */
-export async function installOrms(progress: (words: string) => void): Promise<void> {
+/** Installs the ORMs unless that was done, and gives them the adapters of this checkout and of `base`. */
+export async function installOrms(progress: (words: string) => void, base?: string): Promise<void> {
   const source = join(ROOT, 'bench/orms')
   const [manifest, schema] = ['package.json', 'schema.prisma'].map((file) =>
     readFileSync(join(source, file), 'utf8'),
@@ -82,13 +93,21 @@ export async function installOrms(progress: (words: string) => void): Promise<vo
     }
     writeFileSync(proof, manifest + schema)
   }
-  // The adapters are copied, so that they import the ORMs of the project.
-  const own = join(PROJECT, 'node_modules/@quorumlite')
+  installAdapters(ROOT, PROJECT)
+  if (base === undefined) return
+  for (const name of readdirSync(PROJECT).filter((it) => it !== 'base' && it !== 'node_modules'))
+    cpSync(join(PROJECT, name), join(BASE_PROJECT, name), { recursive: true })
+  installAdapters(resolve(base), BASE_PROJECT)
+}
+
+/** The adapters are copied, so that they import the ORMs of the project. */
+function installAdapters(checkout: string, project: string): void {
+  const own = join(project, 'node_modules/@quorumlite')
   rmSync(own, { recursive: true, force: true })
   for (const part of ['package.json', 'dist'])
-    cpSync(join(ROOT, 'packages/extensions/orms', part), join(own, 'orms', part), {
+    cpSync(join(checkout, 'packages/extensions/orms', part), join(own, 'orms', part), {
       recursive: true,
     })
   for (const name of ['client', 'runtime', 'wire'])
-    symlinkSync(join(ROOT, 'packages/core', name), join(own, name))
+    symlinkSync(join(checkout, 'packages/core', name), join(own, name))
 }
