@@ -34,7 +34,7 @@ export const ERROR_CODES = {
   },
   INTERRUPTED: {
     retryable: false,
-    hint: 'Make the statement cheaper, for example by an index, or raise the limit that the message names.',
+    hint: 'Make the statement cheaper, for example by an index, or raise the limit that the message names. In a transaction, use `long: true`.',
   },
   CANCELLED: {
     retryable: false,

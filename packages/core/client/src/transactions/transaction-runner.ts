@@ -15,7 +15,7 @@ import { toAttachments } from '../reads/attachments.ts'
 import type { EmbeddedReads } from '../reads/embedded-reads.ts'
 import type { ReadRequests } from '../reads/read-requests.ts'
 import { settingsIn } from '../sql-text/handle-settings.ts'
-import type { Deadline } from '../timing/deadline.ts'
+import { type Deadline, withCause } from '../timing/deadline.ts'
 import { type CallTracer, traced } from '../tracing/open-telemetry-tracer.ts'
 import {
   type BeginAttempt,
@@ -241,7 +241,9 @@ export class TransactionRunner {
       return { site: await queue.borrower.begin(terms, embedded, deadline, onLeader), turn }
     } catch (error) {
       turn.become('ended')
-      throw error
+      if (error !== deadline.reason || deadline.reason?.code !== 'TIMEOUT') throw error
+      const why = `the transaction did not begin, because it waited for the writer of '${mode.database}'`
+      throw withCause(deadline.reason, new QuorumliteError('TIMEOUT', why))
     }
   }
 

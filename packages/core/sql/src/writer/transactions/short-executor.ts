@@ -69,7 +69,10 @@ export class ShortExecutor implements TransactionExecutor {
     const failure = outcome && 'failure' in outcome ? outcome.failure : undefined
     deficits.chargeWrite(this.#owner, startedMs, failure?.code === 'ENGINE_FAILED')
     const isLong = failure && (needsThread(failure) || failure.code === 'MEMORY_LOW')
-    return isLong ? { ...outcome, failure: { ...failure, hint: LONG_HINT } } : outcome
+    if (!isLong) return outcome
+    // The message names the option, too, because most ORMs show no hint.
+    const message = `${failure.message}; such a statement needs a transaction with \`long: true\``
+    return { ...outcome, failure: { ...failure, message, hint: LONG_HINT } }
   }
 
   commit(requestId: number, done: (outcome: WriteOutcome) => void): void {
