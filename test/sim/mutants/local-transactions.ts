@@ -4,6 +4,8 @@
 import { type Mutant, mutantsOf, mutantsOfTests } from './mutant.ts'
 
 const MOVING = 'client/src/transactions/moving-transaction.ts'
+const LOAN = 'client/src/transactions/loan.ts'
+const REPLAY = 'client/src/transactions/replay.ts'
 const THREAD = 'sql/src/reader/budgeted-transactions.ts'
 
 export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
@@ -57,7 +59,7 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
     },
     'when others have changed': {
       '9: a transaction goes on although it has read beside it, and others have committed': [
-        'client/src/transactions/replay.ts',
+        REPLAY,
         'turn?.hasReadBeside && !isUnchanged(before, now)',
         'false',
       ],
@@ -74,6 +76,66 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
         'sql/src/writer/transactions/short-executor.ts',
         'statement.inputs && !this.#owner.principal',
         'statement.inputs',
+      ],
+    },
+  }),
+  ...mutantsOfTests('test/integration/transactions/running-again.test.ts', {
+    'in a new database of the same name': {
+      '9: a transaction goes on in a database that was dropped and created again': [
+        REPLAY,
+        'first.grant?.database !== second.grant?.database',
+        'false',
+      ],
+    },
+    'only after the earlier one': {
+      '9: a transaction runs again before the one whose rows it has seen': [
+        MOVING,
+        'if (turn) await deadline.race(turn.queue.afterEarlier(turn))',
+        '',
+      ],
+    },
+    'does not hide a cancellation': {
+      '10: a transaction runs again on a leader that may have cancelled it': [
+        MOVING,
+        '(wasInLoan && connection.isOpen)',
+        'true',
+      ],
+    },
+  }),
+  ...mutantsOfTests('test/integration/recovery/open-transaction.test.ts', {
+    'after the recovery of a lost majority': {
+      '9: a transaction goes on in another timeline': [
+        REPLAY,
+        '!isSameTimeline(first.position, second.position)',
+        'false',
+      ],
+    },
+  }),
+  ...mutantsOfTests('test/integration/transactions/sharing-a-loan.test.ts', {
+    'keeps its own duration': {
+      '2: a transaction gets the duration of the one before it': [
+        'client/src/transactions/borrower.ts',
+        'hasSameDuration(terms, wanted)',
+        'true',
+      ],
+    },
+    'no update is lost': {
+      '4: a query whose tables are unknown does not wait for earlier logs': [
+        LOAN,
+        'if (!read?.length) return true',
+        'if (!read?.length) return false',
+      ],
+      '4: a query does not wait for the logs of a database that it attaches': [
+        'client/src/transactions/transaction-runner.ts',
+        '[database, ...Object.values(options.attach)]',
+        '[database]',
+      ],
+    },
+    'does not cancel out the violation': {
+      '5: transactions share a commit although the schema has a deferred constraint': [
+        LOAN,
+        '!writer.mayShareCommit',
+        'false',
       ],
     },
   }),
