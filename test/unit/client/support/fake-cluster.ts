@@ -172,16 +172,20 @@ export class FakeCluster {
 
   /** Starts to connect. Pass the promise to `settle`. */
   connecting(options: Partial<ConnectOptions> = {}): Promise<Client> {
+    return connect({ ...this.connectOptions(), ...options })
+  }
+
+  /** The options for one more client. */
+  connectOptions(): ConnectOptions {
     const peerId = `client-${++this.#clients}`
     const { clock, random, network } = this
-    return connect({
+    return {
       addresses: [...this.nodes.keys()].map((nodeId) => `/memory/peer-${nodeId}`),
       secret: SECRET,
       transport: network.createTransport(peerId, { listen: false }),
       clock,
       random: random.fork(peerId),
-      ...options,
-    })
+    }
   }
 
   async connect(options: Partial<ConnectOptions> = {}): Promise<Client> {
