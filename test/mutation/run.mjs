@@ -14,6 +14,7 @@ const SOURCES = 'packages/core/client/src/{transactions,sql-session}/*.ts'
 const TESTS = [
   'test/unit/client/{transcripts,transactions/*}.test.ts',
   'test/integration/transactions/{local-transactions,one-rule,running-again,sharing-a-loan}.test.ts',
+  'test/integration/recovery/open-transaction.test.ts',
   'test/integration/semantics/{savepoints,session-counters}.test.ts',
 ]
 /** A change of these files can change the result of any test in their parent folder. */

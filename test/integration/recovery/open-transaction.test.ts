@@ -11,3 +11,14 @@ test('a transaction does not go on after the recovery of a lost majority', async
   await expect(inline.run(next)).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
   expect(await values()).toEqual([1])
 })
+
+test('its attempt to go on leaves the report of lost writes to the next call', async () => {
+  const { cluster, inline, client, leader, survivor, third, insert, recover } = await setUp()
+  cluster.kill(survivor)
+  await insert(2)
+  const tx = await inline.run(client.begin())
+  for (const server of [leader, third]) cluster.wipe(server)
+  await recover(survivor)
+  await expect(inline.run(tx.query('select 1'))).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
+  await expect(inline.run(client.begin())).rejects.toMatchObject({ code: 'TIMELINE_CHANGED' })
+})

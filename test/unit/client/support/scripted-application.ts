@@ -151,6 +151,7 @@ export class ScriptedApplication {
     if (word === '$sql') return parseSql(sql)
     if (word === '$statement') return { parsed: parseSql(sql) }
     if (word === '$call') return this.#sessionCall(actor)
+    if (word === '$signal') return actor.controller.signal
     if (word === '$error') return actor.lastError
     if (word === '$wrappedError') return new Error('wrapped', { cause: actor.lastError })
     if (word === '$executes') return (tx: Transaction) => tx.execute(sql).then(() => undefined)

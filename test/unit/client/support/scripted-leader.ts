@@ -176,7 +176,7 @@ export class ScriptedLeader {
   }
 
   #begin(transaction: number, mode: Value<'begin'>, stream: FakeStream, id: number): void {
-    const { readOnly, concurrent, database, durationMs, snapshot } = mode
+    const { readOnly, concurrent, database, durationMs = 0, snapshot } = mode
     const grant = (): void => {
       const { log, term, clock } = this.#cluster
       const { sequence, databaseId } = this
@@ -274,7 +274,7 @@ function errorOf(code: ErrorCode): QuorumliteError {
 }
 
 function beginText(mode: Value<'begin'>): string {
-  const { database, readOnly, durationMs, isDefaultDuration } = mode
+  const { database, readOnly, durationMs = 0, isDefaultDuration } = mode
   const isUsual =
     isDefaultDuration && (readOnly ? durationMs === 1 : Math.ceil(durationMs / 5_000) === 6)
   return words(
