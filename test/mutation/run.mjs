@@ -32,7 +32,7 @@ const { values: options } = parseArgs({
     seed: { type: 'string', default: String(randomInt(1, 1e9)) },
     count: { type: 'string', default: '200' },
     only: { type: 'string', default: '' },
-    seconds: { type: 'string', default: '8' },
+    seconds: { type: 'string', default: '15' },
   },
 })
 
