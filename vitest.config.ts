@@ -12,7 +12,7 @@ const SLOW_UNIT_TESTS = [
   'test/unit/archive/{encrypted-store,store-responses,stores}.test.ts',
   'test/unit/bench/peers.test.ts',
   'test/unit/checkers/register.test.ts',
-  'test/unit/client/chaos.test.ts',
+  'test/unit/client/{chaos,transcripts,transactions/statements}.test.ts',
   'test/unit/node/{api/checked-options,leases/read-leases,membership/role-assignment,snapshot/page-diff}.test.ts',
   'test/unit/pages/model.test.ts',
   'test/unit/quorumlite/table.test.ts',
