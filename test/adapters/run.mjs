@@ -6,6 +6,8 @@
 // Usage: node test/adapters/run.mjs [FILE...], with files of project/. Default: all tests.
 //        node test/adapters/run.mjs --orms [TOOL...], for the project orms/: knex, sequelize,
 //        typeorm, mikro-orm, usage, register, docs. Default: all of them.
+//        node test/adapters/run.mjs --transactions [NAME...], for the project transactions/, which
+//        needs no addon: one-rule, deadlocks, random-programs. Default: all of them.
 
 import { execFileSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
@@ -26,9 +28,11 @@ import { dirname, join } from 'node:path'
 import { listPackages } from '../../scripts/packages.mjs'
 
 const root = join(import.meta.dirname, '../..')
-const isOrms = process.argv[2] === '--orms'
-const given = process.argv.slice(isOrms ? 3 : 2)
-const source = join(import.meta.dirname, isOrms ? 'orms' : 'project')
+const TESTS_OF_PROJECT = { project: testAdapters, orms: testOrms, transactions: testTransactions }
+const flag = /^--(orms|transactions)$/.exec(process.argv[2] ?? '')?.[1]
+const projectName = flag ?? 'project'
+const given = process.argv.slice(flag ? 3 : 2)
+const source = join(import.meta.dirname, projectName)
 const project = mkdtempSync(join(tmpdir(), 'quorumlite-adapters-'))
 const env = {
   ...process.env,
@@ -54,16 +58,20 @@ try {
     '--no-fund',
     '--loglevel=error',
   )
-  installAddon('better-sqlite3', 'better_sqlite3.node')
   installQuorumlite()
   console.log(`QUORUMLITE_SEED=${env.QUORUMLITE_SEED} repeats this run.`)
-  if (isOrms) testOrms()
-  else testAdapters()
+  TESTS_OF_PROJECT[projectName]()
 } finally {
   rmSync(project, { recursive: true, force: true })
 }
 
+function testTransactions() {
+  run('npx', '--no-install', 'prisma', 'generate', '--no-hints')
+  run(process.execPath, '--test-reporter=spec', 'main.js', ...given)
+}
+
 function testAdapters() {
+  installAddon('better-sqlite3', 'better_sqlite3.node')
   run('npx', '--no-install', 'prisma', 'generate', '--no-hints')
   const all = readdirSync(source, { recursive: true }).filter((file) => file.endsWith('.test.js'))
   for (const file of given.length > 0 ? given : all) {
@@ -73,6 +81,7 @@ function testAdapters() {
 }
 
 function testOrms() {
+  installAddon('better-sqlite3', 'better_sqlite3.node')
   installAddon('sqlite3', 'node_sqlite3.node')
   cpSync(join(import.meta.dirname, 'project/differential/values.js'), join(project, 'values.js'))
   const all = ['knex', 'sequelize', 'typeorm', 'mikro-orm', 'usage', 'register', 'docs']

@@ -6,6 +6,7 @@
 // - `operations` draw their values and return a function of the tool.
 // - `recreate` drops the tables with the tool's own means, and creates them again.
 // - `missingTypes`, if the tool lists its column types, returns those that `author` lacks.
+// - `readOnly`, for a tool that ../transactions lacks, is like `transfer` with a read-only transaction.
 // - `raw`, `read`, `transfer`, `describeError` and `close` do what they say.
 
 import assert from 'node:assert/strict'
@@ -24,6 +25,7 @@ const {
   recreate,
   raw,
   read,
+  readOnly,
   transfer,
   describeError,
   close,
@@ -114,6 +116,17 @@ await test(`${name}: a query outside of a transaction is a read of its own node`
   }
   assert.deepEqual([execute.mock.callCount(), begin.mock.callCount()], [0, 0])
 })
+
+if (readOnly) {
+  await test(`${name}: a read-only transaction needs no writer, and cannot write`, async (t) => {
+    const holder = await cluster.db.begin()
+    t.after(() => holder.rollback())
+    await readOnly(ours[0], async (run) => {
+      assert.deepEqual(await run('select * from author'), [])
+      await assert.rejects(run('delete from author'), /read-?only/)
+    })
+  })
+}
 
 await test(`${name}: transfers keep their sum while leaders are killed`, async () => {
   await cluster.db.execute(`

@@ -141,5 +141,7 @@ export const raw = ({ em }, sql) => em.fork().execute(sql)
 export const read = ({ em }) => em.fork().findAll(Author, { limit: 1 })
 export const transfer = ({ em }, work) =>
   em.fork().transactional((tx) => work((sql) => tx.execute(sql)))
+export const readOnly = ({ em }, work) =>
+  em.fork().transactional((tx) => work((sql) => tx.execute(sql)), { readOnly: true })
 export const describeError = ({ name, message }) => ({ name, message })
 export const close = (orm) => orm.close()
