@@ -2,11 +2,21 @@
 // AsyncLocalStorage enabled could hide a fault of another.
 
 import assert from 'node:assert/strict'
+import { mkdtempSync } from 'node:fs'
 import { test } from 'node:test'
 import { inMigration, knexOptions } from '@quorumlite/orms'
-import { withResolvers } from '@quorumlite/runtime'
+import { RunningFunction, withResolvers } from '@quorumlite/runtime'
 import createKnex from 'knex'
-import { allEnded, atOnce, createDatabase, messagesOf, nodes, testEachTool } from './cluster.js'
+import { open } from 'quorumlite'
+import {
+  allEnded,
+  atOnce,
+  createDatabase,
+  messagesOf,
+  nodes,
+  PATIENCE,
+  testEachTool,
+} from './cluster.js'
 
 const INCREMENT = 'update item set n = n + 1'
 const WRITES = {
@@ -67,6 +77,21 @@ await test('a migration and a function that returns a lazy query of Knex deadloc
     return first.raw(INCREMENT)
   })
   await assert.rejects(allEnded([migration, transaction]), /deadlock/)
+})
+
+await test('a client pays for the async context only once it has a second database', async (t) => {
+  const node = await open({
+    dataDir: mkdtempSync('node-'),
+    bootstrap: true,
+    listen: ['127.0.0.1:0'],
+    client: PATIENCE,
+  })
+  const knex = createKnex(knexOptions(createKnex, node.db))
+  t.after(() => knex.destroy().then(() => node.close()))
+  const countMarks = () => knex.transaction(async () => RunningFunction.owners().length)
+  assert.equal(await countMarks(), 0)
+  node.database('second')
+  assert.equal(await countMarks(), 1)
 })
 
 // If a pool or a queue passed the async context of a transaction of `second` on to another caller, a
