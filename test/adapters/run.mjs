@@ -9,7 +9,7 @@
 //        node test/adapters/run.mjs --transactions [NAME...], for the project transactions/, which
 //        needs no addon: one-rule, deadlocks, random-programs. Default: all of them.
 
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import {
   cpSync,
@@ -19,7 +19,6 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
-  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
@@ -62,7 +61,8 @@ try {
   console.log(`QUORUMLITE_SEED=${env.QUORUMLITE_SEED} repeats this run.`)
   TESTS_OF_PROJECT[projectName]()
 } finally {
-  rmSync(project, { recursive: true, force: true })
+  // Deleting the installed packages takes a minute on some disks, so the run does not wait for it.
+  spawn('rm', ['-rf', project], { stdio: 'ignore' }).unref()
 }
 
 function testTransactions() {
