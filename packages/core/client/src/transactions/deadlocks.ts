@@ -5,8 +5,7 @@
 
 import { WriteError } from '../api/write-error.ts'
 import { type Guardable, TransactionGuard } from './transaction-guard.ts'
-import type { WriterQueue } from './writer-queue.ts'
-import type { WriterTurn } from './writer-turn.ts'
+import type { TurnQueue, WriterTurn } from './writer-turn.ts'
 
 /** A transaction that holds a writer, and whose code makes the present call. */
 export interface Caller {
@@ -15,7 +14,7 @@ export interface Caller {
 }
 
 /** Returns the transactions that count as waiting for the present call, which goes to `queue`. */
-export function callersOf(queue: WriterQueue): readonly Caller[] {
+export function callersOf(queue: TurnQueue): readonly Caller[] {
   const callers = TransactionGuard.currentTransactions().flatMap((transaction) => {
     const { turn } = transaction
     return turn?.state === 'active' ? { transaction, turn } : []
@@ -29,7 +28,7 @@ export function callersOf(queue: WriterQueue): readonly Caller[] {
  *
  * @throws WriteError TRANSACTION_CONFLICT in that case
  */
-export function refuseDeadlock(callers: readonly Caller[], queue: WriterQueue): void {
+export function refuseDeadlock(callers: readonly Caller[], queue: TurnQueue): void {
   for (const { transaction, turn } of callers) {
     const path = findWaits(queue, turn.queue, new Set())
     if (!path) continue
@@ -44,10 +43,10 @@ export function refuseDeadlock(callers: readonly Caller[], queue: WriterQueue): 
 
 /** Returns a path between two queues, in which the active turn of each waits in the next one. */
 function findWaits(
-  from: WriterQueue,
-  to: WriterQueue,
-  visited: Set<WriterQueue>,
-): WriterQueue[] | undefined {
+  from: TurnQueue,
+  to: TurnQueue,
+  visited: Set<TurnQueue>,
+): TurnQueue[] | undefined {
   if (from === to) return [to]
   if (!from.active || visited.has(from)) return undefined
   visited.add(from)

@@ -75,7 +75,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     return this.#begun
   }
 
-  writesTo(queues: WriterQueues, database: string): boolean {
+  writesTo(queues: object, database: string): boolean {
     const context = this.#context
     return !context.readOnly && context.queues === queues && context.database === database
   }

@@ -1,7 +1,6 @@
 import { RunningFunction } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Transaction } from '../api/transaction.ts'
-import type { WriterQueues } from './writer-queue.ts'
 import type { WriterTurn } from './writer-turn.ts'
 
 /** What a guard needs from the driver's transaction. */
@@ -10,7 +9,7 @@ export interface Guardable extends Transaction {
   /** Set if the transaction has begun, and holds the writer from then on. */
   readonly turn: WriterTurn | undefined
   /** Whether it can write to this database of the client that has these queues. */
-  writesTo(queues: WriterQueues, database: string): boolean
+  writesTo(queues: object, database: string): boolean
   abandon(reason: QuorumliteError): void
 }
 
@@ -37,7 +36,7 @@ export class TransactionGuard {
   }
 
   /** @throws QuorumliteError INVALID_ARGUMENT if the present write is refused: see `OwnWrites` */
-  static checkWrite(queues: WriterQueues, database: string): void {
+  static checkWrite(queues: object, database: string): void {
     for (const guard of currentGuards()) {
       const [transaction, ownWrites] = [guard.#transaction, guard.#ownWrites]
       if (ownWrites === 'wait' || !transaction?.writesTo(queues, database)) continue

@@ -228,8 +228,8 @@ export class TransactionRunner {
     const yielded = options[DEFERRED]?.turn
     if (yielded?.state === 'ended') throw closed('it was rolled back')
     yielded?.become('waiting')
-    const turn = yielded ?? new WriterTurn(this.queues.of(mode.database), kind)
-    const { queue } = turn
+    const queue = this.queues.of(mode.database)
+    const turn = yielded ?? new WriterTurn(queue, kind)
     try {
       await queue.take(turn, deadline)
       const onLeader = (): Promise<NodeTransaction> =>

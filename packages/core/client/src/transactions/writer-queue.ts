@@ -11,7 +11,7 @@ import { type Deadline, withCause } from '../timing/deadline.ts'
 import { Semaphore } from '../timing/semaphore.ts'
 import { Borrower, FailedLoans } from './borrower.ts'
 import { type Caller, callersOf, refuseDeadlock } from './deadlocks.ts'
-import type { WriterTurn } from './writer-turn.ts'
+import type { TurnQueue, WriterTurn } from './writer-turn.ts'
 
 /** The queues of one client. A database has one only while it is in use. */
 export class WriterQueues {
@@ -55,7 +55,7 @@ interface Write {
   readonly callers: readonly Caller[]
 }
 
-export class WriterQueue {
+export class WriterQueue implements TurnQueue {
   readonly database: string
   /** Only the transaction of the active turn may use it. */
   readonly borrower: Borrower

@@ -1,7 +1,6 @@
 import type { QuorumliteError } from '@quorumlite/wire'
 import assert from 'node:assert'
 import type { NodeConnection } from '../connections/node-connection.ts'
-import type { WriterQueue } from './writer-queue.ts'
 
 /** What the queue needs from a transaction that has got the writer. */
 export interface WriterHolder {
@@ -13,6 +12,17 @@ export interface WriterHolder {
   recover(): Promise<void>
   /** As `Loan.awaitEarlier`. */
   awaitEarlier(sql: string | undefined): Promise<unknown> | undefined
+}
+
+/** What the users of a turn need from its `WriterQueue`, which describes these members. */
+export interface TurnQueue {
+  readonly database: string
+  readonly active: WriterTurn | undefined
+  readonly isWriterWanted: boolean
+  afterEarlier(turn: WriterTurn): Promise<void>
+  failCallsDuring(turn: WriterTurn, why: string): void
+  endReading(turn: WriterTurn): void
+  onTurnChanged(turn: WriterTurn): void
 }
 
 /**
@@ -40,17 +50,17 @@ const TRANSITIONS: Readonly<Record<TurnState, readonly TurnState[]>> = {
 
 /** The place of one transaction in a `WriterQueue`. */
 export class WriterTurn {
-  readonly queue: WriterQueue
+  readonly queue: TurnQueue
   readonly kind: TurnKind
   /** Set when the transaction has got the writer, and until it gives that up. */
   holder: WriterHolder | undefined
   /** Whether the client has read the database outside of the transaction since that began. */
   hasReadBeside = false
   /** The queues of other databases in which calls from the code of the transaction wait. */
-  readonly awaited: WriterQueue[] = []
+  readonly awaited: TurnQueue[] = []
   #state: TurnState = 'waiting'
 
-  constructor(queue: WriterQueue, kind: TurnKind) {
+  constructor(queue: TurnQueue, kind: TurnKind) {
     this.queue = queue
     this.kind = kind
   }
