@@ -46,7 +46,8 @@ it.each([
   cluster.clients.push(client)
   cluster.answerQuery = () => ({ columns: ['n'], rows: Array.from({ length }, () => [1]) })
   const { rows } = await cluster.settle(client.transaction((tx) => tx.execute('select n')))
-  expect([rows.length, meter.awaitTurn.mock.calls.length > 0]).toEqual([length, takesTurns])
+  // The connection asks for one turn itself when a large frame arrives.
+  expect([rows.length, meter.awaitTurn.mock.calls.length > 1]).toEqual([length, takesTurns])
 })
 
 it.each([
