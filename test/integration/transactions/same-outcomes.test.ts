@@ -17,7 +17,7 @@ const sending =
     db.execute(sql)
 
 async function idsOf(db: Pick<Transaction, 'query'> | Database): Promise<unknown[]> {
-  return (await db.query(TASKS_OF)).map((row) => row['id'])
+  return (await ('name' in db ? db.query(TASKS_OF) : db.query(TASKS_OF))).map((row) => row['id'])
 }
 
 async function expectEverywhere(context: LocalCluster, ids: readonly number[]): Promise<void> {

@@ -20,7 +20,8 @@ export function callersOf(queue: TurnQueue): readonly Caller[] {
     return turn?.state === 'active' ? { transaction, turn } : []
   })
   // Code that holds this very writer cannot be waiting for the call, or else it needs no cycle to hang.
-  return callers.some(({ turn }) => turn.queue === queue) ? [] : callers
+  // The names are compared, because it may hold the writer through another client.
+  return callers.some(({ turn }) => turn.queue.database === queue.database) ? [] : callers
 }
 
 /**
