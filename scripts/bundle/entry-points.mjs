@@ -11,6 +11,7 @@ import { PACKAGES, MODULES_CONDITION, writeBundle } from './write-bundle.mjs'
 const THREADS = {
   quorumlite: {
     'service-thread-entry': './dist/process/service-thread-entry.js',
+    'transaction-thread-entry': './dist/transaction-thread/transaction-thread-entry.js',
     'node-thread-entry': './dist/register/node-thread-entry.js',
   },
 }

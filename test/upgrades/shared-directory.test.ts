@@ -15,7 +15,7 @@ test.runIf(release)('each release is a guest of the other, and takes its node ov
   const startOld = async (sql: string) => {
     const program = `import { open } from 'quorumlite'
       const { db } = await open(${JSON.stringify(options)})
-      await db.execute('${sql}')
+      await db.transaction((tx) => tx.execute('${sql}'))
       process.send('written')`
     const child = spawn(process.execPath, ['--input-type=module', '--eval', program], {
       cwd: release,
@@ -33,7 +33,7 @@ test.runIf(release)('each release is a guest of the other, and takes its node ov
   const old = await startOld('create table t (v)')
   await expect(setDataAside(options.dataDir)).rejects.toMatchObject({ code: 'STORAGE_LOCKED' })
   await using upgraded = await open(options)
-  await upgraded.db.execute('insert into t values (1)')
+  await upgraded.db.transaction((tx) => tx.execute('insert into t values (1)'))
   await old.kill()
   await expect.poll(() => upgraded.db.local.query('select v from t')).toEqual([{ v: 1 }])
 

@@ -75,6 +75,10 @@ export async function connectToNode(
     get reader() {
       return node.local.reader
     },
+    // An owner that does not read the node's memory in this thread starts no other thread for that.
+    get transactionThread() {
+      return node.isGuest || node.local.reader.transactions ? node.transactionThread : undefined
+    },
     health: () => node.health(),
   }
   try {

@@ -121,7 +121,7 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
     },
     'no update is lost': {
       '4: a query whose tables are unknown does not wait for earlier logs': [
-        LOAN,
+        'wire/src/sql/table-list.ts',
         'if (!read?.length) return true',
         'if (!read?.length) return false',
       ],

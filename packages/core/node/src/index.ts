@@ -19,6 +19,7 @@ export type {
   FoundingDecision,
   LocalAccess,
   LocalAccessKey,
+  ThreadAccessKey,
   LocalDatabases,
   LocalDatabasesOptions,
   MonitoredNode,
@@ -73,4 +74,4 @@ export type { Seed } from './recovery/seed-directory.ts'
 export { markRestoreFinished, readUnfinishedRestore } from './formation/unfinished-restore.ts'
 export { loadRecoverySteps, recover, seedDirectory, setDataAside } from './stopped-node.ts'
 export { resolveStopOptions, type StopOptions } from './api/stop-options.ts'
-export { openLocalAccess } from './host/local-access.ts'
+export { openLocalAccess, openThreadAccess } from './host/local-access.ts'

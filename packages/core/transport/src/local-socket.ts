@@ -24,8 +24,15 @@ import { createFramedChannel } from './framed-channel.ts'
 import { acceptRelay, createRelayedChannel, requestRelay } from './handshake/relay.ts'
 import { type Channel, CLIENT_PROTOCOL } from './transport-types.ts'
 
-const PURPOSE = 'clients'
-const KEY_FILE = 'socket.key'
+/** One of the sockets of a data directory. Each has a key of its own. */
+export interface LocalSocket {
+  readonly purpose: string
+  readonly keyFile: string
+  /** Whether an open stream keeps the process of its client running. */
+  readonly keepsProcessAlive: boolean
+}
+
+const CLIENTS: LocalSocket = { purpose: 'clients', keyFile: 'socket.key', keepsProcessAlive: true }
 /** The first frame has only the names of the client, and the key. */
 const GREETING_BYTES_MAX = 1_024
 
@@ -36,10 +43,11 @@ const GREETING_BYTES_MAX = 1_024
 export async function listenLocally(
   dataDir: string,
   accept: (channel: Channel) => void,
+  { purpose, keyFile }: LocalSocket = CLIENTS,
 ): Promise<DirectorySocket | undefined> {
   const key = Buffer.from(randomBytes(16).toString('hex'))
-  const file = join(dataDir, KEY_FILE)
-  const listening = await listenInDirectory(dataDir, PURPOSE, (socket, admit) => {
+  const file = join(dataDir, keyFile)
+  const listening = await listenInDirectory(dataDir, purpose, (socket, admit) => {
     const channel = toChannel(socket, '')
     channel.limitFrames(GREETING_BYTES_MAX)
     let client: Channel
@@ -82,15 +90,17 @@ export async function dialLocally(
   dataDir: string,
   clientPeer: string,
   nodePeer: string,
+  { purpose, keyFile, keepsProcessAlive }: LocalSocket = CLIENTS,
 ): Promise<Channel> {
   let socketKey: string
   try {
-    socketKey = readSocketKey(dataDir)
+    socketKey = readSocketKey(dataDir, keyFile)
   } catch (cause) {
     throw new DialError('REFUSED', dataDir, CLIENT_PROTOCOL, cause)
   }
-  const socket = await connectInDirectory(dataDir, PURPOSE)
+  const socket = await connectInDirectory(dataDir, purpose)
   if (!socket) throw new DialError('REFUSED', dataDir, CLIENT_PROTOCOL)
+  if (!keepsProcessAlive) socket.unref()
   const channel = toChannel(socket, nodePeer)
   const clientAddress = `(process ${process.pid})`
   await requestRelay(channel, { nodeId: 0, clientPeer, clientAddress, socketKey }, systemClock)
@@ -101,8 +111,8 @@ export async function dialLocally(
  * Reads the key by which a process proves its access to the data directory. Throws if no node has
  * written one. It reads synchronously, because the service may keep libuv's pool busy.
  */
-export function readSocketKey(dataDir: string): string {
-  return readFileSync(join(dataDir, KEY_FILE), 'utf8')
+export function readSocketKey(dataDir: string, keyFile: string = CLIENTS.keyFile): string {
+  return readFileSync(join(dataDir, keyFile), 'utf8')
 }
 
 function toChannel(socket: Socket, remotePeer: string): Channel {

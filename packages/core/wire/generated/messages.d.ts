@@ -2806,3 +2806,73 @@ export interface RoleChange {
 }
 
 export declare const RoleChange: MessageCodec<RoleChange>
+
+export interface ThreadRequest {
+  /** Repeated in the response. A request with 0 gets none. */
+  readonly id: number
+  /** The number that the driver has chosen for the writer in `begin`. */
+  readonly writer: number
+  readonly body: OneOf<ThreadRequestAlternatives> | undefined
+}
+
+export interface ThreadRequestAlternatives {
+  readonly begin: ThreadBegin
+  readonly run: ThreadStatement
+  readonly end: ThreadEnd
+  /** Succeeds if the result of this query depends on no table that the writer may have written. */
+  readonly checkUnaffected: ThreadText
+  /** Leaves this text to the leader from now on. The writer may have been released. */
+  readonly avoid: ThreadText
+  readonly release: ThreadRelease
+}
+
+export declare const ThreadRequest: MessageCodec<ThreadRequest>
+
+export interface ThreadBegin {
+  readonly database: string
+  /** The state for which the leader has lent its writer, and the release of that leader. */
+  readonly timelineId: Uint8Array
+  readonly index: number
+  readonly release: string
+}
+
+export declare const ThreadBegin: MessageCodec<ThreadBegin>
+
+export interface ThreadStatement {
+  readonly statement: Statement
+  /** The time of the leader, in milliseconds since 1970. */
+  readonly timeMs: number
+}
+
+export declare const ThreadStatement: MessageCodec<ThreadStatement>
+
+/** Ends a transaction, and begins the next. */
+export interface ThreadEnd {
+  readonly rollsBack: boolean
+}
+
+export declare const ThreadEnd: MessageCodec<ThreadEnd>
+
+export interface ThreadText {
+  readonly database: string
+  readonly sql: string
+}
+
+export declare const ThreadText: MessageCodec<ThreadText>
+
+export interface ThreadRelease {}
+
+export declare const ThreadRelease: MessageCodec<ThreadRelease>
+
+export interface ThreadResponse {
+  readonly id: number
+  /** False if the request is left to the leader. */
+  readonly ok: boolean
+  /** For `begin`: whether the schema lets transactions share a commit. */
+  readonly mayShareCommit?: boolean | undefined
+  /** For `run`: the encoded StatementResult, and the time and random values that it has used. */
+  readonly result?: Uint8Array | undefined
+  readonly inputs?: StatementInputs | undefined
+}
+
+export declare const ThreadResponse: MessageCodec<ThreadResponse>

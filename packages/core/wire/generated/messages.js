@@ -18628,3 +18628,533 @@ export const RoleChange = {
     return m
   },
 }
+
+export const ThreadRequest = {
+  create: () => ({ id: 0, writer: 0, body: undefined }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
+      w.uint32(8).uint64(m.id)
+    if (
+      m.writer != null &&
+      (typeof m.writer === 'object' ? m.writer.low || m.writer.high : m.writer !== 0)
+    )
+      w.uint32(16).uint64(m.writer)
+    if (m.body.kind === 'begin')
+      ThreadBegin.encode(m.body.value, w.uint32(26).fork(), q + 1).ldelim()
+    if (m.body.kind === 'run')
+      ThreadStatement.encode(m.body.value, w.uint32(34).fork(), q + 1).ldelim()
+    if (m.body.kind === 'end') ThreadEnd.encode(m.body.value, w.uint32(42).fork(), q + 1).ldelim()
+    if (m.body.kind === 'checkUnaffected')
+      ThreadText.encode(m.body.value, w.uint32(50).fork(), q + 1).ldelim()
+    if (m.body.kind === 'avoid')
+      ThreadText.encode(m.body.value, w.uint32(58).fork(), q + 1).ldelim()
+    if (m.body.kind === 'release')
+      ThreadRelease.encode(m.body.value, w.uint32(66).fork(), q + 1).ldelim()
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ThreadRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.id = v
+          else m.id = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.writer = v
+          else m.writer = 0
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          const value = ThreadBegin.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'begin' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'begin', value }
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          const value = ThreadStatement.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'run' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'run', value }
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          const value = ThreadEnd.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'end' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'end', value }
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          const value = ThreadText.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'checkUnaffected' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'checkUnaffected', value }
+          continue
+        }
+        case 7: {
+          if (u !== 2) break
+          const value = ThreadText.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'avoid' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'avoid', value }
+          continue
+        }
+        case 8: {
+          if (u !== 2) break
+          const value = ThreadRelease.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'release' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'release', value }
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ThreadBegin = {
+  create: () => ({ database: '', timelineId: EMPTY_BYTES, index: 0, release: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.timelineId != null && m.timelineId.length) w.uint32(18).bytes(m.timelineId)
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(24).uint64(m.index)
+    if (m.release != null && m.release !== '') w.uint32(34).string(m.release)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ThreadBegin.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.timelineId = v
+          else m.timelineId = EMPTY_BYTES
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.release = v
+          else m.release = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ThreadStatement = {
+  create: () => ({ statement: undefined, timeMs: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.statement != null) Statement.encode(m.statement, w.uint32(10).fork(), q + 1).ldelim()
+    if (m.timeMs != null && !Object.is(m.timeMs, 0)) w.uint32(17).double(m.timeMs)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ThreadStatement.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          m.statement = Statement.decode(r, r.size(), undefined, q + 1, m.statement)
+          continue
+        }
+        case 2: {
+          if (u !== 1) break
+          if (!Object.is((v = r.double()), 0)) m.timeMs = v
+          else m.timeMs = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    if (!m.statement) throw Error('ThreadStatement.statement is missing')
+    return m
+  },
+}
+
+export const ThreadEnd = {
+  create: () => ({ rollsBack: false }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.rollsBack != null && m.rollsBack !== false) w.uint32(8).bool(m.rollsBack)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ThreadEnd.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.rollsBack = v
+          else m.rollsBack = false
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ThreadText = {
+  create: () => ({ database: '', sql: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.sql != null && m.sql !== '') w.uint32(18).string(m.sql)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ThreadText.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.sql = v
+          else m.sql = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ThreadRelease = {
+  create: () => ({}),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ThreadRelease.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      r.skipType(t & 7, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ThreadResponse = {
+  create: () => ({ id: 0, ok: false, result: undefined }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
+      w.uint32(8).uint64(m.id)
+    if (m.ok != null && m.ok !== false) w.uint32(16).bool(m.ok)
+    if (m.mayShareCommit != null && m.mayShareCommit !== false) w.uint32(24).bool(m.mayShareCommit)
+    if (m.result != null) w.uint32(34).bytes(m.result)
+    if (m.inputs != null) StatementInputs.encode(m.inputs, w.uint32(42).fork(), q + 1).ldelim()
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ThreadResponse.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.id = v
+          else m.id = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.ok = v
+          else m.ok = false
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.mayShareCommit = v
+          else delete m.mayShareCommit
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          m.result = r.bytes()
+
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          m.inputs = StatementInputs.decode(r, r.size(), undefined, q + 1, m.inputs)
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}

@@ -41,6 +41,7 @@ export {
   encodeJoinGrant,
   encodeKeyHistory,
 } from './codecs/keys-codec.ts'
+export * from './codecs/transaction-thread-codec.ts'
 export {
   decodeRaftFrame,
   encodeRaftFrame,
@@ -117,6 +118,7 @@ export {
   type SqlValue,
 } from './sql/sql-value.ts'
 export type * from './sql/local-connection.ts'
+export type * from './sql/transaction-thread.ts'
 export * from './sql/statement-log.ts'
 export * from './sql/table-list.ts'
 export { createsTemporaryObject } from './sql/temporary-objects.ts'

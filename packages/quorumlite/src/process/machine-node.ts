@@ -18,9 +18,12 @@ import { QuorumliteError } from '@quorumlite/wire'
 import type { FleetNode } from '../fleet/prepare-fleet-node.ts'
 import { observeNodeMetrics } from '../open-telemetry-metrics.ts'
 import type { CloseResult, OpenOptions } from '../open-types.ts'
+import { dialTransactionThread } from '../transaction-thread/thread-socket.ts'
+import { WriterClient } from '../transaction-thread/writer-client.ts'
 import { assertSameNode, followOwner, type OwnerState } from './directory-owner.ts'
 import type { LocalNode } from './in-process-transport.ts'
 import { type NodeProcess, startNodeProcess } from './node-process.ts'
+import { secretOf } from './service.ts'
 
 /** After these errors a takeover is tried again: the former owner may still be exiting. */
 const BUSY_CODES: ReadonlySet<string> = new Set(['STORAGE_LOCKED', 'LISTEN_FAILED'])
@@ -36,6 +39,7 @@ export class MachineNode implements LocalNode {
   readonly failed: Promise<Error> = this.#failure.promise
   /** The health of the node while it does not run in this process. */
   readonly monitor: HealthMonitor
+  readonly transactionThread: WriterClient
   readonly #options: OpenOptions
   readonly #share: ShareLocalAccess | undefined
   readonly #opened = withResolvers<void>()
@@ -57,6 +61,8 @@ export class MachineNode implements LocalNode {
     const { logger, onWaiting, signal } = options
     this.#options = options
     this.#seeking = new AbortScope(signal)
+    const dial = () => dialTransactionThread(options.dataDir, secretOf(options), systemClock)
+    this.transactionThread = new WriterClient(dial, systemClock)
     const log = new NodeLog(systemClock, logger)
     const report = (reason: string): void => {
       log.onWaiting(reason)
@@ -138,6 +144,7 @@ export class MachineNode implements LocalNode {
     await this.#seek
     const close: Client['close'] = async (drain) => {
       await client.close(drain)
+      this.transactionThread.close()
       this.#local.databases.close()
       this.#stopObserving?.()
       this.monitor.end(new QuorumliteError('CLOSED', 'this process has closed the node'))

@@ -13,6 +13,7 @@ import { checkOption } from '@quorumlite/wire'
 import type { NodeArchiver } from '../archive/node-archiver.ts'
 import type { FleetNode } from '../fleet/prepare-fleet-node.ts'
 import type { CloseResult, OpenOptions } from '../open-types.ts'
+import { TransactionThreadHost } from '../transaction-thread/thread-host.ts'
 import { Ownership } from './directory-owner.ts'
 import type { NodeService } from './service.ts'
 
@@ -21,6 +22,7 @@ interface Services {
   readonly archiver?: NodeArchiver | undefined
   readonly httpUrl?: string | undefined
   readonly ownership?: Ownership
+  readonly transactionThread?: TransactionThreadHost
 }
 
 /**
@@ -89,8 +91,21 @@ async function startAsOwner(
   archiver?.attach(node)
   for (const service of writers) await service.attach(node)
   const httpUrl = gateway?.url
-  ownership.describe = () => ({ health: node.health(), info: node.info, httpUrl })
-  const started = new NodeProcess(node, { writers, archiver, httpUrl, ownership })
+  const transactionThread = new TransactionThreadHost(node, options)
+  ownership.startThread = () => transactionThread.start()
+  ownership.describe = () => ({
+    health: node.health(),
+    info: node.info,
+    httpUrl,
+    offersThread: true,
+  })
+  const started = new NodeProcess(node, {
+    writers,
+    archiver,
+    httpUrl,
+    ownership,
+    transactionThread,
+  })
   // A node that has failed is of no use to the guests, and one of them can start it again.
   void Promise.all([node.failed, ownership.whenWanted])
     .then(() => started.abort())
@@ -141,6 +156,7 @@ export class NodeProcess {
       position: client?.position,
       isHandedOver: ownership?.isWanted,
     })
+    await this.#services.transactionThread?.close()
     await this.node.stop(options).finally(() => ownership?.release())
     return archiveError ? { archiveError } : {}
   }
@@ -149,6 +165,7 @@ export class NodeProcess {
   async abort(): Promise<void> {
     const { writers, archiver, ownership } = this.#services
     await Promise.all([archiver?.abort(), ...writers.map((it) => it.close(0))])
+    await this.#services.transactionThread?.close()
     await this.node.stop().finally(() => ownership?.release())
   }
 }

@@ -96,7 +96,15 @@ async function run(): Promise<void> {
         `${path} is replicated: it is the database 'main' of cluster ${clusterId}, in which this is node ${nodeId}`,
       )
       const [addresses, secret] = [knownAddresses(node.info), secretOf(options)]
-      send({ kind: 'opened', nodeId, peerId: transport!.peerId, addresses, secret, functions })
+      send({
+        kind: 'opened',
+        nodeId,
+        peerId: transport!.peerId,
+        addresses,
+        dataDir: options.dataDir,
+        secret,
+        functions,
+      })
     }
     if (!(await requested.promise)) return admit()
     await coordination.inTurn(async () => {

@@ -10,6 +10,8 @@ import { openPortChannel } from '@quorumlite/node/thread-channel'
 import { type Clock, onAbort, startWorker, systemClock, withResolvers } from '@quorumlite/runtime'
 import type { Channel, OpenOptions } from '@quorumlite/transport'
 import { failureToError, QuorumliteError } from '@quorumlite/wire'
+import { dialTransactionThread } from '../transaction-thread/thread-socket.ts'
+import { WriterClient } from '../transaction-thread/writer-client.ts'
 import { printLine } from './local-file.ts'
 import type {
   ApplicationMessage,
@@ -64,7 +66,7 @@ export class NodeThread {
   /** Resolves when the file has been taken over, and with `needsTurn` when this process may boot. */
   async open(needsTurn: boolean): Promise<{ database: Database; functions: Set<string> }> {
     this.#send({ kind: 'open', needsTurn })
-    const { nodeId, peerId, addresses, secret, functions } = await this.#opened.promise
+    const { nodeId, peerId, addresses, dataDir, secret, functions } = await this.#opened.promise
     await this.#attaching
     const currentReader = (): LocalAccess['reader'] | undefined => this.#reader
     const transport = {
@@ -76,8 +78,10 @@ export class NodeThread {
       open: (address: string, _: string, options?: OpenOptions) => this.#dial(address, options),
       close: () => Promise.resolve(),
     }
+    const dialThread = () => dialTransactionThread(dataDir, secret, backgroundClock)
     const embedded = {
       nodeId,
+      transactionThread: new WriterClient(dialThread, backgroundClock),
       health: () => this.#health,
       get reader() {
         return currentReader() ?? { timelineId: undefined, query: () => undefined }

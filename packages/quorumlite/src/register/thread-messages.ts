@@ -34,6 +34,7 @@ export interface Opened {
   /** The peer id under which the node's thread dials. */
   readonly peerId: string
   readonly addresses: readonly string[]
+  readonly dataDir: string
   readonly secret: NonNullable<ConnectOptions['secret']>
   readonly functions: readonly string[]
 }

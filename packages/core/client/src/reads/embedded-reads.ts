@@ -11,7 +11,9 @@ import {
   type NowOrSoon,
   type Rows as RowsChunk,
   type Statement,
+  type ThreadWriter,
   type Timeline,
+  type TransactionThread,
   type WriterGrant,
 } from '@quorumlite/wire'
 import type { AttachOptions, ReadOptions } from '../api/options.ts'
@@ -26,6 +28,8 @@ export interface EmbeddedNode {
   readonly nodeId: number
   health(): { readonly ready: boolean; readonly leader: boolean; readonly role?: string }
   readonly reader: EmbeddedReader
+  /** Runs the statements of loans if `reader` has no transactions, as in a guest. */
+  readonly transactionThread?: TransactionThread | undefined
 }
 
 export interface EmbeddedReader {
@@ -86,13 +90,23 @@ export class EmbeddedReads {
     return timelineId && this.#mayAnswer({}, timelineId) ? transactions : undefined
   }
 
-  /** Begins to write in the calling thread, on the state for which the leader has lent its writer. */
+  /** Whether transactions can run on this machine now, in whichever thread. */
+  get servesTransactions(): boolean {
+    const { reader, transactionThread } = this.#node
+    if (reader.transactions) return this.transactions !== undefined
+    const { ready, role } = this.#node.health()
+    return transactionThread !== undefined && ready && role !== 'spare'
+  }
+
+  /** Begins to write on this machine, on the state for which the leader has lent its writer. */
   beginWriting(
     database: string,
     position: LogPosition,
     { release }: WriterGrant,
-  ): NowOrSoon<LocalWriter | undefined> {
-    const { timelineId } = this.#node.reader
+  ): NowOrSoon<LocalWriter | ThreadWriter | undefined> {
+    const { timelineId, transactions } = this.#node.reader
+    if (!transactions && this.servesTransactions)
+      return this.#node.transactionThread?.beginWriting(database, position, release)
     if (!timelineId || !isSameTimeline(position, { timelineId, index: 0 })) return undefined
     return this.transactions?.beginWriting(database, position.index, release)
   }

@@ -54,7 +54,7 @@ export class Borrower {
   }
 
   /**
-   * Begins a transaction in the calling thread. Without `embedded`, or if that node lacks the leader's
+   * Begins a transaction on this machine. Without `embedded`, or if that node lacks the leader's
    * state, it returns the transaction of `beginOnLeader` instead.
    *
    * @throws the errors of `beginOnLeader`; the deadline's reason
@@ -74,7 +74,7 @@ export class Borrower {
     const node = await beginOnLeader()
     const { grant, position } = node.begun
     const thread = embedded?.transactions
-    if (!thread || !grant || !position) return node
+    if (!embedded || !grant || !position) return node
     const leaderOffsetMs = grant.timeMs - clock.nowMs()
     const writer = await embedded.beginWriting(database, position, grant)
     if (!writer) return node

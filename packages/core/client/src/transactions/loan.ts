@@ -6,17 +6,17 @@
 import { type Clock, type Timer, withResolvers } from '@quorumlite/runtime'
 import {
   encodeTransactionLogs,
-  foldName,
-  fromTableList,
   type LocalOutcome,
   type LocalTransactions,
   type LocalWriter,
   type LogPosition,
+  mayReadWritten,
   type NowOrSoon,
   QuorumliteError,
   type Statement,
   STATEMENT_LOG_BYTES_MAX,
   type StatementLog,
+  type ThreadWriter,
   type TransactionLog,
 } from '@quorumlite/wire'
 import assert from 'node:assert'
@@ -32,8 +32,9 @@ export interface LoanOptions {
   readonly node: NodeTransaction
   /** The time of the leader at the grant, less that of `clock` when the grant arrived. */
   readonly leaderOffsetMs: number
-  readonly thread: LocalTransactions
-  readonly writer: LocalWriter
+  /** Undefined in a process that cannot read the memory of its node. */
+  readonly thread: LocalTransactions | undefined
+  readonly writer: LocalWriter | ThreadWriter
   readonly clock: Clock
   /** Called when `failure` is set. */
   readonly onFailure: () => void
@@ -58,7 +59,7 @@ export class Loan {
   readonly #options: LoanOptions
   readonly #endsAtMs: number
   /** Undefined once the loan takes no more transactions. */
-  #writer: LocalWriter | undefined
+  #writer: LocalWriter | ThreadWriter | undefined
   #running: LoanTransaction | undefined
   /** Whether a statement has run since the timer of the unsent group was set. */
   #hasRun = false
@@ -97,12 +98,21 @@ export class Loan {
   }
 
   run(transaction: LoanTransaction, statement: Statement): NowOrSoon<LocalOutcome | undefined> {
-    return this.#options.thread.inTurn(() => {
+    const { thread } = this.#options
+    const run = (): NowOrSoon<LocalOutcome | undefined> => {
       // The transaction may have been abandoned while it waited for the thread.
       if (this.#running !== transaction) return undefined
       this.#hasRun = true
       return this.#writer?.run(statement, this.#leaderTimeMs)
-    })
+    }
+    // A promise that is resolved with another one takes its value.
+    return thread ? (thread.inTurn(run) as ReturnType<typeof run>) : run()
+  }
+
+  /** Returns a promise if the running transaction has to wait before it ends with a commit. */
+  prepareCommit(): Promise<void> | undefined {
+    const writer = this.#writer
+    return writer && 'prepareCommit' in writer ? writer.prepareCommit() : undefined
   }
 
   /** Undoes the running transaction, whose outcomes nobody relies on. */
@@ -160,9 +170,13 @@ export class Loan {
    */
   awaitEarlier(sql: string | undefined): Promise<unknown> | undefined {
     if (this.#unsettled.size === 0 && this.#unanswered.size === 0) return undefined
-    if (sql !== undefined && !this.#mayHaveWritten(sql)) return undefined
-    this.flush()
-    return Promise.all([...this.#unanswered, ...this.#unsettled])
+    const awaitIf = (isAffected: boolean): Promise<unknown> | undefined => {
+      if (!isAffected) return undefined
+      this.flush()
+      return Promise.all([...this.#unanswered, ...this.#unsettled])
+    }
+    const answer = sql === undefined || this.#mayHaveWritten(sql)
+    return answer instanceof Promise ? answer.then(awaitIf) : awaitIf(answer)
   }
 
   /** Sends the logs that wait, and keeps the writer. */
@@ -192,15 +206,12 @@ export class Loan {
     return Math.floor(clock.nowMs() + leaderOffsetMs)
   }
 
-  #mayHaveWritten(sql: string): boolean {
+  #mayHaveWritten(sql: string): NowOrSoon<boolean> {
     const { thread, database } = this.#options
-    const written = this.#writer?.writtenTables
-    if (written === undefined) return true
-    const read = thread.tablesOf(database, sql)
-    // A query without tables serves as a barrier for all earlier writes.
-    if (!read?.length) return true
-    const names = fromTableList(written).map(foldName)
-    return read.some((table) => names.includes(foldName(table)))
+    const writer = this.#writer
+    if (!writer) return true
+    if ('mayHaveWritten' in writer) return writer.mayHaveWritten(sql)
+    return mayReadWritten(thread?.tablesOf(database, sql), writer.writtenTables)
   }
 
   #createGroup(): Group {

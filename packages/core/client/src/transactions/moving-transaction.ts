@@ -202,6 +202,9 @@ export class MovingTransaction implements WriterHolder {
       const end = (node: NodeTransaction): Promise<void> =>
         how === 'commit' ? sendCommit(node, deadline) : sendRollback(node, true, deadline)
       try {
+        const check =
+          how === 'commit' && this.#state.name === 'local' && this.#loan?.prepareCommit()
+        if (check) await check
         // The next transaction resumes in a later microtask, when this one has left the loan.
         if (how !== 'yield') this.#ownTurn?.become('ending')
         const sent = this.#endInLoan(how !== 'commit', deadline)

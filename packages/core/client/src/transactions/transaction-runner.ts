@@ -267,8 +267,8 @@ export class TransactionRunner {
     const wait = own ? own.holder?.awaitEarlier(undefined) : this.beforeRead(mode.database, options)
     if (wait) await deadline.race(wait)
     const local = embedded && (await this.#beginSnapshot(plan, embedded))
-    // On the node of this process, the transaction does not depend on the leader once it has begun.
-    const given = embedded?.transactions ? { readFrom: 'any' as const, ...options } : options
+    // On the node of this machine, the transaction does not depend on the leader once it has begun.
+    const given = embedded?.servesTransactions ? { readFrom: 'any' as const, ...options } : options
     return { site: local ?? (await this.#beginOnNode(plan, { mode, deadline }, given)) }
   }
 

@@ -42,6 +42,11 @@ export interface Node extends AsyncDisposable {
    */
   shareLocalAccess?(): LocalAccessKey
   /**
+   * Lets a further thread run the statements of loans: it passes the result to `openThreadAccess`.
+   * Absent if the node has no worker threads.
+   */
+  createThreadAccess?(): ThreadAccessKey
+  /**
    * Collects the current metrics of the node. The promise may never settle if the node has failed
    * or stopped.
    */
@@ -193,6 +198,11 @@ export interface LocalAccessKey {
   readonly leaseMemory: SharedArrayBuffer
   readonly connectionMemoryBytes: number
   readonly functions: FunctionModule | undefined
+}
+
+/** The key of a worker that also reads pages from disk. */
+export interface ThreadAccessKey extends LocalAccessKey {
+  readonly blocksLocation: string
 }
 
 /** Answers short queries, and runs short transactions, in the calling thread. */

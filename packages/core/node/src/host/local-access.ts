@@ -1,11 +1,17 @@
 // Opens the databases of a node for one thread of the application. That is usually the thread that
 // has started the node, but it can be another one.
 
+import { openBlocks } from '@quorumlite/pages'
 import type { Clock } from '@quorumlite/runtime'
-import { importFunctions, Publications } from '@quorumlite/sql'
+import { importFunctions, Publications, toFailingFunctions } from '@quorumlite/sql'
 import type { PageSource } from '@quorumlite/sqlite'
-import type { LocalAccess, LocalAccessKey, LocalDatabasesOptions } from '../api/node.ts'
-import { SharedLease } from '../replica/leases/shared-lease.ts'
+import type {
+  LocalAccess,
+  LocalAccessKey,
+  LocalDatabasesOptions,
+  ThreadAccessKey,
+} from '../api/node.ts'
+import { LeaseEstimate, SharedLease } from '../replica/leases/shared-lease.ts'
 import { CallingThreadReader } from './calling-thread-reader.ts'
 import { openSharedMemoryDatabases } from './local-databases.ts'
 import { QueryTally } from './query-tally.ts'
@@ -39,4 +45,23 @@ export async function openLocalAccess(
     tallyPort ? new QueryTally(clock, (queries) => tallyPort.postMessage(queries)) : tally,
   )
   return { databases, reader }
+}
+
+/**
+ * Opens the databases for a worker that runs the statements of loans, which the leader verifies. It
+ * must answer no other reads, because it has only a `LeaseEstimate`.
+ *
+ * @throws as `openLocalAccess`
+ */
+export async function openThreadAccess(key: ThreadAccessKey, clock: Clock): Promise<LocalAccess> {
+  const databases = await openSharedMemoryDatabases(
+    key.port,
+    { connectionMemoryBytes: key.connectionMemoryBytes },
+    new Publications(key.publicationsMemory),
+    toFailingFunctions(key.functions, new Error('the statements of a loan call no functions')),
+    (await openBlocks(key.blocksLocation)).pages,
+  )
+  const timeline = new SharedTimeline(key.timelineMemory)
+  const lease = new LeaseEstimate(key.leaseMemory)
+  return { databases, reader: new CallingThreadReader(databases, timeline, lease, clock) }
 }

@@ -1,7 +1,8 @@
+import assert from 'node:assert'
 import { MessageChannel, type Worker, type MessagePort } from 'node:worker_threads'
 import { type OpenBlocks, openBlocks } from '@quorumlite/pages'
 import { createThreadPort, onAbort, startWorker, systemClock } from '@quorumlite/runtime'
-import { Publications, startSqlWorker } from '@quorumlite/sql'
+import { type AddedHostThread, Publications, startSqlWorker } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import { errorToFailure, QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
 import type {
@@ -10,6 +11,7 @@ import type {
   LocalDatabasesOptions,
   Node,
   NodeInfo,
+  ThreadAccessKey,
 } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import {
@@ -64,6 +66,7 @@ class WorkerNode implements Node {
   readonly #replicaWorker: Worker
   readonly #metricsWaiters: ((metrics: NodeMetrics) => void)[] = []
   #blocks: Promise<OpenBlocks | undefined> | undefined
+  #blocksLocation: string | undefined
   /** Resolves when both workers have ended. */
   readonly #exited: Promise<unknown>
   #fail: (cause: Error) => void = () => undefined
@@ -152,6 +155,16 @@ class WorkerNode implements Node {
     return { ...this.#accessKey, tallyPort }
   }
 
+  createThreadAccess(): ThreadAccessKey {
+    const blocksLocation = this.#blocksLocation
+    assert(blocksLocation, 'a node that has started has opened its blocks')
+    const { port1: localPort, port2: port } = new MessageChannel()
+    const publicationsMemory = new Publications().memory
+    const added: AddedHostThread = { localPort, publicationsMemory }
+    this.#sqlWorker.postMessage(added, [localPort])
+    return { ...this.#accessKey, port, publicationsMemory, blocksLocation }
+  }
+
   collectMetrics(): Promise<NodeMetrics> {
     this.#tally?.flush()
     this.#hostPort.postMessage([{ kind: 'collectMetrics' } satisfies HostCommand])
@@ -222,6 +235,7 @@ class WorkerNode implements Node {
   #onReport(report: HostReport, onReady: () => void): void {
     switch (report.kind) {
       case 'openBlocks':
+        this.#blocksLocation = report.location
         this.#blocks = this.#openBlocks(report.location)
         return
       case 'mayFound':

@@ -8,7 +8,7 @@ import {
 } from '@quorumlite/sqlite'
 import type { Clock, Random, Port, PortDelay } from '@quorumlite/runtime'
 import type { Failure } from '@quorumlite/wire'
-import { connectHostThread, type StoreListener } from '../databases/page-addresses.ts'
+import type { StoreListener } from '../databases/page-addresses.ts'
 import { Publications } from '../databases/publications.ts'
 import { toNodeFailure } from '../execution/errors.ts'
 import { VersionHistory } from '../execution/version-history.ts'
@@ -20,6 +20,7 @@ import { directoryScratchDisk } from '../writer/threads/directory-scratch-disk.t
 import type { ScratchDisk } from '../writer/threads/scratch-disk-types.ts'
 import { startInlineWriteThread } from '../writer/threads/start-write-thread.ts'
 import type { StartedWriteThread, WriteThreadSetup } from '../writer/long-writes/write-threads.ts'
+import { HostThreads } from './host-threads.ts'
 import type { SqlOptions } from './sql-options.ts'
 import { SqlService } from './sql-service.ts'
 
@@ -100,7 +101,9 @@ export function createNodeEngine(
 export class SqlSupervisor {
   readonly #options: StartSqlOptions
   readonly #port: ReusablePort<SqlReport, SqlCommand>
-  readonly #hostPort: ReusablePort<HostThreadReport, AddressCommand> | undefined
+  readonly #hostPorts = new Map<ReusablePort<HostThreadReport, AddressCommand>, Publications>()
+  /** Undefined while the service has no engine. */
+  #hostThreads: HostThreads | undefined
   #service: SqlService
   #current: { readonly engine: Engine; readonly versions: VersionHistory } | undefined
   #localReader: { readonly engine: ReaderEngine; readonly number: number } | undefined
@@ -108,8 +111,21 @@ export class SqlSupervisor {
   constructor(options: StartSqlOptions, engine: Engine) {
     this.#options = options
     this.#port = new ReusablePort(options.port)
-    this.#hostPort = options.hostPort && new ReusablePort(options.hostPort)
+    const { hostPort, publications = new Publications() } = options
+    if (hostPort) this.#hostPorts.set(new ReusablePort(hostPort), publications)
     this.#service = this.#serve(engine)
+  }
+
+  /** Lets a further thread read as the host thread does. Its port must stay open until it has ended. */
+  addHostThread(given: Port<HostThreadReport, AddressCommand>, publications: Publications): void {
+    const port = new ReusablePort(given)
+    this.#hostPorts.set(port, publications)
+    port.onClosed(() => {
+      this.#hostPorts.delete(port)
+      this.#hostThreads?.remove(port)
+    })
+    if (this.#hostThreads) this.#hostThreads.add(port, publications)
+    else port.pause()
   }
 
   /**
@@ -147,7 +163,8 @@ export class SqlSupervisor {
     engine.setPageSource(this.#options.pageSource)
     engine.setMemoryLimit(memoryBytesMax)
     const versions = new VersionHistory()
-    const { publications = new Publications() } = this.#options
+    this.#hostThreads = new HostThreads(engine, versions, (id) => this.#service.loadDatabase(id))
+    for (const [port, publications] of this.#hostPorts) this.#hostThreads.add(port, publications)
     this.#current = { engine, versions }
     return new SqlService({
       port: this.#port,
@@ -159,11 +176,7 @@ export class SqlSupervisor {
       readerThreads:
         startReader && threadsMax > 0 ? { threadsMax, reserve, start: startReader } : undefined,
       startWriteThread: (setup) => this.#startWriteThread(engine, setup),
-      storeListener: this.#hostPort
-        ? connectHostThread(this.#hostPort, engine, versions, publications, (database) =>
-            this.#service.loadDatabase(database),
-          )
-        : storeListener,
+      storeListener: this.#options.hostPort ? this.#hostThreads : storeListener,
       steps,
       corruption,
       onEngineFailed: (why) => void this.#restart(why),
@@ -183,13 +196,16 @@ export class SqlSupervisor {
     this.#closeLocalReader()
     this.#current = undefined
     this.#port.pause()
-    this.#hostPort?.pause()
-    this.#hostPort?.post({ kind: 'engineFailed' })
+    this.#hostThreads = undefined
+    for (const port of this.#hostPorts.keys()) {
+      port.pause()
+      port.post({ kind: 'engineFailed' })
+    }
     try {
       const engine = await createNodeEngine(clock, random, createMemory?.(), steps)
       if (this.#port.isClosed) return
       this.#service = this.#serve(engine, why)
-      this.#hostPort?.resume()
+      for (const port of this.#hostPorts.keys()) port.resume()
       this.#port.resume()
     } catch (error) {
       this.#port.post({ kind: 'sqlFailed', failure: toNodeFailure(error) })

@@ -13,6 +13,9 @@ export interface SqlWorkerData {
   readonly publicationsMemory: SharedArrayBuffer
 }
 
+/** A message to a worker that runs, which lets a further thread read as the host thread does. */
+export type AddedHostThread = Pick<SqlWorkerData, 'localPort' | 'publicationsMemory'>
+
 /**
  * Starts the SQL worker of a node; both ports of `data` are transferred to it. It waits for one
  * message: the directory of the blocks, which the caller keeps open until the worker has ended.

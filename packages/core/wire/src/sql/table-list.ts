@@ -1,6 +1,8 @@
 // Encodes the names of the tables that a commit has written as one string, which costs less in each
 // commit than an array. NUL can separate the names, because no name contains one.
 
+import { foldName } from './quoting.ts'
+
 /**
  * Table names, each followed by a NUL. Undefined means that anything may have changed: any table,
  * the schema or the database header.
@@ -29,4 +31,13 @@ export function uniteTableLists(a: TableList, b: TableList): TableList {
   if (a === undefined || b === undefined) return undefined
   const united = toTableList(new Set(fromTableList(a + b)))
   return united.length > TABLE_LIST_UNITS_MAX ? undefined : united
+}
+
+/** Whether a query may depend on a written table. `read` is undefined if its tables are not known. */
+export function mayReadWritten(read: readonly string[] | undefined, written: TableList): boolean {
+  if (written === undefined) return true
+  // A query without tables serves as a barrier for all earlier writes.
+  if (!read?.length) return true
+  const names = fromTableList(written).map(foldName)
+  return read.some((table) => names.includes(foldName(table)))
 }

@@ -10,7 +10,8 @@ export interface LeaseEnd {
 const END = 0
 const WALL_END = 1
 const LAST_READ = 2
-const WORDS = 3
+const IS_WANTED = 3
+const WORDS = 4
 const HEADER_BYTES = WORDS * BigInt64Array.BYTES_PER_ELEMENT
 
 /**
@@ -51,11 +52,35 @@ export class SharedLease {
     this.#store(LAST_READ, nowMs)
   }
 
+  /** Asks for a lease, without a time of the host thread. */
+  noteDemand(): void {
+    this.#store(IS_WANTED, 1)
+  }
+
+  /** Whether `noteDemand` was called since the last call of this method. */
+  takeDemand(): boolean {
+    return Atomics.exchange(this.#words, IS_WANTED, 0n) === 1n
+  }
+
   #load(word: number): number {
     return Number(Atomics.load(this.#words, word))
   }
 
   #store(word: number, ms: number): void {
     Atomics.store(this.#words, word, BigInt(Math.floor(ms)))
+  }
+}
+
+/**
+ * The lease as a further thread sees it, whose monotonic clock may count from another origin than that
+ * of the host thread. It goes by the wall clock alone, so no linearizable read may rely on it.
+ */
+export class LeaseEstimate extends SharedLease {
+  override isValid(_nowMs: number, wallMs: number): boolean {
+    return super.isValid(-Infinity, wallMs)
+  }
+
+  override noteRead(): void {
+    this.noteDemand()
   }
 }

@@ -1,0 +1,30 @@
+// A driver that cannot run the statements of a loan in its own thread has them run by the transaction
+// thread of its machine's node. The package quorumlite implements both ends.
+
+import type { LogPosition } from '../../generated/messages.js'
+import type { Statement } from '../messages/statement.ts'
+import type { LocalOutcome, LocalWriter } from './local-connection.ts'
+
+export interface TransactionThread {
+  /** As in `LocalTransactions`. Returns undefined at once while the thread is not connected. */
+  beginWriting(
+    database: string,
+    position: LogPosition,
+    release: string,
+  ): Promise<ThreadWriter | undefined> | undefined
+}
+
+/** A `LocalWriter` in the transaction thread. Its promises resolve soon, also if that is frozen. */
+export interface ThreadWriter extends Pick<
+  LocalWriter,
+  'mayShareCommit' | 'endTransaction' | 'avoid' | 'release'
+> {
+  run(statement: Statement, clock: () => number): Promise<LocalOutcome | undefined>
+  /**
+   * Has to precede `endTransaction(false)`, which does not wait for the thread. Returns a promise if
+   * the thread has to check deferred constraints.
+   */
+  prepareCommit(): Promise<void> | undefined
+  /** Whether its transactions may have written a table on which the result of this query depends. */
+  mayHaveWritten(sql: string): Promise<boolean>
+}
