@@ -110,10 +110,10 @@ describe('a cursor', () => {
     await cluster.clock.advance(5000)
     await write('insert into t values (2)')
     expect(valuesOf(await read({ after }))).toEqual([2])
-    await cluster.clock.advance(5000)
-    await write('insert into t values (3)')
-    await cluster.clock.advance(120_000)
-    await write('insert into t values (4)')
+    for (const value of [3, 4, 5]) {
+      await cluster.clock.advance(62_000)
+      await write(`insert into t values (${value})`)
+    }
     expect(await codeOf(readAll(db, { after }))).toBe('CURSOR_INVALID')
   })
 

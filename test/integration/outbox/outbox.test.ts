@@ -290,14 +290,30 @@ test('an inbox forgets messages after `keep`, and not before', async () => {
   const { root, run, shop, add, start, send, settled } = await setUp()
   await run(
     root.execute(`insert into quorumlite_inbox values
-      ('old', 'a', unixepoch() - 7400), ('young', 'b', unixepoch() - 7100),
+      ('older', 'a', unixepoch() - 7500), ('old', 'a', unixepoch() - 7400), ('young', 'b', unixepoch() - 7100),
       ('recent', 'c', unixepoch() - 100)`),
   )
   await start({ add }, { keep: '2h' })
   await send(shop, 1)
   const sources = await settled(root, 'select source from quorumlite_inbox order by rowid')
-  expect(sources).toEqual(['young', 'recent', 'shop'])
+  expect(sources).toEqual(['old', 'young', 'recent', 'shop'])
 })
+
+test.each([0, 1, 5])(
+  'an inbox keeps what it has received while the clock was behind, after %i other messages',
+  async (earlier) => {
+    const { cluster, root, shop, add, start, send, settled } = await setUp()
+    const lagMs = 28 * 86_400_000
+    await start({ add }, { keep: '1h' })
+    for (let sent = 1; sent <= earlier + 5; sent++) {
+      if (sent === earlier + 1) cluster.clock.shiftWall(-lagMs)
+      if (sent === earlier + 3) cluster.clock.shiftWall(lagMs)
+      await send(shop, sent)
+      expect(await settled(root, 'select count(*) from quorumlite_inbox')).toEqual([sent])
+      await cluster.clock.advance(sent > earlier + 2 ? 70_000 : 2_000)
+    }
+  },
+)
 
 test('an inbox forgets nothing when the clock leaps ahead, also at a start and for a second time', async () => {
   const { cluster, root, shop, add, start, send, settled } = await setUp()

@@ -1,5 +1,7 @@
-// A wall clock may leap ahead for a moment. So the age of a record is never counted up to the present
-// reading, but only up to an earlier one, after which the clock has run on for a while.
+// A wall clock may be wrong for a moment, so neither end of a record's age rests on one reading. The age
+// is not counted up to the present reading, which may be ahead, but up to an earlier one, after which
+// the clock has run on for a while. And it is not counted from the record's own time, which may be
+// behind, but from that of a record that was written a while later.
 
 /** A reading of the wall clock is in doubt for at least this long. */
 export const CLOCK_DOUBT_MS_MIN = 60_000

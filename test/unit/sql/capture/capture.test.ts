@@ -198,34 +198,44 @@ describe('a large commit', () => {
 
 describe('trimming', () => {
   const count = () => number('select count(*) from sqlite_quorumlite_changes')
+  const [minuteMs, dayMs] = [60_000, 86_400_000]
+  const writeAfter = async (durationMs: number): Promise<void> => {
+    await db.worker.clock.advance(durationMs)
+    await db.run(fill(1, 1))
+  }
 
   test('removes a bounded number of old rows with each commit', async () => {
     await open({ keepMs: 1000 })
     for (let i = 0; i < 300; i++) await db.run(fill(1, 1))
     await db.follow()
-    await db.worker.clock.advance(61_001)
-    await db.run(fill(1, 1))
-    await db.worker.clock.advance(60_000)
-    await db.run(fill(1, 1))
-    expect(await count()).toBe(303 - 258)
-    await db.run(fill(1, 1))
-    expect(await count()).toBe(3)
-    expect(await ops()).toHaveLength(3)
+    for (let i = 0; i < 3; i++) await writeAfter(61_001)
+    expect(await count()).toBe(304 - 258)
+    await writeAfter(10)
+    expect(await count()).toBe(4)
+    expect(await ops()).toHaveLength(4)
+  })
+
+  test('keeps the changes that were made while the clock was behind', async () => {
+    await open({ keepMs: dayMs })
+    await db.worker.clock.advance(2 * dayMs)
+    db.worker.clock.shiftWall(-28 * dayMs)
+    for (let i = 0; i < 3; i++) await writeAfter(1_000)
+    db.worker.clock.shiftWall(28 * dayMs)
+    for (let i = 0; i < 23; i++) await writeAfter(60 * minuteMs)
+    expect(await ops()).toHaveLength(26)
+    for (let i = 0; i < 9; i++) await writeAfter(60 * minuteMs)
+    expect(await count()).toBe(26)
   })
 
   test.each([1, 30])('does not believe a clock that has just leapt %i days ahead', async (days) => {
-    const [minuteMs, dayMs] = [60_000, 86_400_000]
     await open({ keepMs: dayMs })
-    const writeAfter = async (durationMs: number): Promise<void> => {
-      await db.worker.clock.advance(durationMs)
-      await db.run(fill(1, 1))
-    }
     for (let i = 0; i < 20; i++) await writeAfter(minuteMs)
     await writeAfter(days * dayMs)
     for (let i = 0; i < 10; i++) await writeAfter(minuteMs)
     expect(await ops()).toHaveLength(31)
     await writeAfter(15 * minuteMs)
-    expect(await count()).toBe(12)
+    // The rows of the last 14 minutes before the leap wait for a later one to expire.
+    expect(await count()).toBe(15 + 12)
   })
 
   test('keeps up with large commits', async () => {

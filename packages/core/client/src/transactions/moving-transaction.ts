@@ -57,7 +57,7 @@ type State =
   | { readonly name: 'handingOver' }
   /** It has lost the writer, and asks the present leader for it. */
   | { readonly name: 'lost' }
-  /** Its log runs again. */
+  /** The log of the transaction runs again. */
   | { readonly name: 'replaying'; readonly node: NodeTransaction; readonly wasLost: boolean }
   /** Statements run on a node. */
   | { readonly name: 'onNode'; readonly node: NodeTransaction; readonly hold?: Disposable }

@@ -20,7 +20,7 @@ const INSERT = `INSERT INTO ${TABLE} VALUES (?, ?, ?, ?, ?, ?, ?, ?)`
 const ROW_BYTES = 64
 const RANDOM = `(random() & ${2 ** 52 - 1}) + 1`
 const NOW = "CAST(round(unixepoch('subsec') * 1000) AS INTEGER)"
-const NEWEST = `SELECT number, history, tag, bytes_before + length(rows) + ${ROW_BYTES}, ${NOW}, ${RANDOM}
+const NEWEST = `SELECT number, history, tag, bytes_before + length(rows) + ${ROW_BYTES}, ${NOW}, ${RANDOM}, time
   FROM ${TABLE} ORDER BY number DESC LIMIT 1`
 const FIRST_FROM = `SELECT number, time, bytes_before FROM ${TABLE} WHERE number >= ? ORDER BY number LIMIT 1`
 const TAG_OF = `SELECT tag FROM ${TABLE} WHERE number = ?`
@@ -34,6 +34,8 @@ const DATABASE_SHARE = 1 / 4
  */
 const TRIMMED_ROWS = 256
 const TRIMMED_BYTES = 1024 * 1024
+/** Only the first commit in each interval of this length searches for expired rows. */
+const SEARCH_INTERVAL_MS = 10
 /** A row of this size fits into the root page of the empty table. */
 const ROOT_PAGE_BYTES = 3900
 
@@ -44,6 +46,7 @@ type Newest = [
   end: number,
   now: number,
   random: number,
+  timeMs: number,
 ]
 type Position = [number: number, timeMs: number, bytesBefore: number]
 
@@ -78,12 +81,13 @@ export function appendChanges(
   settings: CaptureSettings,
   transaction: CapturedTransaction,
 ): void {
-  const [number, history, tag, end, nowMs, random] = checked(own.get(NEWEST)) as Newest
+  const newest = checked(own.get(NEWEST)) as Newest
+  const [number, history, tag, end, nowMs, random] = newest
   let parts = toParts(transaction, false)
   const added = bytesOf(parts)
   const first = firstFrom(own, 0)!
   const oldest = trim(own, first, {
-    timeMs: expiryOf(own, first, number, nowMs, settings),
+    timeMs: expiryOf(own, first, newest, settings),
     bytesBefore: end + added - keptBytesMax(own, settings),
     rowsMax: TRIMMED_ROWS + 2 * parts.length,
     bytesMax: TRIMMED_BYTES + 2 * added,
@@ -147,28 +151,41 @@ function keptBytesMax({ buffer }: OwnStatements, { keepBytes }: CaptureSettings)
 }
 
 /**
- * Returns the time before which rows are expired. It counts from the newest row whose time is no longer
- * in doubt, and not from now, so that a clock that is a day ahead for some seconds empties no feed.
+ * Returns the time before which rows are expired, by the rule of `clockDoubtMs`. A clock that is a day
+ * ahead or behind for some seconds therefore costs no row.
  */
 function expiryOf(
   own: OwnStatements,
   first: Position,
-  newestNumber: number,
-  nowMs: number,
+  [newest, , , , nowMs, , previousMs]: Newest,
   { keepMs }: CaptureSettings,
 ): number {
   const doubtMs = clockDoubtMs(keepMs)
-  // The search waits until many rows are due, so that few commits pay for it.
-  if (first[1] >= nowMs - keepMs - 2 * doubtMs) return -Infinity
-  let trusted = first
-  for (let end = newestNumber; trusted[0] < end;) {
+  // The searches wait until many rows may be due, so that few commits pay for them.
+  if (first[1] >= nowMs - keepMs - 3 * doubtMs) return -Infinity
+  if (Math.floor(nowMs / SEARCH_INTERVAL_MS) === Math.floor(previousMs / SEARCH_INTERVAL_MS))
+    return -Infinity
+  const [trusted, trustedMs] = lastRowUntil(own, first, newest, nowMs - doubtMs)
+  const [, expiredMs] = lastRowUntil(own, first, trusted, trustedMs - keepMs)
+  return expiredMs - doubtMs
+}
+
+/** Searches the rows up to `lastNumber` for the last one of at most this time. `first` stands for none. */
+function lastRowUntil(
+  own: OwnStatements,
+  first: Position,
+  lastNumber: number,
+  timeMs: number,
+): Position {
+  let found = first
+  for (let end = lastNumber; found[0] < end;) {
     // The sum of two very large numbers would be rounded, and the search would never end.
-    const middle = trusted[0] + Math.ceil((end - trusted[0]) / 2)
-    const row = firstFrom(own, middle)!
-    if (row[1] <= nowMs - doubtMs) trusted = row
+    const middle = found[0] + Math.ceil((end - found[0]) / 2)
+    const row = firstFrom(own, middle)
+    if (row && row[1] <= timeMs) found = row
     else end = middle - 1
   }
-  return trusted[1] - keepMs
+  return found
 }
 
 /**

@@ -58,24 +58,30 @@ const RECORD = 'insert into quorumlite_inbox (source, id) select ?, value from j
 const FIND_RECORDED = `select id from quorumlite_inbox
   where source = ? and id in (select value from json_each(?))`
 /**
- * The time of the newest record that is at least ?3 ms old. It is found by a binary search, because
- * the times have no index. The limit ends the search among rowids whose difference overflows.
+ * A query for the `number` and `time` of the last record that was received until `time`. It is a binary
+ * search, because the times have no index. The limit ends it among rowids whose difference overflows.
  */
-const TRUSTED_TIME = `with recursive search(low, high, time) as (
-    select (select min(rowid) from quorumlite_inbox), (select max(rowid) from quorumlite_inbox), null
+const lastRecordUntil = (
+  time: string,
+): string => `with recursive search(low, high, until, time) as (
+    select (select min(rowid) from quorumlite_inbox), (select max(rowid) from quorumlite_inbox), ${time}, null
     union all
-    select iif(is_old, n + 1, low), iif(is_old, high, low + (high - low) / 2 - 1), iif(is_old, received_at, time)
-    from search cross join (
-      select rowid as n, received_at, received_at <= unixepoch() - ?3 / 1000.0 as is_old from quorumlite_inbox)
-    where low <= high and n = (select min(rowid) from quorumlite_inbox where rowid >= low + (high - low) / 2)
+    select iif(received_at <= until, record.rowid + 1, low),
+      iif(received_at <= until, high, low + (high - low) / 2 - 1),
+      until, iif(received_at <= until, received_at, time)
+    from search cross join quorumlite_inbox as record
+    where low <= high and record.rowid = (select min(rowid) from quorumlite_inbox where rowid >= low + (high - low) / 2)
     limit 66)
-  select time from search where low > high`
+  select low - 1 as number, time from search where low > high`
 /**
  * Each of ?2 messages deletes up to eight records that are older than ?1 ms, so an inbox shrinks without
- * a timer. Their age counts up to the trusted time, because the clock may just have leapt ahead.
+ * a timer. Their age is counted by the rule of `clockDoubtMs`, whose result is ?3.
  */
-const EXPIRE = `delete from quorumlite_inbox where received_at < (${TRUSTED_TIME}) - ?1 / 1000.0
-  and rowid in (select rowid from quorumlite_inbox order by rowid limit 8 * ?2)`
+const EXPIRE = `with trusted as (${lastRecordUntil('unixepoch() - ?3 / 1000.0')}),
+    expired as materialized (${lastRecordUntil('(select time from trusted) - ?1 / 1000.0')})
+  delete from quorumlite_inbox where rowid in (
+    select n from expired cross join (select rowid as n, received_at from quorumlite_inbox order by rowid limit 8 * ?2)
+    where n < number and received_at < time - ?3 / 1000.0)`
 const ID_LENGTH_MAX = 64
 
 /**
