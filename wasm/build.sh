@@ -39,7 +39,7 @@ sqlite=(-Os -mno-bulk-memory "-fprofile-instr-use=$profile")
 sqlite+=(-mllvm -inline-enable-cost-benefit-analysis=false)
 
 # Caches the assembly of SQLite, which rarely changes, under a hash of its inputs.
-key=$({ cat sqlite.sha256 defines.txt src/sql/{compile-hooks,planning,shadow-tables,sqlite-internals}.h "$profile"; clang-19 --version | head -1; echo "${target[@]} ${sqlite[@]}"; } | sha256sum | cut -c1-16)
+key=$({ cat sqlite.sha256 defines.txt src/sql/{compile-hooks,planning,schema-steps,schema-steps-internals,shadow-tables,sqlite-internals}.h "$profile"; clang-19 --version | head -1; echo "${target[@]} ${sqlite[@]}"; } | sha256sum | cut -c1-16)
 assembly=.cache/sqlite3-wasm-$key.s
 if [ ! -f "$assembly" ]; then
   clang-19 "${target[@]}" "${sqlite[@]}" "${defines[@]}" -DSQLITE_USE_MALLOC_H=1 -DSQLITE_USE_MALLOC_USABLE_SIZE=1 \

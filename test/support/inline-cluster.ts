@@ -474,13 +474,16 @@ function withWriters(
       return reader.timelineId
     },
     query: (...given) => reader.query(...given),
+    countPath: (...given) => reader.countPath(...given),
     transactions: {
+      isDiskSlow: false,
       beginReading: (...given) => thread.beginReading(...given),
       inTurn: (work) => thread.inTurn(work),
       tablesOf: (...given) => thread.tablesOf(...given),
       beginWriting: async (...given) => {
         const writer = await thread.beginWriting(...given)
-        return writer && Object.assign(Object.create(writer) as LocalWriter, override(writer))
+        if (typeof writer === 'string') return writer
+        return Object.assign(Object.create(writer) as LocalWriter, override(writer))
       },
     },
   }

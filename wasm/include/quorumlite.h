@@ -38,7 +38,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 21                   /* is raised whenever a signature or a layout below changes */
+#define QL_ABI 22                   /* is raised whenever a signature or a layout below changes */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 28) - 1) /* a database can have about 1 TiB */
 #define QL_ROOT_BYTES 32
@@ -429,8 +429,11 @@ int QL_EXPORT(ql_conn_set_view)(sqlite3 *conn, int speculative);
 ** does. */
 void QL_EXPORT(ql_conn_poll_every)(sqlite3 *conn, int operations);
 
-/* Whether the running statement is reading the statistics of ANALYZE. It is for env.poll and env.watchdog. */
-int QL_EXPORT(ql_is_loading_statistics)(void);
+/* Reads about `bytes` more of the schema and its statistics. Returns SQLITE_DONE if the connection has all of the current
+** schema, SQLITE_ROW if more is left, SQLITE_TOOBIG if it cannot be read in steps or within `memory_max` bytes, or an error.
+** After the first call, a statement that needs an unread schema fails with SQLITE_SCHEMA. The connection must not change
+** the schema itself. */
+int QL_EXPORT(ql_conn_read_schema)(sqlite3 *conn, int bytes, double memory_max);
 
 /* Changes a setting until ql_conn_reset, also inside a transaction. `setting` is 0 for foreign_keys, 1 for
 ** defer_foreign_keys, 2 for recursive_triggers, 3 for legacy_alter_table, and 4 for writable_schema. */

@@ -36,7 +36,7 @@ if [ "${1:-}" = --races ]; then
   binary=build/native-races
 fi
 mapfile -t defines < defines.txt
-key=$({ cat sqlite.sha256 defines.txt src/sql/{compile-hooks,planning,shadow-tables,sqlite-internals}.h; "$compiler" --version | head -1; echo "$optimise_sqlite ${sanitize_sqlite[*]}"; } | sha256sum | cut -c1-16)
+key=$({ cat sqlite.sha256 defines.txt src/sql/{compile-hooks,planning,schema-steps,schema-steps-internals,shadow-tables,sqlite-internals}.h; "$compiler" --version | head -1; echo "$optimise_sqlite ${sanitize_sqlite[*]}"; } | sha256sum | cut -c1-16)
 sqlite_object=.cache/sqlite3-native-$key.o
 if [ ! -f "$sqlite_object" ]; then
   "$compiler" "$optimise_sqlite" "${sanitize_sqlite[@]}" "${defines[@]}" -I.cache/sqlite -w -c .cache/sqlite/sqlite3.c -o "$sqlite_object.part"

@@ -16,8 +16,10 @@ test('a follower that has stored a release does not read the old copy under its 
   const follower = (leader + 1) % 3
   const { reader } = await home.node(follower).openLocalDatabases()
   const countLocally = async (): Promise<unknown> => {
-    const rows = (await reader.query('a', COUNT, 'linearizable'))?.rows
-    return rows && decodeRows(rows.cells, rows.rowCount, rows.columns)[0]![0]
+    const answer = await reader.query('a', COUNT, 'linearizable')
+    const rows = typeof answer === 'string' ? answer : answer.rows
+    if (typeof rows === 'string') return undefined
+    return decodeRows(rows.cells, rows.rowCount, rows.columns)[0]![0]
   }
   // The first reads make the follower ask for a lease.
   while ((await run(countLocally())) === undefined) await world.clock.advance(50)

@@ -49,6 +49,19 @@ function parentsAndNames(spans: ReadableSpan[]): string[] {
   })
 }
 
+test('a span says why its statement has not run in the calling thread', async () => {
+  const large = 'select zeroblob(300000)'
+  const spans = await spansOf(async () => {
+    await db.query('select 1', [], { consistency: 'stale' })
+    await db.query(large, [], { consistency: 'stale' })
+    await db.transaction((tx) => tx.query('select 1'), { concurrent: true })
+  })
+  const reasons = spans
+    .filter(({ name }) => /^(SELECT|COMMIT)/.test(name))
+    .map(({ attributes }) => attributes['quorumlite.slow_path'])
+  expect(reasons).toEqual([undefined, 'large_result', 'option', 'option'])
+})
+
 test('a span follows the conventions for databases, and has no values', async () => {
   const insert = (): Promise<unknown> =>
     db.execute("insert into t values (?, 'secret')", ['secret'])

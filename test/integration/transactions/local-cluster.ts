@@ -30,8 +30,9 @@ export async function withLocalCluster(
     run(statement, clock) {
       const { sql } = statement
       const outcome = writer.run({ ...statement, sql: forged.get(sql) ?? sql }, clock)
-      if (outcome) ranLocally.push(sql)
-      return outcome && { ...outcome, statement: { ...outcome.statement, sql } }
+      if (typeof outcome === 'string') return outcome
+      ranLocally.push(sql)
+      return { ...outcome, statement: { ...outcome.statement, sql } }
     },
   })
   const remote = await cluster.connect()

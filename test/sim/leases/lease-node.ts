@@ -151,7 +151,7 @@ export class LeaseNode {
     const { seenIndex } = history
     const statement = { sql: QUERIES[query], parameters: NO_PARAMETERS }
     const answer = await this.#reader.query(ADDRESS.name, statement, 'linearizable')
-    if (!answer || this.#isStopped) return false
+    if (typeof answer === 'string' || this.#isStopped) return false
     history.checkRead(`node ${this.id}`, query, answer.index, seenIndex)
     return true
   }

@@ -21,7 +21,7 @@ const IS_VALID = 'nowMs < this.#load(END) && wallMs < this.#load(WALL_END)'
 const HAS_PASSED = 'clock.nowMs() >= ms || clock.wallMs() >= wallMs'
 const IS_OUTDATED = 'term !== this.#term || hasConfChangeInLog'
 const IS_KEPT = 'request < first || request > last'
-const CHECK_LEASE = 'if (isLinearizable && !this.#hasLease(nowMs)) return undefined'
+const CHECK_LEASE = "if (isLinearizable && !this.#hasLease(nowMs)) return 'no_lease'"
 const LOAD_INDEX =
   'const index = isLinearizable ? this.#requiredIndex(address, statement.sql) : minimum'
 
@@ -149,7 +149,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     ],
     '6: a query that has waited in vain runs anyway': [
       READER,
-      'if (nowMs >= endMs) return undefined',
+      "if (nowMs >= endMs) return 'node_behind'",
       'if (nowMs >= endMs) return work()',
     ],
     '7: a lease outlasts its term': [HOLDER, IS_OUTDATED, 'this.#term < 0 || hasConfChangeInLog'],

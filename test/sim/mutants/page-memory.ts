@@ -63,17 +63,17 @@ export const PAGE_MEMORY_MUTANTS: readonly Mutant[] = [
   ...mutantsOfTests('test/unit/sql/reader/replica-reader.test.ts', {
     'a query leaves a page that is only on disk to the SQL worker': {
       'a query with a budget fails at a page that is only on disk': [
-        'sql/src/reader/budgeted-connection.ts',
-        'if (!(error instanceof SqliteError) && !(error instanceof ParameterError)) throw error',
-        'if (!(error instanceof ParameterError)) throw error',
+        'sql/src/reader/thread-budget.ts',
+        "return isUnreadable(error) ? 'slow_disk' : 'error'",
+        'throw error',
       ],
     },
   }),
   ...mutantsOfTests('test/unit/node/host/local-databases.test.ts', {
-    'a query of the driver never reads the disk': {
-      'a query in the calling thread reads the disk': [
+    'a query of the driver reads the disk while that is fast': {
+      'a query in the calling thread keeps reading a slow disk': [
         'sqlite/src/engine/engine-base.ts',
-        'runtime.pageSource = undefined',
+        'runtime.pageSource = pages',
         '',
       ],
     },

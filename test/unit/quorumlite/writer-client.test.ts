@@ -27,12 +27,12 @@ async function beginWriter(mayShareCommit = true) {
   }
   const client = new WriterClient(() => Promise.resolve(channel as Channel), clock)
   const begin = () => client.beginWriting('main', POSITION, '')
-  expect(begin()).toBeUndefined()
+  expect(begin()).toBe('node_unavailable')
   await clock.advance(1)
   const beginning = begin()
   answer()
   const writer = await beginning
-  assert(writer)
+  assert(typeof writer === 'object')
   return { clock, writer, answer, begin }
 }
 
@@ -40,9 +40,9 @@ test('a frozen thread delays one statement for half a second, and no later trans
   const { clock, writer, begin } = await beginWriter()
   const running = writer.run(STATEMENT, () => 0)
   await clock.advance(500)
-  expect(await Promise.race([running, Promise.resolve('waits')])).toBeUndefined()
+  expect(await Promise.race([running, Promise.resolve('waits')])).toBe('node_unavailable')
   expect(writer.endTransaction(true)).toBe(false)
-  expect(begin()).toBeUndefined()
+  expect(begin()).toBe('node_unavailable')
 })
 
 test('a slow thread that keeps answering stays in use', async () => {
@@ -51,7 +51,7 @@ test('a slow thread that keeps answering stays in use', async () => {
     const running = writer.run(STATEMENT, () => 0)
     await clock.advance(200)
     answer()
-    expect(await running).toBeDefined()
+    expect(await running).toHaveProperty('result')
   }
 })
 
@@ -61,7 +61,7 @@ test.for(['abandoned', 'released'])('a statement that was %s has no outcome', as
   if (how === 'released') writer.release()
   else writer.endTransaction(true)
   answer()
-  expect(await running).toBeUndefined()
+  expect(await running).toBe('error')
 })
 
 test('a commit waits for the thread only if constraints may be deferred', async () => {
@@ -89,7 +89,7 @@ test('an owner without the thread is asked ever more rarely', async () => {
   let dials = 0
   const client = new WriterClient(() => Promise.reject(new Error(`dial ${++dials}`)), clock)
   for (let i = 0; i < 300; i++) {
-    expect(client.beginWriting('main', POSITION, '')).toBeUndefined()
+    expect(client.beginWriting('main', POSITION, '')).toBe('node_unavailable')
     await clock.advance(100)
   }
   expect(dials).toBeGreaterThan(5)

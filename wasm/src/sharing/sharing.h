@@ -54,7 +54,7 @@ void ql_test_before_load(void);
 typedef struct {
   /* The epoch in which the reader began to read a page, or 0 while it is not reading. */
   uint32_t walking;
-  /* A page that the reader could not read, until the writer has tried to load it; or 0. */
+  /* A page that the reader has missed in memory, until the writer has tried to load it; or 0. */
   uint32_t wanted_pgno;
   ql_store *wanted_store;
   _Alignas(32) ql_mark mark; /* the version that the reader pinned last */

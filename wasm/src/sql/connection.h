@@ -2,6 +2,7 @@
 #ifndef QL_CONNECTION_H
 #define QL_CONNECTION_H
 
+#include "sql/schema-steps.h"
 #include "vfs/vfs.h"
 
 /* What the statements that were compiled since the last ql_conn_take_written may write. */
@@ -35,6 +36,7 @@ typedef struct {
   /* Set if FTS5 has changed its settings, which it keeps in the connection even after a
   ** rollback. */
   int has_fts_settings;
+  ql_schema_progress schema;
   int parsed_cookie;         /* the schema cookie at the last time that the whole schema was read */
   int has_parsed_statistics; /* whether that schema had statistics */
   uint32_t temp_pages_max; /* 0: temporary objects are refused */

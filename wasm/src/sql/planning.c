@@ -3,10 +3,6 @@
 
 #include "sql/connection.h"
 
-void ql_note_loading_statistics(int is_loading) { ql_current_run.is_loading_statistics = is_loading; }
-
-int ql_is_loading_statistics(void) { return ql_current_run.is_loading_statistics; }
-
 void ql_note_parsed_schema(sqlite3 *db, int cookie) {
   ql_conn *conn = ql_conn_of(db);
   if (!conn) return;

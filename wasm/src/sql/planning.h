@@ -22,7 +22,6 @@ int ql_has_other_cookie(struct sqlite3 *db, int cookie);
 
 /* planning.c */
 
-void ql_note_loading_statistics(int is_loading);
 void ql_note_parsed_schema(struct sqlite3 *db, int cookie);
 /* Whether the connection may have other estimates than one that reads the same schema anew. */
 int ql_has_own_estimates(struct sqlite3 *db);

@@ -1,4 +1,4 @@
-/* Adds the functions that need SQLite's private structures. defines.txt includes this file last, ahead of
+/* Adds the functions that need SQLite's private structures. defines.txt includes this file after the hooks, ahead of
 ** sqlite3.c. The amalgamation has an include guard, so it is still compiled only once. */
 #include "sqlite3.c"
 
@@ -34,9 +34,7 @@ void ql_planning_compile(Parse *parse, int action, const char *table, const char
 int ql_load_statistics(sqlite3 *db, int database) {
   /* Connections have different limits on the size of a value, and each needs all samples. */
   int length_limit = sqlite3_limit(db, SQLITE_LIMIT_LENGTH, SQLITE_MAX_LENGTH);
-  ql_note_loading_statistics(1);
   int code = original_analysis_load(db, database);
-  ql_note_loading_statistics(0);
   sqlite3_limit(db, SQLITE_LIMIT_LENGTH, length_limit);
   if (!db->init.busy) return code;
   if (database == 0) ql_note_parsed_schema(db, db->aDb[0].pSchema->schema_cookie);

@@ -27,7 +27,6 @@ extern QL_PER_INSTANCE volatile struct ql_run_state {
   ** some failures, as in integrity_check. */
   int read_failure;
   uint32_t unpolled_work; /* what ql_work_is_overdue has counted since it last polled */
-  int is_loading_statistics;
 } ql_current_run;
 
 /* Iterations of loops until the next call of env.watchdog. */
@@ -68,7 +67,6 @@ static inline ql_allocations *ql_begin_run(ql_allocations *owner) {
   if (ql_current_run.critical) return outer;
   ql_current_run.has_committed = ql_current_run.may_stop_reads = ql_current_run.read_failure = 0;
   ql_current_run.unpolled_work = 0;
-  ql_current_run.is_loading_statistics = 0;
   return outer;
 }
 

@@ -67,7 +67,7 @@ import {
 } from './sql-text/handle-settings.ts'
 import type { SettingChange } from './sql-text/parse-sql.ts'
 import { Deadline } from './timing/deadline.ts'
-import { CallTracer, traced } from './tracing/open-telemetry-tracer.ts'
+import { type CallSpan, CallTracer, traced } from './tracing/open-telemetry-tracer.ts'
 import {
   isConcurrent,
   type TransactionDefaults,
@@ -275,7 +275,7 @@ export class RemoteDatabase implements Database {
         encodeQuery(statement, params, options.columnTypes),
       )
       const span = this.#tracer.startStatement(statement)
-      return (await traced(span, this.#query(encoded, options))) as Rows<T>
+      return (await traced(span, this.#query(encoded, options, span))) as Rows<T>
     } catch (error) {
       throw callError(error, this.context, statement, params)
     }
@@ -456,7 +456,7 @@ export class RemoteDatabase implements Database {
    * Runs a query in the calling thread if possible, and otherwise sends it to a node. A query that
    * is answered at once gets no deadline, whose timer would take a fifth of its time.
    */
-  async #query(statement: Statement, options: QueryOptions): Promise<Rows> {
+  async #query(statement: Statement, options: QueryOptions, span?: CallSpan): Promise<Rows> {
     const { routing, calls, isBackground, transactions } = this.context
     const needsMajority = options.consistency !== 'stale'
     const wait = transactions.beforeRead(this.name, options, statement.sql)
@@ -472,8 +472,8 @@ export class RemoteDatabase implements Database {
     if (embedded && !options.signal?.aborted && !calls.callParent(needsMajority).reason) {
       if (!isBackground) cluster.reads.throwIfTimelineChanged()
       attempt = embedded.query(this.name, statement, options)
-      const result = attempt && !(attempt instanceof Promise) && embedded.toResult(attempt, format)
-      if (result) return result
+      const result = !(attempt instanceof Promise) && embedded.toResult(attempt, format)
+      if (typeof result === 'object') return result
     }
     const deadline = this.#deadlineOf(options, needsMajority)
     // The deadline is disposed by hand, because the code that `using` is compiled to takes a
@@ -481,8 +481,10 @@ export class RemoteDatabase implements Database {
     try {
       const answer = attempt instanceof Promise ? await deadline.race(attempt) : attempt
       const result = answer && embedded?.toResult(answer, format)
-      if (result) return result
-      const requested = answer ? toWorkerOptions(options, answer) : options
+      if (typeof result === 'object') return result
+      span?.setSlowPath(result)
+      if (result && !isBackground) embedded?.countPath('query', result)
+      const requested = typeof answer === 'object' ? toWorkerOptions(options, answer) : options
       return await this.#sendQuery(statement, requested, format, deadline)
     } finally {
       deadline[Symbol.dispose]()

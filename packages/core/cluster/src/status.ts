@@ -12,6 +12,7 @@ import {
   type Role,
   type RoleChange,
   CLUSTER_VERSION_MIN,
+  SLOW_PATHS,
 } from '@quorumlite/wire'
 import { archiveProblems, archiveStatusOf } from './archive-status.ts'
 import { assessFaultTolerance, type FaultTolerance } from './fault-tolerance.ts'
@@ -116,6 +117,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
       ...lowRedundancy(nodes, leader),
       ...criticalDomains(tolerates),
       ...unlistedMajority(leader),
+      ...mostlySlowPaths(statuses),
     ],
     ...(leader && { leaderId: leader.nodeId }),
     term,
@@ -343,6 +345,18 @@ function unlistedMajority(leader: NodeStatus | undefined): string[] {
     `nodes ${leader.unlistedVoters.join(', ')} have the majority, but peers does not list them: ` +
       'start the listed nodes again, or update peers. If those come back with empty disks, they need joinOnly',
   ]
+}
+
+function mostlySlowPaths(statuses: readonly NodeStatus[]): string[] {
+  // A node of a later release may know further reasons.
+  const explanations: Readonly<Record<string, string>> = SLOW_PATHS
+  return statuses.flatMap(({ nodeId, slowPaths = [] }) =>
+    slowPaths.map(({ call, calls, slowCalls, reason }) => {
+      const counted = `${slowCalls} of ${calls} ${call === 'query' ? 'queries' : 'transactions'}`
+      const why = explanations[reason] ? `, mostly because ${explanations[reason]}` : ''
+      return `at node ${nodeId}, ${counted} of the last minute could not run in the thread of the application${why} (${reason})`
+    }),
+  )
 }
 
 function equal(a: Uint8Array, b: Uint8Array): boolean {

@@ -1303,9 +1303,23 @@ export interface NodeStatus {
   readonly fleet?: FleetState | undefined
   /** The paths of the directories `set-aside-N`, which have former data of the node. */
   readonly setAside?: readonly string[] | undefined
+  /** The kinds of calls of which most could not run in the thread of their application in the last minute. */
+  readonly slowPaths?: readonly SlowCalls[] | undefined
 }
 
 export declare const NodeStatus: MessageCodec<NodeStatus>
+
+/** The calls of one kind that the application of a node has made in the last minute. */
+export interface SlowCalls {
+  /** `query` or `transaction`. */
+  readonly call: string
+  readonly calls: number
+  readonly slowCalls: number
+  /** The most frequent reason, as in the metric `quorumliteSlowPathsTotal`. */
+  readonly reason: string
+}
+
+export declare const SlowCalls: MessageCodec<SlowCalls>
 
 /** Use of WebAssembly memory by all databases, and of memory by the process. */
 export interface MemoryStatus {
@@ -2824,6 +2838,7 @@ export interface ThreadRequestAlternatives {
   /** Leaves this text to the leader from now on. The writer may have been released. */
   readonly avoid: ThreadText
   readonly release: ThreadRelease
+  readonly count: ThreadCount
 }
 
 export declare const ThreadRequest: MessageCodec<ThreadRequest>
@@ -2864,6 +2879,14 @@ export interface ThreadRelease {}
 
 export declare const ThreadRelease: MessageCodec<ThreadRelease>
 
+/** Counts a transaction of the driver in the metrics of the node. */
+export interface ThreadCount {
+  /** `local`, or the reason of a slow path. */
+  readonly path: string
+}
+
+export declare const ThreadCount: MessageCodec<ThreadCount>
+
 export interface ThreadResponse {
   readonly id: number
   /** False if the request is left to the leader. */
@@ -2873,6 +2896,10 @@ export interface ThreadResponse {
   /** For `run`: the encoded StatementResult, and the time and random values that it has used. */
   readonly result?: Uint8Array | undefined
   readonly inputs?: StatementInputs | undefined
+  /** For `run`, in place of `result`: the constraint that the statement has violated. */
+  readonly failure?: Failure | undefined
+  /** Why `begin` or `run` is left to the leader. */
+  readonly slowPath?: string | undefined
 }
 
 export declare const ThreadResponse: MessageCodec<ThreadResponse>

@@ -8462,6 +8462,10 @@ export const NodeStatus = {
     if (m.setAside != null && m.setAside.length) {
       for (var i = 0; i < m.setAside.length; ++i) w.uint32(1002).string(m.setAside[i])
     }
+    if (m.slowPaths != null && m.slowPaths.length) {
+      for (var i = 0; i < m.slowPaths.length; ++i)
+        SlowCalls.encode(m.slowPaths[i], w.uint32(1018).fork(), q + 1).ldelim()
+    }
     if (m.functions != null && m.functions.length) {
       for (var i = 0; i < m.functions.length; ++i) w.uint32(1362).string(m.functions[i])
     }
@@ -8757,6 +8761,87 @@ export const NodeStatus = {
           if (u !== 2) break
           if (!(m.setAside && m.setAside.length)) m.setAside = []
           m.setAside.push(r.stringVerify())
+          continue
+        }
+        case 127: {
+          if (u !== 2) break
+          if (!(m.slowPaths && m.slowPaths.length)) m.slowPaths = []
+          m.slowPaths.push(SlowCalls.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const SlowCalls = {
+  create: () => ({ call: '', calls: 0, slowCalls: 0, reason: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.call != null && m.call !== '') w.uint32(10).string(m.call)
+    if (m.calls != null && m.calls !== 0) w.uint32(16).uint32(m.calls)
+    if (m.slowCalls != null && m.slowCalls !== 0) w.uint32(24).uint32(m.slowCalls)
+    if (m.reason != null && m.reason !== '') w.uint32(34).string(m.reason)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || SlowCalls.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.call = v
+          else m.call = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.calls = v
+          else m.calls = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.slowCalls = v
+          else m.slowCalls = 0
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.reason = v
+          else m.reason = ''
           continue
         }
       }
@@ -18653,6 +18738,8 @@ export const ThreadRequest = {
       ThreadText.encode(m.body.value, w.uint32(58).fork(), q + 1).ldelim()
     if (m.body.kind === 'release')
       ThreadRelease.encode(m.body.value, w.uint32(66).fork(), q + 1).ldelim()
+    if (m.body.kind === 'count')
+      ThreadCount.encode(m.body.value, w.uint32(74).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -18760,6 +18847,18 @@ export const ThreadRequest = {
             m.body?.kind === 'release' ? m.body.value : undefined,
           )
           m.body = { kind: 'release', value }
+          continue
+        }
+        case 9: {
+          if (u !== 2) break
+          const value = ThreadCount.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'count' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'count', value }
           continue
         }
       }
@@ -19077,8 +19176,62 @@ export const ThreadRelease = {
   },
 }
 
+export const ThreadCount = {
+  create: () => ({ path: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.path != null && m.path !== '') w.uint32(10).string(m.path)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ThreadCount.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.path = v
+          else m.path = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
 export const ThreadResponse = {
-  create: () => ({ id: 0, ok: false, result: undefined }),
+  create: () => ({ id: 0, ok: false, result: undefined, slowPath: undefined }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
@@ -19089,6 +19242,8 @@ export const ThreadResponse = {
     if (m.mayShareCommit != null && m.mayShareCommit !== false) w.uint32(24).bool(m.mayShareCommit)
     if (m.result != null) w.uint32(34).bytes(m.result)
     if (m.inputs != null) StatementInputs.encode(m.inputs, w.uint32(42).fork(), q + 1).ldelim()
+    if (m.failure != null) Failure.encode(m.failure, w.uint32(50).fork(), q + 1).ldelim()
+    if (m.slowPath != null) w.uint32(58).string(m.slowPath)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -19141,6 +19296,17 @@ export const ThreadResponse = {
         case 5: {
           if (u !== 2) break
           m.inputs = StatementInputs.decode(r, r.size(), undefined, q + 1, m.inputs)
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          m.failure = Failure.decode(r, r.size(), undefined, q + 1, m.failure)
+          continue
+        }
+        case 7: {
+          if (u !== 2) break
+          m.slowPath = r.stringVerify()
+
           continue
         }
       }

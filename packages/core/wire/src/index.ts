@@ -119,6 +119,7 @@ export {
 } from './sql/sql-value.ts'
 export type * from './sql/local-connection.ts'
 export type * from './sql/transaction-thread.ts'
+export * from './sql/slow-path.ts'
 export * from './sql/statement-log.ts'
 export * from './sql/table-list.ts'
 export { createsTemporaryObject } from './sql/temporary-objects.ts'

@@ -291,7 +291,7 @@ function noLocalAccess(reason: () => Error): LocalAccess {
   }
   return {
     databases: { connect: refuse, idOf: refuse, close: () => undefined },
-    reader: { timelineId: undefined, query: () => undefined },
+    reader: { timelineId: undefined, query: () => 'node_unavailable', countPath: () => undefined },
   }
 }
 

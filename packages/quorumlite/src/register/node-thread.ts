@@ -84,7 +84,13 @@ export class NodeThread {
       transactionThread: new WriterClient(dialThread, backgroundClock),
       health: () => this.#health,
       get reader() {
-        return currentReader() ?? { timelineId: undefined, query: () => undefined }
+        return (
+          currentReader() ?? {
+            timelineId: undefined,
+            query: () => 'node_unavailable' as const,
+            countPath: () => undefined,
+          }
+        )
       },
     }
     const options = { clock: backgroundClock, timeoutMs: TIMEOUT_MS, waitForMajority: true }

@@ -38,7 +38,10 @@ export class TransactionThreadHost {
     // Workers run built files, also if a test runs this file from its source.
     const entry = new URL('../../lib/transaction-thread-entry.js', import.meta.url)
     try {
-      this.#worker = startWorker(entry, { workerData, transferList: [key.port] })
+      this.#worker = startWorker(entry, {
+        workerData,
+        transferList: [key.port, ...(key.tallyPort ? [key.tallyPort] : [])],
+      })
         .on('error', (cause: Error) => this.#onFailure(cause))
         .on('exit', () => (this.#worker = undefined))
       this.#worker.unref()

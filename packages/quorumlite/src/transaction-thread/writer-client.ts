@@ -7,6 +7,8 @@ import {
   decodeStatementResult,
   type LocalOutcome,
   type LogPosition,
+  parseSlowPath,
+  type SlowPath,
   type Statement,
   type ThreadWriter,
   type TransactionThread,
@@ -35,15 +37,22 @@ export class WriterClient implements TransactionThread {
     database: string,
     { timelineId, index }: LogPosition,
     release: string,
-  ): Promise<ThreadWriter | undefined> | undefined {
+  ): Promise<ThreadWriter | SlowPath> | SlowPath {
     const connection = this.#connection
-    if (!connection?.isOpen) return void this.#connect()
+    if (!connection?.isOpen) {
+      void this.#connect()
+      return 'node_unavailable'
+    }
     const number = ++this.#lastWriter
     const value = { database, timelineId, index, release }
     return connection.request(number, { kind: 'begin', value }, (response) => {
-      if (!response?.ok) return undefined
+      if (!response?.ok) return parseSlowPath(response?.slowPath)
       return new ConnectedWriter(connection, number, database, response.mayShareCommit ?? false)
     })
+  }
+
+  countTransaction(path: SlowPath | 'local'): void {
+    if (this.#connection?.isOpen) this.#connection.send(0, { kind: 'count', value: { path } })
   }
 
   close(): void {
@@ -86,17 +95,18 @@ class ConnectedWriter implements ThreadWriter {
     this.#mayDeferConstraints = !mayShareCommit
   }
 
-  run(statement: Statement, clock: () => number): Promise<LocalOutcome | undefined> {
+  run(statement: Statement, clock: () => number): Promise<LocalOutcome | SlowPath> {
     this.#mayDeferConstraints ||= DEFERS_CONSTRAINTS.test(statement.sql)
     const endedCount = this.#endedCount
     const value = { statement, timeMs: clock() }
     return this.#connection.request(this.#number, { kind: 'run', value }, (response) => {
-      if (!response?.result) this.#state = 'unusable'
+      if (!response?.ok) this.#state = 'unusable'
       // The transaction may have been abandoned while its statement ran.
-      if (!response?.result || endedCount !== this.#endedCount) return undefined
-      const { result: encoded, inputs } = response
-      const result = decodeStatementResult(encoded)
-      return { statement: inputs ? { ...statement, inputs } : statement, result, encoded }
+      if (endedCount !== this.#endedCount) return 'error'
+      const { result: encoded, failure, inputs, slowPath } = response ?? {}
+      const used = inputs ? { ...statement, inputs } : statement
+      if (encoded) return { statement: used, result: decodeStatementResult(encoded), encoded }
+      return failure ? { statement: used, failure } : parseSlowPath(slowPath)
     })
   }
 

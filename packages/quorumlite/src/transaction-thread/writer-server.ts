@@ -8,9 +8,12 @@ import {
   decodeThreadRequest,
   encodeThreadResponse,
   isSameTimeline,
+  isSlowPath,
   type LocalWriter,
   mayReadWritten,
   type NowOrSoon,
+  parseSlowPath,
+  type SlowPath,
   type ThreadBegin,
   type ThreadRequest,
   type ThreadResponse,
@@ -73,6 +76,11 @@ export class WriterServer {
     if (body?.kind === 'begin') return this.#begin(driver, id, number, body.value)
     if (body?.kind === 'avoid')
       return this.#avoid(driver, body.value.database, body.value.sql).then((ok) => ({ id, ok }))
+    if (body?.kind === 'count') {
+      const { path } = body.value
+      this.#reader.countPath('transaction', path === 'local' ? path : parseSlowPath(path))
+      return { id, ok: true }
+    }
     const held = driver.writers.get(number)
     if (!held || !body) return { id, ok: false }
     const { writer, database } = held
@@ -80,10 +88,13 @@ export class WriterServer {
       case 'run': {
         const { statement, timeMs } = body.value
         const outcome = writer.run(statement, () => timeMs)
-        if (outcome)
-          return { id, ok: true, result: outcome.encoded, inputs: outcome.statement.inputs }
-        this.#release(held)
-        return { id, ok: false }
+        if (isSlowPath(outcome)) {
+          this.#release(held)
+          return { id, ok: false, slowPath: outcome }
+        }
+        const { inputs } = outcome.statement
+        if ('failure' in outcome) return { id, ok: true, failure: outcome.failure, inputs }
+        return { id, ok: true, result: outcome.encoded, inputs }
       }
       case 'end': {
         const ok = writer.endTransaction(body.value.rollsBack)
@@ -111,7 +122,7 @@ export class WriterServer {
     if (!timelineId || !isSameTimeline(begin, { timelineId, index })) return { id, ok: false }
     driver.leaderRelease = release
     const writer = await this.#takeWriter(database, index, release)
-    if (!writer) return { id, ok: false }
+    if (isSlowPath(writer)) return { id, ok: false, slowPath: writer }
     const expiry = this.#clock.setTimer(WRITER_MS_MAX, () => this.#release(held))
     const held: HeldWriter = { driver, number, database, writer, expiry }
     driver.writers.set(number, held)
@@ -121,23 +132,20 @@ export class WriterServer {
 
   async #avoid({ leaderRelease }: Driver, database: string, sql: string): Promise<boolean> {
     const writer = await this.#takeWriter(database, 0, leaderRelease)
-    writer?.avoid(sql)
-    writer?.release()
-    return writer !== undefined
+    if (isSlowPath(writer)) return false
+    writer.avoid(sql)
+    writer.release()
+    return true
   }
 
   /**
    * The leader lends a writer to one driver at a time, so an earlier holder has lost it, and may be
    * frozen. If that holder has the newer loan after all, its transaction moves to the leader.
    */
-  #takeWriter(
-    database: string,
-    index: number,
-    release: string,
-  ): NowOrSoon<LocalWriter | undefined> {
+  #takeWriter(database: string, index: number, release: string): NowOrSoon<LocalWriter | SlowPath> {
     const earlier = this.#byDatabase.get(database)
     if (earlier) this.#release(earlier)
-    return this.#reader.transactions?.beginWriting(database, index, release)
+    return this.#reader.transactions?.beginWriting(database, index, release) ?? 'node_unavailable'
   }
 
   #release(held: HeldWriter): void {

@@ -7,6 +7,8 @@ const STATEMENT = { sql: 'select n from counter', parameters: NO_PARAMETERS }
 /** Reads the counter as `db.query` does in the process of a node. Undefined if it would send the query. */
 export async function readCounterLocally(node: InlineNode): Promise<number | undefined> {
   const { reader } = await node.openLocalDatabases()
-  const rows = (await reader.query(LEDGER, STATEMENT, 'linearizable'))?.rows
-  return rows && Number(decodeRows(rows.cells, rows.rowCount, rows.columns)[0]?.[0])
+  const answer = await reader.query(LEDGER, STATEMENT, 'linearizable')
+  const rows = typeof answer === 'string' ? answer : answer.rows
+  if (typeof rows === 'string') return undefined
+  return Number(decodeRows(rows.cells, rows.rowCount, rows.columns)[0]?.[0])
 }

@@ -6,6 +6,7 @@ import {
   type LocalTransactions,
   type LocalWriter,
   type NowOrSoon,
+  type SlowPath,
   type Statement,
   toTableList,
 } from '@quorumlite/wire'
@@ -19,6 +20,7 @@ import { resultOf, statementText } from './scripted-leader.ts'
 export class ScriptedThread implements LocalTransactions {
   /** Whether the node lacks the state that a transaction needs. */
   lags = false
+  readonly isDiskSlow = false
   mayShareCommit = true
   /** If false, the leader has to end each transaction, as after the violation of a deferred constraint. */
   canEnd = true
@@ -33,8 +35,8 @@ export class ScriptedThread implements LocalTransactions {
     this.#print = (line) => print(`thread: ${line}`)
   }
 
-  beginWriting(): LocalWriter | undefined {
-    if (this.lags) return undefined
+  beginWriting(): LocalWriter | SlowPath {
+    if (this.lags) return 'node_behind'
     const written: string[] = []
     return {
       ...this.#connect(({ sql }) => sql.startsWith('insert') && written.push(...tablesIn(sql))),
@@ -50,8 +52,8 @@ export class ScriptedThread implements LocalTransactions {
     }
   }
 
-  beginReading(): LocalSnapshot | undefined {
-    if (this.lags) return undefined
+  beginReading(): LocalSnapshot | SlowPath {
+    if (this.lags) return 'node_behind'
     const settings: Statement[] = []
     const connection = this.#connect((it) => /^pragma/i.test(it.sql) && settings.push(it))
     return { ...connection, settings, pinned: { store: 1, version: 1, index: 100 } }
@@ -71,7 +73,7 @@ export class ScriptedThread implements LocalTransactions {
       run: (statement, leaderTimeMs) => {
         assert(this.connections.has(connection), 'a released connection is not used')
         if (leaderTimeMs) assert(Math.abs(leaderTimeMs() - this.#clock.wallMs()) <= 1)
-        if (statement.sql.includes('slow')) return undefined
+        if (statement.sql.includes('slow')) return 'slow_statement'
         this.#print(statementText(statement))
         onRun(statement)
         const result = resultOf(statement)

@@ -45,7 +45,8 @@ function connectTo(cluster: FakeCluster, thread: ScriptedThread | undefined): Pr
   const options = cluster.connectOptions()
   const reader = {
     timelineId: cluster.log.timelineId,
-    query: () => undefined,
+    query: () => 'no_lease' as const,
+    countPath: () => undefined,
     transactions: thread,
   }
   const node = { nodeId: 2, reader, health: () => ({ ready: true, leader: false }) }

@@ -7,7 +7,7 @@ import { type AddressCommand, type HostThreadReport, Publications } from '@quoru
 import { createEngine, createMemory } from '@quorumlite/sqlite'
 import { createVirtualClock } from '@quorumlite/testing'
 import { decodeRows, type EntryPayload, type SqlValue } from '@quorumlite/wire'
-import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { LocalAnswer, LocalAttempt } from '../../../../packages/core/node/src/api/node.ts'
 import { CallingThreadReader } from '../../../../packages/core/node/src/host/calling-thread-reader.ts'
 import { openSharedMemoryDatabases } from '../../../../packages/core/node/src/host/local-databases.ts'
@@ -93,15 +93,16 @@ function query(text: string, minimum: number | 'linearizable' = 'linearizable'):
   return reader.query('name 1', sql(text), minimum)
 }
 
-function valuesOf(answer: LocalAnswer | undefined): SqlValue[] | undefined {
-  const rows = answer?.rows
-  return rows && decodeRows(rows.cells, rows.rowCount, rows.columns).flat()
+function valuesOf({ rows }: LocalAnswer): SqlValue[] | string {
+  return typeof rows === 'string'
+    ? rows
+    : decodeRows(rows.cells, rows.rowCount, rows.columns).flat()
 }
 
 /** Says whether a query is answered at once, waits, or is left to the leader. */
 function outcomeOf(text: string, minimum?: number): 'at once' | 'waits' | 'left' {
   const attempt = query(text, minimum)
-  if (!(attempt instanceof Promise)) return attempt ? 'at once' : 'left'
+  if (!(attempt instanceof Promise)) return typeof attempt === 'object' ? 'at once' : 'left'
   onTestFinished(async () => {
     nowMs += 100
     await attempt
@@ -123,15 +124,15 @@ describe('a linearizable query', () => {
     expect(outcomeOf('SELECT v FROM b')).toBe('at once')
     const waiting = query('SELECT v FROM w')
     await commit("UPDATE a SET v = 'new'")
-    const answer = await waiting
-    expect([valuesOf(answer), answer?.index]).toEqual([['new'], index])
+    const answer = (await waiting) as LocalAnswer
+    expect([valuesOf(answer), answer.index]).toEqual([['new'], index])
   })
 
   test('is left to the leader if the commit does not come', async () => {
     acknowledge('a\0')
     const waiting = query('SELECT v FROM a')
     nowMs += 10
-    expect(await waiting).toBeUndefined()
+    expect(await waiting).toBe('node_behind')
   })
 
   test.each(['SELECT 1', 'SELECT * FROM (SELECT 1)'])(
@@ -145,6 +146,16 @@ describe('a linearizable query', () => {
   test('waits for its database if its tables are unknown', () => {
     acknowledge('a\0')
     expect(outcomeOf('SELECT name FROM sqlite_schema')).toBe('waits')
+  })
+
+  test('finds its tables in a large schema, whose list takes several calls to read', async () => {
+    acknowledge(undefined)
+    await commit(Array.from({ length: 2_000 }, (_, i) => `CREATE TABLE t${i} (v)`).join(';'))
+    let budgetMs = 0
+    using _ticking = vi.spyOn(systemClock, 'nowMs').mockImplementation(() => (budgetMs += 0.5))
+    const found = Array.from({ length: 50 }, () => reader.tablesOf('name 1', 'SELECT * FROM t1999'))
+    expect([found[5], found.at(-1)]).toEqual([undefined, ['t1999']])
+    expect(reader.tablesOf('name 1', 'SELECT * FROM w')).toEqual(['a'])
   })
 
   test('finds its tables again after a change of the schema', async () => {
@@ -183,7 +194,10 @@ describe('a linearizable query', () => {
   })
 
   test('that exceeds its budget gets the position at which the workers can run it', async () => {
-    expect(await query('SELECT zeroblob(1e6) FROM a')).toMatchObject({ index, rows: undefined })
+    expect(await query('SELECT zeroblob(1e6) FROM a')).toMatchObject({
+      index,
+      rows: 'large_result',
+    })
   })
 })
 

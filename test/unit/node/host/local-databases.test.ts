@@ -1,6 +1,7 @@
 import { MessageChannel, Worker } from 'node:worker_threads'
+import { systemClock } from '@quorumlite/runtime'
 import { createEngine, createMemory, type Engine, type PageStore } from '@quorumlite/sqlite'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { openSharedMemoryDatabases } from '../../../../packages/core/node/src/host/local-databases.ts'
 import { type AddressReport, Publications, VersionHistory } from '@quorumlite/sql'
 import { sql, TestWorker } from '../../sql/support/sql-worker.ts'
@@ -57,7 +58,7 @@ test('a read of a database that is being replaced waits for its new address', as
   await worker.terminate()
 })
 
-test('a query of the driver never reads the disk, and other reads do', async () => {
+test('a query of the driver reads the disk while that is fast, and other reads always', async () => {
   using worker = new TestWorker(await createEngine({ memory: createMemory({ shared: true }) }), {})
   const { engine } = worker
   const disk = await TestDisk.open()
@@ -82,7 +83,14 @@ test('a query of the driver never reads the disk, and other reads do', async () 
   const databases = await openSharedMemoryDatabases(port2, {}, publications, [], disk.pages())
   const select = sql('SELECT id FROM t WHERE id = 7')
   const { database, store } = databases.addressOf('name 1')!
-  expect(databases.reader!.query(database, store!, select)).toBeUndefined()
+  expect(databases.reader!.query(database, store!, select)).toMatchObject({ rowCount: 1 })
+  expect(disk.reads).toBeGreaterThan(0)
+  // From now on, each read takes a second.
+  using _slow = vi.spyOn(systemClock, 'nowMs').mockImplementation(() => disk.reads * 1_000)
+  databases.reader!.forget!(database)
+  expect(databases.reader!.query(database, store!, select)).toBe('slow_disk')
+  disk.reads = 0
+  expect(databases.reader!.query(database, store!, select)).toBe('slow_disk')
   expect(disk.reads).toBe(0)
   expect(databases.connect('name 1').cached(select.sql).get()).toEqual([7])
   expect(disk.reads).toBeGreaterThan(0)

@@ -9,7 +9,7 @@ import { decodeRows, encodeStatement, type SqlParameters, type SqlValue } from '
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { ReplicaReader } from '../../../../packages/core/sql/src/client/replica-reader.ts'
 import type { SqlClient } from '../../../../packages/core/sql/src/client/sql-client.ts'
-import { READ_BUDGET } from '../../../../packages/core/sql/src/reader/budgeted-connection.ts'
+import { READ_BUDGET } from '../../../../packages/core/sql/src/reader/thread-budget.ts'
 import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
 import { TestWorker, MAIN, sql } from '../support/sql-worker.ts'
 import { TestDisk } from '../support/test-disk.ts'
@@ -26,7 +26,8 @@ let delivered: number
 type Listener = (report: object) => void
 const listeners = new Map<string, Listener>()
 let attachments: number
-let clockReads = 0
+/** What the next readings add instead of `stepMs`. */
+const pausesMs: number[] = []
 const failures: unknown[] = []
 
 beforeEach(async () => {
@@ -54,13 +55,13 @@ beforeEach(async () => {
     sql: client as unknown as SqlClient,
     openReader: async ({ sharing, reader }) => {
       const monotonicMs = (): number => {
-        clockReads++
-        return (slowMs += stepMs)
+        return (slowMs += pausesMs.shift() ?? stepMs)
       }
       engine = await createReaderEngine({ sharing, reader, monotonicMs })
       return engine
     },
     limits: { connectionMemoryBytes: CONNECTION_MEMORY_BYTES },
+    clock,
     onFailure: (cause) => failures.push(cause),
   })
   expect(read('SELECT 1')).toBeUndefined()
@@ -222,17 +223,26 @@ describe('a query that might block the thread', () => {
     expect(read('SELECT id FROM t WHERE id = ?', [2])).toEqual([[2]])
   })
 
-  test('has more time for a new schema than for its run', async () => {
+  test('reads a part of a new schema in each call, however busy the machine is', async () => {
     const select = 'SELECT v FROM t WHERE id = 1'
     expect(read(select)).toEqual([['value 1']])
-    const tables = Array.from({ length: 500 }, (_, i) => `CREATE TABLE t${i} (a, b, c, d)`)
+    const tables = Array.from({ length: 2_000 }, (_, i) => `CREATE TABLE t${i} (a, b, c, d)`)
     await commit(tables.join(';'))
-    clockReads = 0
-    expect(read(select)).toEqual([['value 1']])
-    // From now on, parsing the schema takes most of the time for a compilation.
-    stepMs = (0.8 * READ_BUDGET.compileMs) / clockReads
-    await commit('CREATE TABLE last (a)')
-    expect([read(select), read(select)]).toEqual([undefined, [['value 1']]])
+    stepMs = 100
+    expect([read(select), read(select), read(select)]).toEqual([
+      undefined,
+      undefined,
+      [['value 1']],
+    ])
+  })
+
+  test('is not given up for one pause of its thread', () => {
+    const count = (): unknown => read(`${COUNT_TO} SELECT max(i) FROM n`, [1_000])
+    expect(count()).toEqual([[1_000]])
+    pausesMs.push(0, 0, 100)
+    expect(count()).toEqual([[1_000]])
+    pausesMs.push(0, 100, 100)
+    expect(count()).toBeUndefined()
   })
 
   test('runs in the SQL worker if it has wrong parameters, and in the calling thread afterwards', () => {

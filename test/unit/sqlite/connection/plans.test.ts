@@ -38,15 +38,6 @@ test('an interrupt leaves no connection with a part of the statistics', async ()
   expect(idsOf(connection)).toEqual(BY_OWNER)
 })
 
-test('reading the statistics may exceed a short time limit, but has a limit too', async () => {
-  let [nowMs, tickMs] = [0, 2]
-  const { engine, connect } = await open(MANY_STATISTICS, { monotonicMs: () => (nowMs += tickMs) })
-  engine.setTimeLimit(10)
-  expect(idsOf(connect())).toEqual(BY_OWNER)
-  tickMs = 50
-  expect(() => idsOf(connect())).toThrow('interrupted')
-})
-
 test('a connection reads samples that are larger than its values may be', async () => {
   const { connect } = await open(`${TASKS};
     update task set owner = id where id % 50 <> 1 and id > 100;

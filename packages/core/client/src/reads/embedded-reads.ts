@@ -4,12 +4,15 @@
 
 import {
   isSameTimeline,
+  isSlowPath,
+  type LocalCall,
   type LocalSnapshot,
   type LocalTransactions,
   type LocalWriter,
   type LogPosition,
   type NowOrSoon,
   type Rows as RowsChunk,
+  type SlowPath,
   type Statement,
   type ThreadWriter,
   type Timeline,
@@ -37,21 +40,23 @@ export interface EmbeddedReader {
   readonly timelineId: Uint8Array | undefined
   /** Tries a query, linearizably or on a state that has at least the log index `minimum`. */
   query(database: string, statement: Statement, minimum: number | 'linearizable'): EmbeddedAttempt
+  /** Counts a transaction, or a query that `query` has not answered. */
+  countPath(call: LocalCall, path: SlowPath | 'local'): void
   readonly transactions?: LocalTransactions | undefined
 }
 
 /**
- * Undefined if the node is not known to be recent enough. A promise if the query has to wait, which
+ * A reason if the node is not known to be recent enough. A promise if the query has to wait, which
  * takes a few milliseconds.
  */
-export type EmbeddedAttempt = EmbeddedAnswer | undefined | Promise<EmbeddedAnswer | undefined>
+export type EmbeddedAttempt = EmbeddedAnswer | SlowPath | Promise<EmbeddedAnswer | SlowPath>
 
 export interface EmbeddedAnswer {
   readonly timelineId: Uint8Array
   /** The log index of the rows. Without rows, any state from this index on is recent enough. */
   readonly index: number
-  /** Undefined if the query has exceeded its budget or failed, so that a worker has to run it. */
-  readonly rows: Pick<RowsChunk, 'columns' | 'columnTypes' | 'rowCount' | 'cells'> | undefined
+  /** A reason if the query has exceeded its budget or failed, so that a worker has to run it. */
+  readonly rows: Pick<RowsChunk, 'columns' | 'columnTypes' | 'rowCount' | 'cells'> | SlowPath
 }
 
 export class EmbeddedReads {
@@ -73,11 +78,14 @@ export class EmbeddedReads {
     statement: Statement,
     options: ReadOptions & AttachOptions,
   ): EmbeddedAttempt {
-    const { reader } = this.#node
-    const { timelineId } = reader
-    if (!timelineId || options.attach || !this.#mayAnswer(options, timelineId)) return undefined
-    const minimum = this.#minimumOf(options, timelineId)
-    return minimum === undefined ? undefined : reader.query(database, statement, minimum)
+    const minimum = this.#minimumOf(options)
+    return isMinimum(minimum) ? this.#node.reader.query(database, statement, minimum) : minimum
+  }
+
+  countPath(call: LocalCall, path: SlowPath | 'local'): void {
+    const { reader, transactionThread } = this.#node
+    if (reader.transactions) reader.countPath(call, path)
+    else if (call === 'transaction' && path !== 'guest') transactionThread?.countTransaction(path)
   }
 
   get nodeId(): number {
@@ -87,7 +95,7 @@ export class EmbeddedReads {
   /** Undefined while transactions cannot run in the calling thread, for example on a spare. */
   get transactions(): LocalTransactions | undefined {
     const { timelineId, transactions } = this.#node.reader
-    return timelineId && this.#mayAnswer({}, timelineId) ? transactions : undefined
+    return timelineId && this.#isAvailable(timelineId) ? transactions : undefined
   }
 
   /** Whether transactions can run on this machine now, in whichever thread. */
@@ -103,23 +111,24 @@ export class EmbeddedReads {
     database: string,
     position: LogPosition,
     { release }: WriterGrant,
-  ): NowOrSoon<LocalWriter | ThreadWriter | undefined> {
-    const { timelineId, transactions } = this.#node.reader
-    if (!transactions && this.servesTransactions)
-      return this.#node.transactionThread?.beginWriting(database, position, release)
-    if (!timelineId || !isSameTimeline(position, { timelineId, index: 0 })) return undefined
-    return this.transactions?.beginWriting(database, position.index, release)
+  ): NowOrSoon<LocalWriter | ThreadWriter | SlowPath> {
+    const { reader, transactionThread } = this.#node
+    const { timelineId, transactions } = reader
+    if (!transactions && transactionThread && this.servesTransactions)
+      return transactionThread.beginWriting(database, position, release)
+    if (!timelineId || !isSameTimeline(position, { timelineId, index: 0 }))
+      return 'node_unavailable'
+    return this.transactions?.beginWriting(database, position.index, release) ?? 'node_unavailable'
   }
 
   /** Begins a read-only transaction in the calling thread, if its options allow that. */
   beginReading(
     database: string,
     options: ReadOptions & AttachOptions,
-  ): NowOrSoon<LocalSnapshot | undefined> {
-    const { timelineId, transactions } = this.#node.reader
-    if (!timelineId || options.attach || !this.#mayAnswer(options, timelineId)) return undefined
-    const minimum = this.#minimumOf(options, timelineId)
-    return minimum === undefined ? undefined : transactions?.beginReading(database, minimum)
+  ): NowOrSoon<LocalSnapshot | SlowPath> {
+    const minimum = this.#minimumOf(options)
+    if (!isMinimum(minimum)) return minimum
+    return this.#node.reader.transactions?.beginReading(database, minimum) ?? 'node_unavailable'
   }
 
   /** Returns the position of a snapshot, and records that the client has seen it. */
@@ -129,16 +138,16 @@ export class EmbeddedReads {
   }
 
   /**
-   * Converts an answer to the result of its query. Returns undefined if a worker has to run the
+   * Converts an answer to the result of its query. Returns the reason if a worker has to run the
    * query, which also reports a result that is too large.
    *
    * @throws QuorumliteError INTEGER_OUT_OF_RANGE
    */
-  toResult(
-    { timelineId, index, rows }: EmbeddedAnswer,
-    format: QueryFormat,
-  ): Rows<Row> | undefined {
-    if (!rows || rows.cells.length > format.bytesMax) return undefined
+  toResult(answer: EmbeddedAnswer | SlowPath, format: QueryFormat): Rows<Row> | SlowPath {
+    if (isSlowPath(answer)) return answer
+    const { timelineId, index, rows } = answer
+    if (isSlowPath(rows)) return rows
+    if (rows.cells.length > format.bytesMax) return 'large_result'
     const { columns, columnTypes } = rows
     return toRows(formatRows(rows, columns, format) as Row[], {
       // The caller may change this array, and the compiled statement keeps its own.
@@ -149,11 +158,14 @@ export class EmbeddedReads {
     })
   }
 
-  #mayAnswer({ readFrom = 'any' }: ReadOptions, timelineId: Uint8Array): boolean {
+  #isAvailable(timelineId: Uint8Array): boolean {
     // A node that is not ready may be stalled. It decides itself whether it answers.
-    const { ready, leader, role } = this.#node.health()
-    if (!ready || role === 'spare' || !this.#isCurrentTimeline(timelineId)) return false
-    if (readFrom === 'leader') return leader
+    const { ready, role } = this.#node.health()
+    return ready && role !== 'spare' && this.#isCurrentTimeline(timelineId)
+  }
+
+  #isChosen({ readFrom = 'any' }: ReadOptions): boolean {
+    if (readFrom === 'leader') return this.#node.health().leader
     return readFrom === 'any' || readFrom === this.#node.nodeId
   }
 
@@ -166,15 +178,23 @@ export class EmbeddedReads {
     return true
   }
 
-  /** The state that a query needs; undefined if only the replica can tell whether it has that. */
-  #minimumOf(options: ReadOptions, timelineId: Uint8Array): number | 'linearizable' | undefined {
+  /** Returns the state that a read needs, or why it cannot run in the calling thread. */
+  #minimumOf(options: ReadOptions & AttachOptions): number | 'linearizable' | SlowPath {
+    const { timelineId } = this.#node.reader
+    if (options.attach || !this.#isChosen(options)) return 'option'
+    if (!timelineId && !this.#node.reader.transactions) return 'guest'
+    if (!timelineId || !this.#isAvailable(timelineId)) return 'node_unavailable'
     const { consistency = 'linearizable', maxStalenessMs = Infinity } = options
     if (consistency === 'linearizable') return consistency
-    if (consistency === 'stale') return maxStalenessMs === Infinity ? 0 : undefined
+    if (consistency === 'stale') return maxStalenessMs === Infinity ? 0 : 'option'
     const position = options.position ?? this.#positions.latest
     if (!position) return 0
-    return isSameTimeline(position, { timelineId, index: 0 }) ? position.index : undefined
+    return isSameTimeline(position, { timelineId, index: 0 }) ? position.index : 'node_behind'
   }
+}
+
+function isMinimum(value: number | string): value is number | 'linearizable' {
+  return typeof value === 'number' || value === 'linearizable'
 }
 
 /**

@@ -6,7 +6,7 @@ import type {
   Tracer,
   TracerProvider,
 } from '@opentelemetry/api'
-import { QuorumliteError, redactSql } from '@quorumlite/wire'
+import { QuorumliteError, redactSql, type SlowPath } from '@quorumlite/wire'
 import type { StatementInput } from '../api/sql-template.ts'
 
 const CLIENT: SpanKind.CLIENT = 2
@@ -28,6 +28,8 @@ export function findOpenTelemetryProvider(signal: 'trace' | 'metrics'): unknown 
 }
 
 export interface CallSpan {
+  /** Records why the call has not run in the calling thread. Undefined records nothing. */
+  setSlowPath(reason: SlowPath | undefined): void
   /** Records the code of the error. Its message is left out, because it can quote values. */
   fail(error: unknown): void
   /** Ends the span. Further calls have no effect. */
@@ -116,6 +118,9 @@ async function endAfter<T>(span: CallSpan, call: Promise<T>): Promise<T> {
 
 function toCallSpan(span: Span): CallSpan {
   return {
+    setSlowPath(reason) {
+      if (reason) span.setAttribute('quorumlite.slow_path', reason)
+    },
     fail(error) {
       if (!span.isRecording()) return
       const code = error instanceof QuorumliteError ? error.code : undefined

@@ -1,9 +1,10 @@
 import type { Clock } from '@quorumlite/runtime'
+import { isSlowPath } from '@quorumlite/wire'
 import { FAILED_LOAN_PAUSE_MS } from '../limits.ts'
 import type { EmbeddedReads } from '../reads/embedded-reads.ts'
 import type { Deadline } from '../timing/deadline.ts'
-import { Loan, type LoanTransaction } from './loan.ts'
-import type { NodeTransaction } from './transaction-sites.ts'
+import { Loan } from './loan.ts'
+import type { FirstSite, NodeTransaction } from './transaction-sites.ts'
 
 export interface LoanTerms {
   /** The leader enforces one duration for all transactions of a loan. */
@@ -64,24 +65,25 @@ export class Borrower {
     embedded: EmbeddedReads | undefined,
     deadline: Deadline,
     beginOnLeader: () => Promise<NodeTransaction>,
-  ): Promise<LoanTransaction | NodeTransaction> {
+  ): Promise<FirstSite> {
     const [database, clock] = [this.#database, this.#clock]
     const shared = embedded && this.#loanFor(terms)
     if (shared && (!terms.pipelined || this.#failed.has(database)))
       await deadline.race(shared.whenAnswered())
-    if (shared && this.#loanFor(terms)) return shared.begin()
+    if (shared && this.#loanFor(terms)) return { site: shared.begin() }
     this.giveBack()
     const node = await beginOnLeader()
     const { grant, position } = node.begun
     const thread = embedded?.transactions
-    if (!embedded || !grant || !position) return node
+    if (!embedded || !grant || !position)
+      return { site: node, slowPath: embedded && 'node_unavailable' }
     const leaderOffsetMs = grant.timeMs - clock.nowMs()
     const writer = await embedded.beginWriting(database, position, grant)
-    if (!writer) return node
+    if (isSlowPath(writer)) return { site: node, slowPath: writer }
     const onFailure = (): void => this.#failed.add(database)
     const loan = new Loan({ database, node, leaderOffsetMs, thread, writer, clock, onFailure })
     this.#current = { loan, terms }
-    return loan.begin()
+    return { site: loan.begin() }
   }
 
   /** Ends the loan, if there is one. No transaction may be running in it. */

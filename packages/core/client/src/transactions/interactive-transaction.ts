@@ -8,7 +8,7 @@ import assert from 'node:assert'
 import { callError } from '../api/call-error.ts'
 import { INLINE_BATCH_BYTES } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
-import { traced } from '../tracing/open-telemetry-tracer.ts'
+import { type CallSpan, traced } from '../tracing/open-telemetry-tracer.ts'
 import { type Beginning, type MovingContext, MovingTransaction } from './moving-transaction.ts'
 import { closed } from './statement-queue.ts'
 import {
@@ -170,7 +170,9 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     // that the transaction has read in the log.
     this.#isUnconfirmed = false
     try {
-      await traced(this.#context.tracer.startStatement('COMMIT'), this.#begun.end('commit'))
+      const span = this.#context.tracer.startStatement('COMMIT')
+      span?.setSlowPath(this.#begun.slowPath)
+      await traced(span, this.#begun.end('commit'))
       this.queue.end(COMMITTED)
     } catch (error) {
       this.abandon(toQuorumliteError(error))
@@ -190,22 +192,23 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     return new Deadline({ clock, timeoutMs, parent: scope })
   }
 
-  async send(statement: Statement): Promise<StatementResult> {
+  async send(statement: Statement, span?: CallSpan): Promise<StatementResult> {
     if (this.ended) throw this.ended
     const { queues, database, continuedTurn } = this.#context
     const attempt = this.#begun?.runLocally(statement)
     const local = attempt instanceof Promise ? await attempt : attempt
-    const result = local ?? (await this.#sendToNode(statement))
+    const result = local ?? (await this.#sendToNode(statement, span))
     if (result.columns.length > 0) queues.find(database)?.onRows(continuedTurn)
     return result
   }
 
-  async #sendToNode(statement: Statement): Promise<StatementResult> {
+  async #sendToNode(statement: Statement, span?: CallSpan): Promise<StatementResult> {
     if (this.ended) throw this.ended
     using deadline = this.#deadline()
     const encoded = encodeStatement(statement)
     const first = encoded.length <= INLINE_BATCH_BYTES ? encoded : undefined
     const begun = this.#begun ?? (await this.#begin(deadline, first))
+    span?.setSlowPath(begun.slowPath)
     try {
       return await begun.send(statement, encoded, deadline)
     } catch (error) {

@@ -13,6 +13,7 @@ import {
   mayReadWritten,
   type NowOrSoon,
   QuorumliteError,
+  type SlowPath,
   type Statement,
   STATEMENT_LOG_BYTES_MAX,
   type StatementLog,
@@ -97,13 +98,13 @@ export class Loan {
     return (this.#running = new LoanTransaction(this))
   }
 
-  run(transaction: LoanTransaction, statement: Statement): NowOrSoon<LocalOutcome | undefined> {
+  run(transaction: LoanTransaction, statement: Statement): NowOrSoon<LocalOutcome | SlowPath> {
     const { thread } = this.#options
-    const run = (): NowOrSoon<LocalOutcome | undefined> => {
+    const run = (): NowOrSoon<LocalOutcome | SlowPath> => {
       // The transaction may have been abandoned while it waited for the thread.
-      if (this.#running !== transaction) return undefined
+      if (this.#running !== transaction) return 'error'
       this.#hasRun = true
-      return this.#writer?.run(statement, this.#leaderTimeMs)
+      return this.#writer?.run(statement, this.#leaderTimeMs) ?? 'error'
     }
     // A promise that is resolved with another one takes its value.
     return thread ? (thread.inTurn(run) as ReturnType<typeof run>) : run()
@@ -315,7 +316,7 @@ export class LoanTransaction implements LocalTransaction {
     return this.loan.node.nodeId
   }
 
-  run(statement: Statement): NowOrSoon<LocalOutcome | undefined> {
+  run(statement: Statement): NowOrSoon<LocalOutcome | SlowPath> {
     return this.loan.run(this, statement)
   }
 

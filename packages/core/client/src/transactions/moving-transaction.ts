@@ -6,9 +6,12 @@ import { type Clock, type Timer, withResolvers } from '@quorumlite/runtime'
 import {
   decodeStatementResult,
   encodeStatement,
+  failureToError,
+  isSlowPath,
   type LocalOutcome,
   type NowOrSoon,
   QuorumliteError,
+  type SlowPath,
   type Statement,
   StatementLog,
   type StatementResult,
@@ -17,13 +20,19 @@ import assert from 'node:assert'
 import { ConnectionLostError, type NodeConnection } from '../connections/node-connection.ts'
 import { encodeStatement as toStatement } from '../encoding/encode-statement.ts'
 import { LOCAL_TRANSACTION_MS } from '../limits.ts'
+import type { EmbeddedReads } from '../reads/embedded-reads.ts'
 import { Deadline } from '../timing/deadline.ts'
 import { endedWrite } from '../writes/outcome-resolver.ts'
 import { type Loan, LoanTransaction } from './loan.ts'
 import { sendCommit, sendRollback, sendStatement, sendStep } from './node-requests.ts'
 import { findMismatch, isUnchanged, whyNotRunAgain } from './replay.ts'
 import { END_CODES, isLoss, lost, toQuorumliteError } from './transaction-errors.ts'
-import { type LocalTransaction, type NodeTransaction, rollBack } from './transaction-sites.ts'
+import {
+  type FirstSite,
+  type LocalTransaction,
+  type NodeTransaction,
+  rollBack,
+} from './transaction-sites.ts'
 import type { WriterHolder, WriterTurn } from './writer-turn.ts'
 
 export interface MovingContext {
@@ -38,13 +47,14 @@ export interface MovingContext {
   /** The deadline of the whole transaction. */
   readonly scope: Deadline
   readonly clock: Clock
+  /** The node in this process, which counts where transactions run. */
+  readonly embedded: EmbeddedReads | undefined
   /** Sends BEGIN to the present leader, for a transaction that has this much time left. */
   readonly beginAgain: (deadline: Deadline, durationMs: number) => Promise<NodeTransaction>
 }
 
 /** Where a transaction has begun. It has a turn unless it is read-only or concurrent. */
-export interface Beginning {
-  readonly site: LocalTransaction | NodeTransaction
+export interface Beginning extends FirstSite {
   readonly turn?: WriterTurn
 }
 
@@ -88,6 +98,8 @@ const ENDED = new QuorumliteError('TRANSACTION_LOST', 'the transaction was rolle
 export class MovingTransaction implements WriterHolder {
   /** A deferred transaction passes its log on when it gives up the writer, or takes it again. */
   log: StatementLog = new StatementLog()
+  /** Why the transaction has not begun in the calling thread, or has to leave it. */
+  slowPath: SlowPath | undefined
   readonly turn: WriterTurn | undefined
   readonly #context: MovingContext
   readonly #loan: Loan | undefined
@@ -101,10 +113,12 @@ export class MovingTransaction implements WriterHolder {
   /** Resolves when the present request or move has ended. */
   #busy: Promise<void> | undefined
 
-  constructor(context: MovingContext, { site, turn }: Beginning) {
+  constructor(context: MovingContext, { site, slowPath, turn }: Beginning) {
     const { clock, readOnly, concurrent } = context
     assert.equal(turn === undefined, readOnly || concurrent)
     this.#context = context
+    this.slowPath = slowPath
+    if (slowPath) context.embedded?.countPath('transaction', slowPath)
     this.turn = turn
     if (turn) turn.holder = this
     if (!context.keepsLog) this.log.discard()
@@ -155,20 +169,21 @@ export class MovingTransaction implements WriterHolder {
     return this.#loan?.awaitEarlier(sql)
   }
 
-  /** Returns undefined unless the statement has run on the machine of the caller. */
+  /**
+   * Returns undefined unless the statement has run on the machine of the caller.
+   *
+   * @throws the error of a constraint, after which the transaction goes on
+   */
   runLocally(statement: Statement): NowOrSoon<StatementResult | undefined> {
     const state = this.#state
     if (state.name !== 'local') return undefined
     // The leader has to run all that the transaction has run here.
-    if (this.#loan && !this.log.hasRoomFor(statement, LOCAL_RESULT_BYTES_MAX)) return undefined
-    const record = (outcome: LocalOutcome | undefined): StatementResult | undefined => {
-      if (outcome) this.log.add(outcome.statement, outcome.encoded)
-      return outcome?.result
-    }
+    if (this.#loan && !this.log.hasRoomFor(statement, LOCAL_RESULT_BYTES_MAX))
+      return this.#record('large_request')
     const attempt = state.site.run(statement)
-    if (!(attempt instanceof Promise)) return record(attempt)
+    if (!(attempt instanceof Promise)) return this.#record(attempt)
     // No move may begin before the log has the statement.
-    return this.#exclusively(() => attempt.then(record))
+    return this.#exclusively(() => attempt.then((outcome) => this.#record(outcome)))
   }
 
   /** Runs a statement on a node. `encoded` is its encoded form. */
@@ -264,11 +279,27 @@ export class MovingTransaction implements WriterHolder {
     })
   }
 
+  #record(outcome: LocalOutcome | SlowPath): StatementResult | undefined {
+    if (isSlowPath(outcome)) {
+      this.slowPath = outcome
+      return undefined
+    }
+    if ('failure' in outcome) {
+      const error = failureToError(outcome.failure)
+      this.log.add(outcome.statement, error)
+      throw error
+    }
+    this.log.add(outcome.statement, outcome.encoded)
+    return outcome.result
+  }
+
   /** Moves the transaction to a node while its caller does something else. */
   #moveInPause(): Promise<void> {
     return this.#exclusively(async () => {
       using deadline = this.#deadline()
-      if (this.#state.name === 'local') await this.#move(undefined, deadline)
+      if (this.#state.name !== 'local') return
+      this.slowPath ??= 'open_too_long'
+      await this.#move(undefined, deadline)
     })
   }
 
@@ -334,6 +365,8 @@ export class MovingTransaction implements WriterHolder {
   }
 
   #handOver(deadline: Deadline): Promise<NodeTransaction> {
+    // Without another reason, the loan has failed, or the end has violated a deferred constraint.
+    this.slowPath ??= 'error'
     const state = this.#become({ name: 'handingOver' })
     assert(state.name === 'local')
     this.#limitTurn()
@@ -443,7 +476,10 @@ export class MovingTransaction implements WriterHolder {
     const previous = this.#state
     if (!TRANSITIONS[previous.name].includes(next.name))
       assert.fail(`a transaction cannot go from ${previous.name} to ${next.name}`)
-    if (previous.name === 'local') this.#timer?.cancel()
+    if (previous.name === 'local') {
+      this.#timer?.cancel()
+      this.#context.embedded?.countPath('transaction', this.slowPath ?? 'local')
+    }
     if (previous.name === 'onNode') previous.hold?.[Symbol.dispose]()
     this.#state = next
     return previous

@@ -8,6 +8,7 @@ import {
   type NowOrSoon,
   type PinnedSnapshot,
   QuorumliteError,
+  type SlowPath,
   type Statement,
 } from '@quorumlite/wire'
 import assert from 'node:assert'
@@ -44,8 +45,8 @@ export class SnapshotTransaction implements LocalTransaction {
     this.#beginOnWorker = beginOnWorker
   }
 
-  run(statement: Statement): NowOrSoon<LocalOutcome | undefined> {
-    return this.#thread.inTurn(() => (this.#isReleased ? undefined : this.#snapshot.run(statement)))
+  run(statement: Statement): NowOrSoon<LocalOutcome | SlowPath> {
+    return this.#thread.inTurn(() => (this.#isReleased ? 'error' : this.#snapshot.run(statement)))
   }
 
   async handOver(deadline: Deadline): Promise<NodeTransaction> {

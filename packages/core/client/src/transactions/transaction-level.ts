@@ -33,7 +33,7 @@ import { encodeStatement, withRowsLimit } from '../encoding/encode-statement.ts'
 import { CounterCheck } from '../sql-text/check-counters.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { checkAttachedAtBegin } from '../reads/attachments.ts'
-import { type CallTracer, traced } from '../tracing/open-telemetry-tracer.ts'
+import { type CallSpan, type CallTracer, traced } from '../tracing/open-telemetry-tracer.ts'
 import { executeMany } from '../writes/execute-many.ts'
 import { closed, StatementQueue } from './statement-queue.ts'
 import type { TransactionStart } from './transaction-sites.ts'
@@ -82,7 +82,7 @@ export abstract class TransactionLevel implements Transaction {
   abstract readonly start: TransactionStart | undefined
   abstract rollback(): Promise<void>
   /** Executes a statement now, without the queue. */
-  abstract send(statement: Statement): Promise<StatementResult>
+  abstract send(statement: Statement, span?: CallSpan): Promise<StatementResult>
   /** Starts a rollback of all levels and does not wait for it. Later calls fail with `reason`. */
   abstract abandon(reason: QuorumliteError): void
 
@@ -110,7 +110,8 @@ export abstract class TransactionLevel implements Transaction {
     const executeChunk = async ([chunk]: Statement[]): Promise<ExecuteResult[]> => {
       assert(chunk, 'each chunk is executed by itself')
       this.#counters.check(sql)
-      const result = await traced(this.#context.tracer.startStatement(sql), this.send(chunk))
+      const span = this.#context.tracer.startStatement(sql)
+      const result = await traced(span, this.send(chunk, span))
       return [decodeStatementResult(result, this.position, this.#format())]
     }
     // The nested transaction keeps other statements waiting, and undoes all chunks if one fails.
@@ -198,7 +199,7 @@ export abstract class TransactionLevel implements Transaction {
       try {
         this.#counters.check(typeof input === 'string' ? input : input.sql)
         const span = this.#context.tracer.startStatement(input)
-        return await decode(await traced(span, this.send(statement)))
+        return await decode(await traced(span, this.send(statement, span)))
       } catch (error) {
         throw callError(error, this.#context, input, params)
       }
@@ -256,8 +257,8 @@ class NestedTransaction extends TransactionLevel {
     return this.#outer.start
   }
 
-  send(statement: Statement): Promise<StatementResult> {
-    return this.#outer.send(statement)
+  send(statement: Statement, span?: CallSpan): Promise<StatementResult> {
+    return this.#outer.send(statement, span)
   }
 
   abandon(reason: QuorumliteError): void {

@@ -1,8 +1,10 @@
 import type { Clock } from '@quorumlite/runtime'
 import {
+  isSlowPath,
   LONGEST_TRANSACTION,
   type PinnedSnapshot,
   QuorumliteError,
+  type SlowPath,
   TRANSACTION_DEFAULT_MS,
   writeWithAttachments,
 } from '@quorumlite/wire'
@@ -211,6 +213,7 @@ export class TransactionRunner {
       durationMs,
       clock,
       scope,
+      embedded: defaults.embedded,
       queues: this.queues,
       continuedTurn: options[DEFERRED]?.turn,
     }
@@ -238,7 +241,8 @@ export class TransactionRunner {
       const embedded = mode.long || yielded ? undefined : defaults.embedded
       const { durationMs, isDefaultDuration } = mode
       const terms = { durationMs, isDefaultDuration, pipelined: defaults.pipelined }
-      return { site: await queue.borrower.begin(terms, embedded, deadline, onLeader), turn }
+      const { site, slowPath } = await queue.borrower.begin(terms, embedded, deadline, onLeader)
+      return { site, slowPath: embedded ? slowPath : defaults.embedded && 'option', turn }
     } catch (error) {
       turn.become('ended')
       if (error !== deadline.reason || deadline.reason?.code !== 'TIMEOUT') throw error
@@ -256,7 +260,8 @@ export class TransactionRunner {
     const queue = this.queues.of(mode.database)
     const send = (): Promise<NodeTransaction> =>
       this.#beginOnNode(plan, { mode, deadline, first, queue })
-    return { site: await queue.write(deadline, () => queue.concurrentBegins.run(send, deadline)) }
+    const site = await queue.write(deadline, () => queue.concurrentBegins.run(send, deadline))
+    return { site, slowPath: plan.defaults.embedded && 'option' }
   }
 
   async #beginReadOnly(plan: Plan, deadline: Deadline): Promise<Beginning> {
@@ -267,13 +272,14 @@ export class TransactionRunner {
     const wait = own ? own.holder?.awaitEarlier(undefined) : this.beforeRead(mode.database, options)
     if (wait) await deadline.race(wait)
     const local = embedded && (await this.#beginSnapshot(plan, embedded))
+    if (typeof local === 'object') return { site: local }
     // On the node of this machine, the transaction does not depend on the leader once it has begun.
     const given = embedded?.servesTransactions ? { readFrom: 'any' as const, ...options } : options
-    return { site: local ?? (await this.#beginOnNode(plan, { mode, deadline }, given)) }
+    return { site: await this.#beginOnNode(plan, { mode, deadline }, given), slowPath: local }
   }
 
-  /** Returns undefined unless the node in this process is known to be recent enough. */
-  async #beginSnapshot(plan: Plan, embedded: EmbeddedReads): Promise<LocalTransaction | undefined> {
+  /** Returns the reason if the transaction cannot begin in the calling thread. */
+  async #beginSnapshot(plan: Plan, embedded: EmbeddedReads): Promise<LocalTransaction | SlowPath> {
     const { mode, options } = plan
     this.#options.reads.throwIfTimelineChanged()
     const onWorker = (snapshot: PinnedSnapshot, deadline: Deadline): Promise<NodeTransaction> =>
@@ -283,12 +289,13 @@ export class TransactionRunner {
         { consistency: 'stale', readFrom: embedded.nodeId },
       )
     const thread = embedded.transactions
-    const snapshot = thread && (await embedded.beginReading(mode.database, options))
-    const position = snapshot && embedded.observe(snapshot)
-    if (position)
+    const snapshot = await embedded.beginReading(mode.database, options)
+    if (isSlowPath(snapshot)) return snapshot
+    const position = embedded.observe(snapshot)
+    if (thread && position)
       return new SnapshotTransaction(thread, snapshot, position, embedded.nodeId, onWorker)
-    snapshot?.release()
-    return undefined
+    snapshot.release()
+    return 'node_unavailable'
   }
 
   /** Sends BEGIN to the cluster that has the database. */

@@ -2,7 +2,14 @@
 // of a process that embeds one. A transaction can go from the calling thread to a node, and from one
 // leader to the next.
 
-import type { Begun, LocalOutcome, LogPosition, NowOrSoon, Statement } from '@quorumlite/wire'
+import type {
+  Begun,
+  LocalOutcome,
+  LogPosition,
+  NowOrSoon,
+  SlowPath,
+  Statement,
+} from '@quorumlite/wire'
 import type { MajorityWatch } from '../connections/majority-watch.ts'
 import type { NodeConnection } from '../connections/node-connection.ts'
 import type { Deadline } from '../timing/deadline.ts'
@@ -34,13 +41,20 @@ export interface NodeTransaction extends TransactionStart {
 /** A transaction that runs on the machine of its caller. */
 export interface LocalTransaction extends TransactionStart {
   /**
-   * Returns undefined if the statement does not fit. `handOver` or `abandon` has to follow then. The
+   * Returns the reason if the statement does not fit. `handOver` or `abandon` has to follow then. The
    * outcome may come later, as from another thread. Only `abandon` is called meanwhile.
    */
-  run(statement: Statement): NowOrSoon<LocalOutcome | undefined>
+  run(statement: Statement): NowOrSoon<LocalOutcome | SlowPath>
   /** Ends the transaction in this thread, and resolves with one that has the same state on a node. */
   handOver(deadline: Deadline): Promise<NodeTransaction>
   abandon(): void
+}
+
+/** Where a transaction has begun. */
+export interface FirstSite {
+  readonly site: LocalTransaction | NodeTransaction
+  /** Why that is on a node, although the process embeds one. */
+  readonly slowPath?: SlowPath | undefined
 }
 
 /** Sends a rollback without waiting for it. It arrives before any later request on its connection. */

@@ -2,7 +2,15 @@ import type { MessagePort } from 'node:worker_threads'
 import type { Connection } from '@quorumlite/sqlite'
 import type { BudgetedRows, ConnectionOwner, FunctionModule } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
-import type { LocalTransactions, Member, NodeMetrics, Statement, Role } from '@quorumlite/wire'
+import type {
+  LocalCall,
+  LocalTransactions,
+  SlowPath,
+  Member,
+  NodeMetrics,
+  Statement,
+  Role,
+} from '@quorumlite/wire'
 import type { NodeEvent } from './events.ts'
 import type { StopOptions } from './stop-options.ts'
 
@@ -211,22 +219,24 @@ export interface LocalReader {
   readonly timelineId: Uint8Array | undefined
   /** Tries a query, linearizably or on a state that has at least the log index `minimum`. */
   query(database: string, statement: Statement, minimum: number | 'linearizable'): LocalAttempt
+  /** Counts a transaction, or a query that `query` has not answered, for the metrics and the status. */
+  countPath(call: LocalCall, path: SlowPath | 'local'): void
   /** Absent in a process that only uses the node of another. */
   readonly transactions?: LocalTransactions
 }
 
 /**
- * Undefined if the node is not known to be recent enough. A promise if the query has to wait, which
+ * A reason if the node is not known to be recent enough. A promise if the query has to wait, which
  * takes a few milliseconds.
  */
-export type LocalAttempt = LocalAnswer | undefined | Promise<LocalAnswer | undefined>
+export type LocalAttempt = LocalAnswer | SlowPath | Promise<LocalAnswer | SlowPath>
 
 export interface LocalAnswer {
   readonly timelineId: Uint8Array
   /** The log index of the rows. Without rows, any state from this index on is recent enough. */
   readonly index: number
-  /** Undefined if the query has exceeded its budget or failed, so that a worker has to run it. */
-  readonly rows: BudgetedRows | undefined
+  /** A reason if the query has exceeded its budget or failed, so that a worker has to run it. */
+  readonly rows: BudgetedRows | SlowPath
 }
 
 export interface FoundingContext {

@@ -2,10 +2,13 @@ import type { Clock, Wakeup } from '@quorumlite/runtime'
 import type { BudgetedReader, DatabaseAddress } from '@quorumlite/sql'
 import {
   describesSchema,
+  isSlowPath,
+  type LocalCall,
   type LocalSnapshot,
   type LocalTransactions,
   type LocalWriter,
   type NowOrSoon,
+  type SlowPath,
   type Statement,
 } from '@quorumlite/wire'
 import type { LocalAnswer, LocalAttempt, LocalReader } from '../api/node.ts'
@@ -80,6 +83,14 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     return this.#timeline.id
   }
 
+  get isDiskSlow(): boolean {
+    return this.#databases.reader?.isDiskSlow ?? false
+  }
+
+  countPath(call: LocalCall, path: SlowPath | 'local'): void {
+    this.#tally?.countPath(call, path)
+  }
+
   query(name: string, statement: Statement, minimum: number | 'linearizable'): LocalAttempt {
     const nowMs = this.#clock.nowMs()
     const attempt = this.#attempt(name, statement, minimum, nowMs)
@@ -87,39 +98,42 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     return attempt.then((answer) => this.#count(name, answer, nowMs))
   }
 
-  beginWriting(name: string, index: number, release: string): NowOrSoon<LocalWriter | undefined> {
+  beginWriting(name: string, index: number, release: string): NowOrSoon<LocalWriter | SlowPath> {
     const nowMs = this.#clock.nowMs()
     // The node asks for a lease, because the leader tells its holders of each commit at once.
     this.#lease.noteRead(nowMs)
-    if (release !== PRODUCT_VERSION) return undefined
+    if (release !== PRODUCT_VERSION) return 'other_release'
     const endMs = nowMs + (this.#hasLease(nowMs) ? WAIT_MS : WAIT_WITHOUT_LEASE_MS)
     return this.#whenPublished(index, nowMs, endMs, () => {
       const { database = 0, store } = this.#databases.addressOf(name) ?? {}
-      return store && this.#databases.reader?.beginWriting?.(database, store)
+      const writer = store && this.#databases.reader?.beginWriting?.(database, store)
+      return writer ?? 'node_unavailable'
     })
   }
 
   beginReading(
     name: string,
     minimum: number | 'linearizable',
-  ): NowOrSoon<LocalSnapshot | undefined> {
+  ): NowOrSoon<LocalSnapshot | SlowPath> {
     const nowMs = this.#clock.nowMs()
     const isLinearizable = minimum === 'linearizable'
     if (isLinearizable) this.#lease.noteRead(nowMs)
     const address = this.#databases.addressOf(name)
     const hasLease = this.#hasLease(nowMs)
-    if (!address?.store || (isLinearizable && !hasLease)) return undefined
+    if (!address?.store) return 'node_behind'
+    if (isLinearizable && !hasLease) return 'no_lease'
     const { database, store } = address
     const { required } = this.#lease
     const index = isLinearizable
       ? Math.max(required.common, required.ofDatabase(database))
       : Math.max(minimum, this.#databases.publishedIndex)
     return this.#whenPublished(index, nowMs, nowMs + (hasLease ? WAIT_MS : 0), () => {
-      if (!this.#isCurrent(address)) return undefined
+      if (!this.#isCurrent(address)) return 'node_behind'
       const snapshot = this.#databases.reader?.beginReading?.(database, store, index)
-      if (this.#isCurrent(address)) return snapshot
-      snapshot?.release()
-      return undefined
+      if (!snapshot) return 'node_unavailable'
+      if (isSlowPath(snapshot) || this.#isCurrent(address)) return snapshot
+      snapshot.release()
+      return 'node_behind'
     })
   }
 
@@ -146,12 +160,8 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     return this.#databases.reader?.tablesOf(database, store, sql, schema)
   }
 
-  #count(
-    name: string,
-    answer: LocalAnswer | undefined,
-    startedMs: number,
-  ): LocalAnswer | undefined {
-    if (answer?.rows) this.#tally?.add(name, startedMs)
+  #count(name: string, answer: LocalAnswer | SlowPath, startedMs: number): LocalAnswer | SlowPath {
+    if (!isSlowPath(answer) && !isSlowPath(answer.rows)) this.#tally?.add(name, startedMs)
     return answer
   }
 
@@ -164,14 +174,14 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     const isLinearizable = minimum === 'linearizable'
     if (isLinearizable) this.#lease.noteRead(nowMs)
     const address = this.#databases.addressOf(name)
-    if (!address) return undefined
+    if (!address) return 'node_behind'
     // The lease is checked first: indexes from before it began would say nothing.
-    if (isLinearizable && !this.#hasLease(nowMs)) return undefined
+    if (isLinearizable && !this.#hasLease(nowMs)) return 'no_lease'
     const index = isLinearizable ? this.#requiredIndex(address, statement.sql) : minimum
-    const run = (): LocalAnswer | undefined => this.#run(address, statement)
+    const run = (): LocalAnswer | SlowPath => this.#run(address, statement)
     if (index <= this.#databases.publishedIndex) return this.inTurn(run, nowMs)
     // Only holders of a lease learn of commits at once. Other nodes do better to ask the leader.
-    if (!isLinearizable && !this.#hasLease(nowMs)) return undefined
+    if (!isLinearizable && !this.#hasLease(nowMs)) return 'no_lease'
     return this.#awaitPublication(index, nowMs + WAIT_MS, run)
   }
 
@@ -210,31 +220,33 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     nowMs: number,
     endMs: number,
     work: () => T,
-  ): NowOrSoon<T | undefined> {
+  ): NowOrSoon<T | SlowPath> {
     if (index <= this.#databases.publishedIndex) return this.inTurn(work, nowMs)
     return this.#awaitPublication(index, endMs, work)
   }
 
-  /** Calls `work` when this log index is published. Returns undefined if it is not by `endMs`. */
-  async #awaitPublication<T>(index: number, endMs: number, work: () => T): Promise<T | undefined> {
+  /** Calls `work` when this log index is published. Gives up at `endMs`. */
+  async #awaitPublication<T>(index: number, endMs: number, work: () => T): Promise<T | SlowPath> {
     for (;;) {
       const publication = this.#databases.watchPublications()
       const nowMs = this.#clock.nowMs()
       if (index <= this.#databases.publishedIndex) return this.inTurn(work, nowMs)
-      if (nowMs >= endMs) return undefined
+      if (nowMs >= endMs) return 'node_behind'
       await publication.wait(endMs - nowMs)
     }
   }
 
-  #run(address: DatabaseAddress, statement: Statement): LocalAnswer | undefined {
+  #run(address: DatabaseAddress, statement: Statement): LocalAnswer | SlowPath {
     const { publishedIndex } = this.#databases
     // The required index may not cover a database that has got this name since it was determined.
-    if (!address.store || !this.#isCurrent(address)) return undefined
-    const rows = this.#databases.reader?.query(address.database, address.store, statement)
+    if (!address.store || !this.#isCurrent(address)) return 'node_behind'
+    const rows =
+      this.#databases.reader?.query(address.database, address.store, statement) ??
+      'node_unavailable'
     // The position of the rows would be wrong if the database was replaced while the query ran.
     const timelineId = this.#timeline.id
-    if (!timelineId || !this.#isCurrent(address)) return undefined
-    return { timelineId, index: rows ? rows.index : publishedIndex, rows }
+    if (!timelineId || !this.#isCurrent(address)) return 'node_behind'
+    return { timelineId, index: isSlowPath(rows) ? publishedIndex : rows.index, rows }
   }
 
   #isCurrent(address: DatabaseAddress): boolean {

@@ -23,6 +23,7 @@ interface InlineStore {
 export class InlineDatabases implements LocalDatabases, PublishedDatabases, StoreListener {
   publishedIndex = 0
   readonly #stores = new StoreDirectory<InlineStore>()
+  readonly #clock: Clock
   readonly #publication: Wakeup
   readonly #openReader: SqlSupervisor['openLocalReader']
   readonly #connectionBytesMax: number
@@ -36,6 +37,7 @@ export class InlineDatabases implements LocalDatabases, PublishedDatabases, Stor
     openReader: SqlSupervisor['openLocalReader'],
   ) {
     this.#connectionBytesMax = connectionBytesMax
+    this.#clock = clock
     this.#publication = new Wakeup(clock)
     this.#openReader = openReader
   }
@@ -78,12 +80,13 @@ export class InlineDatabases implements LocalDatabases, PublishedDatabases, Stor
       const opened = this.#openReader()
       this.#current = opened && {
         engine: opened.engine,
-        reader: new BudgetedReader(
-          opened.engine,
-          opened.versions,
-          new ConnectionBudget(opened.engine, this.#connectionBytesMax),
-          CALLING_THREAD_BYTES_MAX,
-        ),
+        reader: new BudgetedReader({
+          ...opened,
+          connections: new ConnectionBudget(opened.engine, this.#connectionBytesMax),
+          clock: this.#clock,
+          bytesMax: CALLING_THREAD_BYTES_MAX,
+          readsDisk: 'while it is fast',
+        }),
       }
     }
     return this.#current?.reader

@@ -29,7 +29,7 @@ export async function openLocalAccess(
   clock: Clock,
   { pages, tally, ...options }: OwnParts = {},
 ): Promise<LocalAccess> {
-  const { tallyPort, connectionMemoryBytes } = key
+  const { connectionMemoryBytes } = key
   const databases = await openSharedMemoryDatabases(
     key.port,
     { ...options, connectionMemoryBytes },
@@ -42,7 +42,7 @@ export async function openLocalAccess(
     new SharedTimeline(key.timelineMemory),
     new SharedLease(key.leaseMemory),
     clock,
-    tallyPort ? new QueryTally(clock, (queries) => tallyPort.postMessage(queries)) : tally,
+    tallyOf(key, clock) ?? tally,
   )
   return { databases, reader }
 }
@@ -56,12 +56,19 @@ export async function openLocalAccess(
 export async function openThreadAccess(key: ThreadAccessKey, clock: Clock): Promise<LocalAccess> {
   const databases = await openSharedMemoryDatabases(
     key.port,
-    { connectionMemoryBytes: key.connectionMemoryBytes },
+    { connectionMemoryBytes: key.connectionMemoryBytes, waitsForDisk: true },
     new Publications(key.publicationsMemory),
     toFailingFunctions(key.functions, new Error('the statements of a loan call no functions')),
     (await openBlocks(key.blocksLocation)).pages,
   )
   const timeline = new SharedTimeline(key.timelineMemory)
   const lease = new LeaseEstimate(key.leaseMemory)
-  return { databases, reader: new CallingThreadReader(databases, timeline, lease, clock) }
+  return {
+    databases,
+    reader: new CallingThreadReader(databases, timeline, lease, clock, tallyOf(key, clock)),
+  }
+}
+
+function tallyOf({ tallyPort }: LocalAccessKey, clock: Clock): QueryTally | undefined {
+  return tallyPort && new QueryTally(clock, (queries) => tallyPort.postMessage(queries))
 }

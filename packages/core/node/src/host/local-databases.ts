@@ -42,6 +42,8 @@ const SLEEP = new Int32Array(new SharedArrayBuffer(4))
 interface LocalLimits {
   readonly timeLimitMs: number
   readonly connectionMemoryBytes: number
+  /** True for a thread that runs no code of the application, and so may wait for a slow disk. */
+  readonly waitsForDisk: boolean
 }
 
 /**
@@ -54,12 +56,13 @@ export async function openSharedMemoryDatabases(
   {
     timeLimitMs = TIME_LIMIT_MS,
     connectionMemoryBytes = DEFAULT_NODE_LIMITS.connectionMemoryBytes,
+    waitsForDisk = false,
   }: Partial<LocalLimits>,
   publications: Publications = new Publications(),
   functions: readonly FunctionDefinition[] = [],
   pageSource?: PageSource,
 ): Promise<LocalDatabases & PublishedDatabases> {
-  const limits = { timeLimitMs, connectionMemoryBytes }
+  const limits = { timeLimitMs, connectionMemoryBytes, waitsForDisk }
   const databases = new AttachedDatabases(port, publications, limits, functions, pageSource)
   try {
     await databases.attach()
@@ -260,7 +263,7 @@ class SharedMemoryDatabases {
     versions: VersionHistory,
     directory: StoreDirectory<OpenAddress>,
     worker: SqlWorkerPort,
-    { timeLimitMs, connectionMemoryBytes }: LocalLimits,
+    { timeLimitMs, connectionMemoryBytes, waitsForDisk }: LocalLimits,
   ) {
     this.#engine = engine
     this.#reader = reader
@@ -268,12 +271,16 @@ class SharedMemoryDatabases {
     this.#worker = worker
     this.#timeLimitMs = timeLimitMs
     this.#connections = new ConnectionBudget(engine, connectionMemoryBytes)
-    this.budgeted = new BudgetedReader(
+    this.budgeted = new BudgetedReader({
       engine,
       versions,
-      this.#connections,
-      CALLING_THREAD_BYTES_MAX,
-    )
+      connections: this.#connections,
+      clock: systemClock,
+      bytesMax: CALLING_THREAD_BYTES_MAX,
+      readsDisk: waitsForDisk ? 'always' : 'while it is fast',
+      // The SQL worker loads a database at its first use, and sees none of those in this thread.
+      onConnect: (database) => worker.send({ kind: 'loadDatabase', database }),
+    })
   }
 
   get isClosed(): boolean {

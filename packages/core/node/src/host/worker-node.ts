@@ -162,7 +162,7 @@ class WorkerNode implements Node {
     const publicationsMemory = new Publications().memory
     const added: AddedHostThread = { localPort, publicationsMemory }
     this.#sqlWorker.postMessage(added, [localPort])
-    return { ...this.#accessKey, port, publicationsMemory, blocksLocation }
+    return { ...this.shareLocalAccess(), port, publicationsMemory, blocksLocation }
   }
 
   collectMetrics(): Promise<NodeMetrics> {

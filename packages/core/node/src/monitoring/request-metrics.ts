@@ -8,6 +8,7 @@ import {
   type MetricSample,
 } from '@quorumlite/wire'
 import type { Counter, Histogram, MetricFamily, MetricRegistry } from './metric-registry.ts'
+import { type PathCounts, SlowPathMonitor } from './slow-path-monitor.ts'
 
 const TIMED_KINDS = ['write', 'query', 'begin', 'step', 'commit'] as const
 /** The error series for these codes are created at 0, so that alerts see their first increase. */
@@ -34,6 +35,8 @@ const LIMIT_NAME = /\(limit (?:experimental\.)?(\w{1,48})[,)]/
 export interface CallingThreadQueries {
   readonly byDatabase: ReadonlyMap<string, number>
   readonly durations: MetricSample
+  /** The paths of all its queries and transactions, also of those that it has left to others. */
+  readonly paths: PathCounts
 }
 
 interface PendingResponse {
@@ -44,6 +47,7 @@ interface PendingResponse {
 
 /** Durations and errors of the requests of all clients. */
 export class RequestMetrics {
+  readonly slowPaths: SlowPathMonitor
   readonly #clock: Clock
   readonly #durations = new Map<string, Histogram>()
   readonly #errors: MetricFamily<Counter>
@@ -53,6 +57,7 @@ export class RequestMetrics {
 
   constructor(metrics: MetricRegistry, clock: Clock) {
     this.#clock = clock
+    this.slowPaths = new SlowPathMonitor(metrics, clock)
     const durations = metrics.histogram(
       'request_duration_seconds',
       'Time from the arrival of a request to its last response.',
@@ -87,7 +92,8 @@ export class RequestMetrics {
     response.whenAnswered(() => duration.record(this.#clock.nowMs() - startedMs, count))
   }
 
-  onCallingThreadQueries({ durations }: CallingThreadQueries): void {
+  onCallingThreadQueries({ durations, paths }: CallingThreadQueries): void {
+    this.slowPaths.add(paths)
     this.#durations.get('query')!.merge(durations)
   }
 

@@ -1,5 +1,4 @@
-import type { ClientRequest } from '@quorumlite/wire'
-import type { ArchiveMonitor } from '../monitoring/archive-monitor.ts'
+import type { ClientRequest, NodeStatus } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
 import { encodePrincipal } from '../replica/state-machine/access-table.ts'
 import type { Login } from './access/login-identity.ts'
@@ -27,7 +26,7 @@ type Body = Extract<
 export function handleAdminRequest(
   replica: Replica,
   quotas: ClientQuotas,
-  archive: ArchiveMonitor,
+  monitored: (isBrief: boolean) => Partial<NodeStatus>,
   login: Login,
   body: Body,
   responder: Responder,
@@ -40,10 +39,10 @@ export function handleAdminRequest(
   }
   const respond = (): void =>
     responder.sendInTurn(() => {
-      const isBrief = body.value.withoutDatabases
+      const isBrief = body.value.withoutDatabases ?? false
       const limits = isBrief ? [] : quotas.usage()
       const caller = !isBrief && login.tokenId && { caller: encodePrincipal(login.principal) }
-      const value = { ...replica.status(body.value), ...archive.status, limits, ...caller }
+      const value = { ...replica.status(body.value), ...monitored(isBrief), limits, ...caller }
       return { kind: 'status', value }
     })
   // A status without databases does not refresh the memory figures. It has to be cheap, because

@@ -442,7 +442,10 @@ export class ClientConnection implements ActiveClient {
         return handleAdminRequest(
           this.#replica,
           this.#quotas,
-          this.#archive,
+          (isBrief) => ({
+            ...this.#archive.status,
+            ...(!isBrief && this.#metrics?.slowPaths.status),
+          }),
           this.#login,
           body,
           responder,

@@ -1,9 +1,11 @@
+import type { Clock } from '@quorumlite/runtime'
 import type { ReaderEngine, StoreAddress } from '@quorumlite/sqlite'
-import { decodeStatement, type NodeLimits, QuorumliteError } from '@quorumlite/wire'
+import { decodeStatement, isSlowPath, type NodeLimits, QuorumliteError } from '@quorumlite/wire'
 import { ConnectionBudget } from '../execution/connection-budget.ts'
 import { VersionHistory } from '../execution/version-history.ts'
-import { type BudgetedRows, READ_BUDGET } from '../reader/budgeted-connection.ts'
+import type { BudgetedRows } from '../reader/budgeted-connection.ts'
 import { BudgetedReader } from '../reader/budgeted-reader.ts'
+import { READ_BUDGET } from '../reader/thread-budget.ts'
 import type { ReaderAttached } from '../protocol/page-messages.ts'
 import type { SqlClient } from './sql-client.ts'
 
@@ -15,6 +17,7 @@ export interface ReplicaReaderOptions {
   /** Starts the reader engine of this thread. Undefined if the threads share no memory. */
   readonly openReader: OpenReader | undefined
   readonly limits: Pick<NodeLimits, 'connectionMemoryBytes'>
+  readonly clock: Clock
   readonly onFailure: (cause: unknown) => void
 }
 
@@ -91,8 +94,9 @@ export class ReplicaReader {
     const decoded = decodeStatement(statement)
     if (!this.#knownTexts.has(decoded.sql)) return undefined
     const rows = this.#reader.query(database, address, decoded)
-    if (rows) this.queries++
     if (this.#engine.closed) this.#detach()
+    if (isSlowPath(rows)) return undefined
+    this.queries++
     return rows
   }
 
@@ -121,7 +125,7 @@ export class ReplicaReader {
   }
 
   async #attach(): Promise<void> {
-    const { sql, openReader, limits } = this.#env
+    const { sql, openReader, limits, clock } = this.#env
     if (!openReader || this.#closed) return
     const generation = this.#generation
     let attached: ReaderAttached | undefined
@@ -131,9 +135,15 @@ export class ReplicaReader {
       if (this.#closed || generation !== this.#generation) return engine[Symbol.dispose]()
       engine.setMemoryLimit(limits.connectionMemoryBytes + WORKING_BYTES)
       this.#engine = engine
-      const versions = new VersionHistory(attached.versions)
-      const budget = new ConnectionBudget(engine, limits.connectionMemoryBytes)
-      this.#reader = new BudgetedReader(engine, versions, budget, BYTES_MAX)
+      this.#reader = new BudgetedReader({
+        engine,
+        versions: new VersionHistory(attached.versions),
+        connections: new ConnectionBudget(engine, limits.connectionMemoryBytes),
+        clock,
+        bytesMax: BYTES_MAX,
+        // Raft has to go on while the disk hangs.
+        readsDisk: 'never',
+      })
       this.#number = attached.reader
     } catch (cause) {
       if (attached && generation === this.#generation)

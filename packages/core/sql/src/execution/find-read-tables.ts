@@ -2,19 +2,9 @@
 // the authorizer is not told of a table that a query only joins with USING.
 
 import type { Connection, Statement } from '@quorumlite/sqlite'
-import { firstWord, foldName, quoteName, type TableList, toTableList } from '@quorumlite/wire'
+import { firstWord, foldName, type TableList, toTableList } from '@quorumlite/wire'
 import { isOrdinarySqlError } from './errors.ts'
-
-/** A table or a view. */
-interface Relation {
-  /** The quoted name, qualified by its schema. */
-  readonly path: string
-  readonly schema: string
-  readonly name: string
-  readonly kind: 'table' | 'view' | 'virtual'
-  /** The CREATE statement of a virtual table. It is not read for other relations. */
-  readonly sql: string
-}
+import { type Relation, SchemaRelations } from './schema-relations.ts'
 
 /**
  * The first words of the statements that can be analyzed. PRAGMA is not among them, because it
@@ -36,12 +26,18 @@ const MODULE = /\busing\s+["'`[]?(\w+)/gi
 
 /**
  * Returns the tables that a query reads in all attached databases, named as commits report them.
- * Returns undefined if any commit may change the result.
+ * Returns undefined if any commit may change the result, or once `hasTime` has returned false.
  */
-export function findReadTables(connection: Connection, statement: Statement): TableList {
+export function findReadTables(
+  connection: Connection,
+  statement: Statement,
+  relations: SchemaRelations = new SchemaRelations(),
+  hasTime: () => boolean = () => true,
+): TableList {
   if (!statement.readonly || !QUERY_WORDS.has(firstWord(statement.sql))) return undefined
   try {
-    const search = new TableSearch(connection)
+    if (!relations.read(connection, hasTime)) return undefined
+    const search = new TableSearch(connection, relations, hasTime)
     return search.addQuery(statement.sql) ? toTableList(search.names) : undefined
   } catch (error) {
     if (isOrdinarySqlError(error)) return undefined
@@ -56,12 +52,8 @@ export function findReadTables(connection: Connection, statement: Statement): Ta
 class TableSearch {
   readonly names: Set<string> = new Set()
   readonly #connection: Connection
-  readonly #relations: Relation[] = []
-  /**
-   * The tables, by the number of their database and the root page of the table or of one of its
-   * indexes.
-   */
-  readonly #byRoot = new Map<string, Relation | undefined>()
+  readonly #relations: SchemaRelations
+  readonly #hasTime: () => boolean
   readonly #visited = new Set<Relation>()
   /**
    * The virtual tables, by the operand of their VOpen instruction, which is an address. Null stands
@@ -69,44 +61,26 @@ class TableSearch {
    */
   #byOperand: Map<unknown, Relation | null> | undefined
 
-  constructor(connection: Connection) {
+  constructor(connection: Connection, relations: SchemaRelations, hasTime: () => boolean) {
     this.#connection = connection
-    for (const [number, schema] of this.#all('PRAGMA database_list'))
-      if (schema !== 'temp') this.#readSchema(Number(number), String(schema))
+    this.#relations = relations
+    this.#hasTime = hasTime
   }
 
   addQuery(sql: string): boolean {
     return this.#opensOf(sql).every(([, opcode, , root, database, operand]) => {
       if (opcode === 'Function') return false
       if (opcode === 'VOpen') return this.#addVirtual(operand)
-      return this.#add(this.#byRoot.get(`${Number(database)} ${Number(root)}`))
+      return this.#add(this.#relations.atRoot(Number(database), Number(root)))
     })
-  }
-
-  #readSchema(number: number, schema: string): void {
-    const rows = this.#all(`
-      SELECT type, tbl_name, rootpage, iif(type = 'table' AND NOT ifnull(rootpage, 0), sql)
-      FROM ${quoteName(schema)}.sqlite_schema WHERE type != 'trigger' ORDER BY type = 'index'`)
-    const byName = new Map<string, Relation>()
-    for (const [type, table, root, sql] of rows) {
-      const name = String(table)
-      if (type !== 'index') {
-        const kind = type === 'view' ? type : sql === null ? 'table' : 'virtual'
-        const path = `${quoteName(schema)}.${quoteName(name)}`
-        const relation = { path, schema, name, kind, sql: String(sql) } as const
-        byName.set(foldName(name), relation)
-        this.#relations.push(relation)
-      }
-      this.#byRoot.set(`${number} ${Number(root)}`, byName.get(foldName(name)))
-    }
   }
 
   #addVirtual(operand: unknown): boolean {
     this.#byOperand ??= new Map([
       ...PURE_FUNCTIONS.map((name) => [this.#operandOf(`${name}('[]')`), null] as const),
-      ...this.#relations
-        .filter(({ kind }) => kind === 'virtual')
-        .map((relation) => [this.#operandOf(relation.path), relation] as const),
+      ...this.#relations.virtual.map(
+        (relation) => [this.#operandOf(relation.path), relation] as const,
+      ),
     ])
     const relation = this.#byOperand.get(operand)
     return relation === null || this.#add(relation)
@@ -117,23 +91,27 @@ class TableSearch {
     // reporting them.
     if (!relation || foldName(relation.name).startsWith('sqlite_')) return false
     if (this.#visited.has(relation)) return true
+    // Only virtual tables can make the search long.
+    if (this.#relations.virtual.length > 0 && !this.#hasTime()) return false
     this.#visited.add(relation)
     if (relation.kind === 'view') return this.addQuery(`SELECT * FROM ${relation.path}`)
     this.names.add(relation.name)
-    const others = this.#relations.filter(({ schema }) => schema === relation.schema)
     // For a shadow table, its virtual table is added too. A commit reports the virtual table, but
     // not always the shadow tables that it changes.
     if (relation.kind === 'table') {
-      const isOwner = ({ kind, name }: Relation): boolean =>
-        kind === 'virtual' && foldName(relation.name).startsWith(`${foldName(name)}_`)
-      for (const owner of others.filter(isOwner)) this.names.add(owner.name)
+      const isOwner = ({ schema, name }: Relation): boolean =>
+        schema === relation.schema && foldName(relation.name).startsWith(`${foldName(name)}_`)
+      for (const owner of this.#relations.virtual.filter(isOwner)) this.names.add(owner.name)
       return true
     }
     const modules = [...relation.sql.matchAll(MODULE)].map(([, name]) => foldName(name!))
     if (modules.length !== 1 || !LOCAL_MODULE.test(modules[0]!)) return false
     // Also adds the tables that the module's arguments may name, such as the external content of
     // FTS or the table of a vocabulary. They may be in another schema.
-    return this.#relations.every((it) => !mayName(relation.sql, it.name) || this.#add(it))
+    const definition = unquote(relation.sql)
+    return this.#relations.all.every(
+      (it) => this.#hasTime() && (!mayName(definition, it.name) || this.#add(it)),
+    )
   }
 
   /**
@@ -141,6 +119,7 @@ class TableSearch {
    * example because its module is missing.
    */
   #operandOf(source: string): unknown {
+    if (!this.#hasTime()) return undefined
     try {
       return this.#opensOf(`SELECT 1 FROM ${source}`).find((it) => it[1] === 'VOpen')?.[5]
     } catch (error) {
@@ -165,7 +144,7 @@ class TableSearch {
    * Returns the rows of a statement that `keeps` accepts. Parameters are bound as NULL: without
    * values, SQLite makes a plan that is valid for all values.
    */
-  #all(sql: string, keeps: (row: unknown[]) => boolean = () => true): unknown[][] {
+  #all(sql: string, keeps: (row: unknown[]) => boolean): unknown[][] {
     using statement = this.#connection.prepare(sql).statement!
     statement.bind(statement.parameterNames.map(() => null))
     const kept: unknown[][] = []
@@ -178,14 +157,17 @@ class TableSearch {
 }
 
 /**
- * Whether the definition of a virtual table may name `table`. Each module has its own rules for
+ * Whether the unquoted definition of a virtual table may name `table`. Each module has its own rules for
  * quotes and spaces in arguments, so any mention counts.
  */
-function mayName(definition: string, table: string): boolean {
-  const unquote = (it: string): string => foldName(it).replaceAll(/["'`[\]]+/g, ' ')
-  const [text, name] = [unquote(definition), unquote(table).trim()]
+function mayName(text: string, table: string): boolean {
+  const name = unquote(table).trim()
   if (name === '') return true
   for (let at = -1; (at = text.indexOf(name, at + 1)) >= 0;)
     if (!/\w/.test(text.charAt(at - 1) + text.charAt(at + name.length))) return true
   return false
+}
+
+function unquote(text: string): string {
+  return foldName(text).replaceAll(/["'`[\]]+/g, ' ')
 }

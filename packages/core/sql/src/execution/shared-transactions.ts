@@ -32,8 +32,16 @@ const TELLS_REQUESTS_APART = new RegExp(`\\bdeferred\\b|${CHANGES.source}`, 'i')
 
 interface KnownSchema {
   readonly version: unknown
-  readonly mayShare: boolean
+  /** Undefined until all texts are examined, or one has decided. */
+  mayShare?: boolean | undefined
+  nextRowid: bigint
 }
+
+const STEP_ROWS = 16
+/** The work for a row of the schema, in addition to the length of its text. */
+const ROW_UNITS = 64
+const ROWID_MIN = -(2n ** 63n)
+const TEXTS_FROM = 'SELECT CAST(rowid AS TEXT), sql FROM sqlite_schema WHERE rowid >= ?'
 
 /**
  * Caches the result of `schemaMayShare`. The cache is per connection, because a schema version can
@@ -43,20 +51,38 @@ const schemas = new WeakMap<Connection, KnownSchema>()
 
 /**
  * Whether the schema allows shared transactions. It has to be examined because triggers and
- * defaults can also call changes().
+ * defaults can also call changes(). A call examines about `unitsMax` of text, and returns false if it
+ * leaves the rest to the next one.
  */
-export function schemaMayShare(writer: Connection): boolean {
+export function schemaMayShare(writer: Connection, unitsMax: number = Infinity): boolean {
   try {
     const version = writer.cached('PRAGMA schema_version').get()?.[0]
     let schema = schemas.get(writer)
-    if (schema?.version !== version) {
-      const texts = writer.cached('SELECT sql FROM sqlite_schema WHERE sql NOT NULL').all()
-      const mayShare = !texts.some(([sql]) => TELLS_REQUESTS_APART.test(String(sql)))
-      schemas.set(writer, (schema = { version, mayShare }))
-    }
-    return schema!.mayShare
+    if (!schema || schema.version !== version)
+      schemas.set(writer, (schema = { version, nextRowid: ROWID_MIN }))
+    schema.mayShare ??= examineTexts(writer, schema, unitsMax)
+    return schema.mayShare ?? false
   } catch (error) {
     if (isOrdinarySqlError(error)) return false
     throw error
+  }
+}
+
+function examineTexts(
+  writer: Connection,
+  schema: KnownSchema,
+  unitsMax: number,
+): boolean | undefined {
+  using texts = writer.cached(TEXTS_FROM)
+  texts.bind([schema.nextRowid])
+  for (let units = 0; ;) {
+    const { rows, done } = texts.step(STEP_ROWS)
+    for (const [rowid, sql] of rows) {
+      schema.nextRowid = BigInt(String(rowid))
+      if (units > unitsMax) return undefined
+      if (TELLS_REQUESTS_APART.test(String(sql))) return false
+      units += ROW_UNITS + String(sql).length
+    }
+    if (done) return true
   }
 }

@@ -1,26 +1,25 @@
-import { type Backoff, backoffMs } from '@quorumlite/runtime'
-import {
-  SqliteError,
-  ParameterError,
-  type CellBatch,
-  type Connection,
-  type ReaderEngine,
-  type ReaderStore,
-  type Statement,
-  type StoreAddress,
+import type {
+  CellBatch,
+  Connection,
+  ReaderStore,
+  Statement,
+  StoreAddress,
 } from '@quorumlite/sqlite'
 import {
   describesSchema,
   firstWord,
   fromTableList,
+  isSlowPath,
+  type SlowPath,
   type Statement as StatementText,
 } from '@quorumlite/wire'
 import { LRUCache } from 'lru-cache'
 import { findReadTables, QUERY_WORDS } from '../execution/find-read-tables.ts'
 import { areNamesShort } from '../execution/result-encoding.ts'
 import { bindParameters } from '../execution/prepare-and-run.ts'
-import type { VersionHistory } from '../execution/version-history.ts'
+import { SchemaRelations } from '../execution/schema-relations.ts'
 import { INTEGRITY_CHECK } from './query-runner.ts'
+import { Failures, READ_BUDGET, TEXTS_MAX, type ThreadBudget } from './thread-budget.ts'
 
 /** The whole result of a query that has stayed within its budget. */
 export interface BudgetedRows extends Pick<CellBatch, 'rowCount' | 'cells'> {
@@ -31,58 +30,14 @@ export interface BudgetedRows extends Pick<CellBatch, 'rowCount' | 'cells'> {
   readonly columnTypes?: readonly string[]
 }
 
-/** What a query may take in a thread that has other work to do. */
-export const READ_BUDGET = {
-  /** The time for running a query. */
-  runMs: 1,
-  /**
-   * The time for compiling a query, which includes parsing the schema for the first query of a
-   * connection. It is longer, because the result is kept for later calls.
-   */
-  compileMs: 10,
-  rowsMax: 1_000,
-  /** The length of the SQL text, in UTF-16 code units. */
-  textUnitsMax: 16_384,
-  /**
-   * A text is skipped for a while after this many failures in a row. Single failures say little,
-   * because the thread may have been preempted.
-   */
-  failuresMax: 3,
-} as const
-
-/** The number of calls for which a failing text is skipped. It counts calls, not milliseconds. */
-const SKIPPED_CALLS: Backoff = { firstMs: 8, maxMs: 1_024 }
-/** The number of SQL texts for which a connection keeps the statement and the past failures. */
-export const TEXTS_MAX = 256
-
-/** Counts the failures of an attempt that is repeated, and says when it is not worth making. */
-export class Failures {
-  #count = 0
-  #skipsLeft = 0
-
-  /** Returns true if this call should be skipped, and counts it. */
-  skips(): boolean {
-    if (this.#skipsLeft === 0) return false
-    this.#skipsLeft--
-    return true
-  }
-
-  add(): void {
-    const excess = Math.max(0, ++this.#count - READ_BUDGET.failuresMax + 1)
-    this.#skipsLeft = backoffMs(excess, SKIPPED_CALLS)
-  }
-
-  clear(): void {
-    this.#count = 0
-  }
-}
-
 /** What a connection remembers of an SQL text. */
 interface KnownText {
   /** False for texts that never run here, such as writes and most pragmas. */
   readonly isQuery: boolean
   readonly describesSchema: boolean
   readonly failures: Failures
+  /** The failures of `tablesOf`. */
+  readonly failedSearches: Failures
   /** The last result of `tablesOf`, and the schema that it is valid for. */
   tables?: { readonly schema: number; readonly names: readonly string[] | undefined }
 }
@@ -90,60 +45,55 @@ interface KnownText {
 /** Runs queries on one database within `READ_BUDGET`. See `BudgetedReader`. */
 export class BudgetedConnection {
   readonly storeId: number
-  readonly #engine: ReaderEngine
   readonly store: ReaderStore
-  readonly #versions: VersionHistory
-  readonly #bytesMax: number
+  readonly #budget: ThreadBudget
   readonly #texts = new LRUCache<string, KnownText>({ max: TEXTS_MAX })
   /**
-   * Counts the compilations that ran out of time, whatever their text. If the schema is too large
-   * to be parsed within the budget, every new text would otherwise block the thread again.
+   * Counts the compilations that ran out of time, whatever their text. Every new text would otherwise
+   * block the thread again.
    */
   readonly #slowCompilations = new Failures()
+  readonly #slowSchemas = new Failures()
   #connection: Connection | undefined
+  /** False until the connection has read the whole schema, and again after that has changed. */
+  #hasSchema = false
+  #relations: { readonly schema: number; readonly read: SchemaRelations } | undefined
 
   /** @throws ClosedError, PageStoreError */
-  constructor(
-    engine: ReaderEngine,
-    address: StoreAddress,
-    versions: VersionHistory,
-    bytesMax: number,
-  ) {
+  constructor(budget: ThreadBudget, address: StoreAddress) {
     this.storeId = address.id
-    this.#engine = engine
-    this.store = engine.open(address)
-    this.#versions = versions
-    this.#bytesMax = bytesMax
+    this.store = budget.engine.open(address)
+    this.#budget = budget
   }
 
-  /**
-   * Returns all rows of a query, or undefined if the workers have to run it.
-   * @throws ClosedError if the store is closed or the engine has failed
-   */
-  query(text: StatementText): BudgetedRows | undefined {
+  /** Returns all rows of a query, or why the workers have to run it. */
+  query(text: StatementText): BudgetedRows | SlowPath {
     const known = this.#lookUp(text.sql)
-    if (!known?.isQuery || known.failures.skips() || this.#slowCompilations.skips())
-      return undefined
+    if (!known?.isQuery) return known ? 'unsuitable_sql' : 'large_request'
+    const skipped = known.failures.skips() ?? this.#slowCompilations.skips()
+    if (skipped) return skipped
     const rows = known.describesSchema
       ? this.#describeSchema(text)
       : this.#withinBudget(text.sql, (statement) => this.#run(statement, text))
-    if (rows) known.failures.clear()
-    else known.failures.add()
+    if (!isSlowPath(rows)) known.failures.clear()
+    else if (rows !== 'schema_unread') known.failures.add(rows)
     return rows
   }
 
-  /** See `BudgetedReader.tablesOf`. @throws the errors of `query` */
+  /** See `BudgetedReader.tablesOf`. */
   tablesOf(sql: string, schema: number): readonly string[] | undefined {
     const known = this.#lookUp(sql)
     if (!known?.isQuery) return undefined
     if (known.tables?.schema !== schema) {
-      if (this.#slowCompilations.skips()) return undefined
-      const list = this.#withinBudget(sql, (statement) =>
-        findReadTables(this.#connect(), statement),
-      )
-      known.tables = { schema, names: list === undefined ? undefined : fromTableList(list) }
+      if (known.failedSearches.skips() ?? this.#slowCompilations.skips()) return undefined
+      const names = this.#findTables(sql, schema)
+      if (isSlowPath(names)) {
+        if (names !== 'schema_unread') known.failedSearches.add(names)
+        return undefined
+      }
+      known.tables = { schema, names }
     }
-    return known.tables.names
+    return known.tables?.names
   }
 
   close(): void {
@@ -156,18 +106,39 @@ export class BudgetedConnection {
     if (known) return known
     const isPragma = describesSchema(sql)
     const isQuery = isPragma || (QUERY_WORDS.has(firstWord(sql)) && !INTEGRITY_CHECK.test(sql))
-    this.#texts.set(sql, (known = { isQuery, describesSchema: isPragma, failures: new Failures() }))
+    const [failures, failedSearches] = [new Failures(), new Failures()]
+    this.#texts.set(sql, (known = { isQuery, describesSchema: isPragma, failures, failedSearches }))
     return known
+  }
+
+  #findTables(sql: string, schema: number): readonly string[] | undefined | SlowPath {
+    if (this.#relations?.schema !== schema)
+      this.#relations = { schema, read: new SchemaRelations() }
+    const relations = this.#relations.read
+    return this.#withinBudget(sql, (statement, connection) => {
+      connection.refresh()
+      if (!relations.read(connection, this.#timer(READ_BUDGET.runMs))) return 'schema_unread'
+      const hasTime = this.#timer(READ_BUDGET.compileMs)
+      const list = findReadTables(connection, statement, relations, hasTime)
+      if (list !== undefined) return fromTableList(list)
+      return hasTime() ? undefined : 'slow_statement'
+    })
+  }
+
+  /** Returns a function that returns true for this time. */
+  #timer(durationMs: number): () => boolean {
+    const { clock } = this.#budget
+    const endMs = clock.nowMs() + durationMs
+    return () => clock.nowMs() < endMs
   }
 
   /**
    * SQLite answers such a pragma while it compiles it, from the schema that it has read last. So a
    * transaction has to pin a version and read its schema first.
    */
-  #describeSchema(text: StatementText): BudgetedRows | undefined {
-    const mark = this.#versions.mark()
-    return this.#withinBudget('SELECT 1', (refresh) => {
-      const connection = this.#connect()
+  #describeSchema(text: StatementText): BudgetedRows | SlowPath {
+    const mark = this.#budget.versions.mark()
+    return this.#withinBudget('SELECT 1', (refresh, connection) => {
       connection.begin('deferred')
       try {
         refresh.run()
@@ -178,32 +149,36 @@ export class BudgetedConnection {
     })
   }
 
-  /** Compiles a text and passes it to `use`. Returns undefined after any error of the statement. */
-  #withinBudget<T>(sql: string, use: (statement: Statement) => T): T | undefined {
-    return this.#engine.withinBudget(READ_BUDGET.compileMs, () => {
-      let statement: Statement | undefined
-      try {
-        statement = this.#connect().cached(sql)
-        this.#slowCompilations.clear()
-        return use(statement)
-      } catch (error) {
-        if (!(error instanceof SqliteError) && !(error instanceof ParameterError)) throw error
-        if (!(error instanceof SqliteError) || !error.interruptedBy) return undefined
-        // After a change of the schema, SQLite parses it again while the statement runs, which may
-        // never fit into `runMs`. Without the statement, the next call does that while it compiles.
-        if (statement) statement[Symbol.dispose]()
-        else this.#slowCompilations.add()
-        return undefined
-      }
+  /** Compiles a text and passes it to `use`. */
+  #withinBudget<T>(
+    sql: string,
+    use: (statement: Statement, connection: Connection) => T | SlowPath,
+  ): T | SlowPath {
+    const hadSchema = this.#hasSchema
+    let statement: Statement | undefined
+    const result = this.#budget.attempt(() => {
+      const connection = this.#connect()
+      const unread = !this.#hasSchema && this.#budget.readSchema(connection, this.#slowSchemas)
+      if (unread) return unread
+      this.#hasSchema = true
+      statement = connection.cached(sql)
+      this.#slowCompilations.clear()
+      return use(statement, connection)
     })
+    if (result === 'slow_statement' && !statement) this.#slowCompilations.add('slow_statement')
+    if (result !== 'schema_unread') return result
+    // The statement has noticed a new schema. One step reads all of a small one.
+    this.#hasSchema = false
+    return hadSchema ? this.#withinBudget(sql, use) : result
   }
 
   /** Opens the connection at first, and again after the watchdog has had to close it. */
   #connect(): Connection {
     if (this.#connection && !this.#connection.closed) return this.#connection
+    this.#hasSchema = false
     return (this.#connection = this.store.connect({
       profile: 'reader',
-      valueBytesMax: this.#bytesMax,
+      valueBytesMax: this.#budget.bytesMax,
       cachedStatements: TEXTS_MAX,
     }))
   }
@@ -211,23 +186,25 @@ export class BudgetedConnection {
   #run(
     statement: Statement,
     text: StatementText,
-    mark = this.#versions.mark(),
-  ): BudgetedRows | undefined {
+    mark = this.#budget.versions.mark(),
+  ): BudgetedRows | SlowPath {
+    const { engine, versions, bytesMax } = this.#budget
     // The time limit cannot stop a function in JavaScript.
-    if (statement.mayCallFunction || !statement.readonly) return undefined
-    this.#engine.setTimeLimit(READ_BUDGET.runMs)
+    if (statement.mayCallFunction || !statement.readonly) return 'unsuitable_sql'
+    engine.setTimeLimit(READ_BUDGET.runMs)
     bindParameters(statement, text.parameters)
     // SQLite reports the end only when it is asked for a further row.
-    const { rowCount, cells, done } = statement.stepCells(READ_BUDGET.rowsMax + 1, this.#bytesMax)
+    const { rowCount, cells, done } = statement.stepCells(READ_BUDGET.rowsMax + 1, bytesMax)
     if (!done) {
       statement.reset()
-      return undefined
+      return 'large_result'
     }
     const version = this.store.committedVersion
-    const index = this.#versions.indexOf(mark, [{ id: this.storeId, version }])
+    const index = versions.indexOf(mark, [{ id: this.storeId, version }])
     const { columns } = statement
     const columnTypes = text.columnTypes ? statement.columnTypes : undefined
-    if (index === undefined || !areNamesShort(columns, columnTypes)) return undefined
+    if (index === undefined) return 'slow_statement'
+    if (!areNamesShort(columns, columnTypes)) return 'large_result'
     if (columnTypes) return { index, columns, columnTypes, rowCount, cells }
     return { index, columns, rowCount, cells }
   }

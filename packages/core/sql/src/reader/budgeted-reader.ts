@@ -1,14 +1,21 @@
+import { ClosedError, PageStoreError, type StoreAddress } from '@quorumlite/sqlite'
 import {
-  ClosedError,
-  PageStoreError,
-  type ReaderEngine,
-  type StoreAddress,
-} from '@quorumlite/sqlite'
-import type { LocalSnapshot, LocalWriter, Statement } from '@quorumlite/wire'
+  isSlowPath,
+  type LocalSnapshot,
+  type LocalWriter,
+  type SlowPath,
+  type Statement,
+} from '@quorumlite/wire'
 import type { ConnectionBudget, ConnectionOwner } from '../execution/connection-budget.ts'
-import type { VersionHistory } from '../execution/version-history.ts'
 import { BudgetedConnection, type BudgetedRows } from './budgeted-connection.ts'
 import { BudgetedTransactions } from './budgeted-transactions.ts'
+import { ThreadBudget, type ThreadBudgetOptions } from './thread-budget.ts'
+
+export interface BudgetedReaderOptions extends ThreadBudgetOptions {
+  readonly connections: ConnectionBudget
+  /** Called when a database gets its first connection in this thread. */
+  readonly onConnect?: (database: number) => void
+}
 
 interface Connected extends ConnectionOwner {
   readonly connection: BudgetedConnection
@@ -18,33 +25,28 @@ interface Connected extends ConnectionOwner {
 
 /**
  * Tries queries of any shape in a thread that must not be blocked: the thread of the application,
- * or the replica worker. A query has to stay within `READ_BUDGET`, and must need neither the disk
- * nor a function in JavaScript. Otherwise, and after any error, there is no result. The workers
- * then run the query and report its rows or its error, so errors are the same on every path.
+ * or the replica worker. A query has to stay within `READ_BUDGET`, and must call no function in
+ * JavaScript. Otherwise, and after any error, the result is a reason. The workers then run the query
+ * and report its rows or its error, so errors are the same on every path.
  */
 export class BudgetedReader {
-  readonly #engine: ReaderEngine
-  readonly #versions: VersionHistory
-  readonly #bytesMax: number
-  readonly #budget: ConnectionBudget
+  readonly #options: BudgetedReaderOptions
+  readonly #budget: ThreadBudget
   readonly #connected = new Map<number, Connected>()
 
-  /** `bytesMax` limits the size of a result, and that of each value that a query computes. */
-  constructor(
-    engine: ReaderEngine,
-    versions: VersionHistory,
-    budget: ConnectionBudget,
-    bytesMax: number,
-  ) {
-    this.#budget = budget
-    this.#engine = engine
-    this.#versions = versions
-    this.#bytesMax = bytesMax
+  constructor(options: BudgetedReaderOptions) {
+    this.#options = options
+    this.#budget = new ThreadBudget(options)
   }
 
-  /** All rows of a query on the store at `address`; undefined if the workers have to run it. */
-  query(database: number, address: StoreAddress, statement: Statement): BudgetedRows | undefined {
-    if (statement.describe || statement.parameters.cells.length > this.#bytesMax) return undefined
+  get isDiskSlow(): boolean {
+    return this.#budget.isDiskSlow
+  }
+
+  /** Returns all rows of a query on the store at `address`, or why the workers have to run it. */
+  query(database: number, address: StoreAddress, statement: Statement): BudgetedRows | SlowPath {
+    if (statement.describe) return 'option'
+    if (statement.parameters.cells.length > this.#budget.bytesMax) return 'large_request'
     return this.#use(database, address, ({ connection }) => connection.query(statement))
   }
 
@@ -59,20 +61,17 @@ export class BudgetedReader {
     sql: string,
     schema: number,
   ): readonly string[] | undefined {
-    return this.#use(database, address, ({ connection }) => connection.tablesOf(sql, schema))
+    const names = this.#use(database, address, ({ connection }) => connection.tablesOf(sql, schema))
+    return isSlowPath(names) ? undefined : names
   }
 
   /** Begins to write on top of the committed version, without changing it for anybody else. */
-  beginWriting(database: number, address: StoreAddress): LocalWriter | undefined {
+  beginWriting(database: number, address: StoreAddress): LocalWriter | SlowPath {
     return this.#use(database, address, (known) => this.#transactionsOf(known).beginWriting())
   }
 
   /** Begins to read a version with at least the log index `minimum`, which has to be published. */
-  beginReading(
-    database: number,
-    address: StoreAddress,
-    minimum: number,
-  ): LocalSnapshot | undefined {
+  beginReading(database: number, address: StoreAddress, minimum: number): LocalSnapshot | SlowPath {
     return this.#use(database, address, (known) =>
       this.#transactionsOf(known).beginReading(minimum),
     )
@@ -83,31 +82,25 @@ export class BudgetedReader {
     const known = this.#connected.get(database)
     if (!known) return
     this.#connected.delete(database)
-    this.#budget.forget(known)
-    if (!this.#engine.closed) known.connection.close()
+    this.#options.connections.forget(known)
+    if (!this.#budget.engine.closed) known.connection.close()
   }
 
-  #use<T>(database: number, address: StoreAddress, use: (known: Connected) => T): T | undefined {
+  #use<T>(database: number, address: StoreAddress, use: (known: Connected) => T): T | SlowPath {
     // A function of `db.local` may call the driver while the engine is in use.
-    if (this.#engine.isInFunction) return undefined
+    if (this.#budget.engine.isInFunction) return 'unsuitable_sql'
     try {
       return use(this.#connect(database, address))
     } catch (error) {
       if (!(error instanceof ClosedError) && !(error instanceof PageStoreError)) throw error
       this.forget(database)
-      return undefined
+      return 'node_unavailable'
     }
   }
 
   #transactionsOf(known: Connected): BudgetedTransactions {
     const { store, storeId } = known.connection
-    return (known.transactions ??= new BudgetedTransactions(
-      this.#engine,
-      store,
-      storeId,
-      this.#versions,
-      this.#bytesMax,
-    ))
+    return (known.transactions ??= new BudgetedTransactions(this.#budget, store, storeId))
   }
 
   #connect(database: number, address: StoreAddress): Connected {
@@ -115,7 +108,7 @@ export class BudgetedReader {
     if (known?.connection.storeId !== address.id) {
       this.forget(database)
       known = {
-        connection: new BudgetedConnection(this.#engine, address, this.#versions, this.#bytesMax),
+        connection: new BudgetedConnection(this.#budget, address),
         // Only a transaction outlasts the call that begins it.
         disconnectIfIdle: () => {
           if (known?.transactions?.isIdle === false) return false
@@ -124,8 +117,9 @@ export class BudgetedReader {
         },
       }
       this.#connected.set(database, known)
+      this.#options.onConnect?.(database)
     }
-    this.#budget.touch(known)
+    this.#options.connections.touch(known)
     return known
   }
 }

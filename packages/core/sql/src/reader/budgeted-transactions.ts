@@ -1,12 +1,9 @@
 // Runs the statements of transactions in the thread of the application, each within `READ_BUDGET`.
-// Whatever does not fit, or fails, is left to a worker, so errors are the same on every path.
+// Whatever does not fit is left to a worker. So is a statement that fails, unless it has violated a
+// constraint: only that error follows from the rows alone, and is the same on every path.
 
 import {
-  ClosedError,
   type Connection,
-  PageStoreError,
-  ParameterError,
-  type ReaderEngine,
   type ReaderStore,
   SETTINGS,
   SqliteError,
@@ -16,23 +13,24 @@ import {
   describesSchema,
   encodeStatementResult,
   firstWord,
+  isSlowPath,
   type LocalOutcome,
   type LocalSnapshot,
   type LocalWriter,
   parseOnOff,
   parsePragma,
   type PinnedSnapshot,
-  QuorumliteError,
+  type SlowPath,
   type Statement,
 } from '@quorumlite/wire'
 import { LRUCache } from 'lru-cache'
+import { RowError, toStatementFailure } from '../execution/errors.ts'
 import { inputsOf, isRepeatable, withUsedInputs } from '../execution/repeatable-statements.ts'
 import { EMPTY_RESULT, encodeStepped, ResultBudget } from '../execution/result-encoding.ts'
 import { beginInner, endInner, schemaMayShare } from '../execution/shared-transactions.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
-import type { VersionHistory } from '../execution/version-history.ts'
-import { Failures, READ_BUDGET, TEXTS_MAX } from './budgeted-connection.ts'
 import { INTEGRITY_CHECK } from './query-runner.ts'
+import { Failures, READ_BUDGET, TEXTS_MAX, type ThreadBudget } from './thread-budget.ts'
 
 /**
  * At most this many versions of a database are read at a time. Each needs a connection, which all
@@ -48,7 +46,7 @@ const SWITCHES: ReadonlySet<string> = new Set([...SETTINGS, 'read_uncommitted'])
 const NO_TIMER = { check: (): void => undefined }
 
 interface KnownText {
-  kind: 'data' | 'settings' | 'savepoints' | 'for a worker'
+  readonly kind: 'data' | 'settings' | 'savepoints' | 'unsuitable_sql' | 'mismatch'
   readonly failures: Failures
 }
 
@@ -64,49 +62,37 @@ interface OpenVersion {
 
 /** The connections for the transactions on one database. */
 export class BudgetedTransactions {
-  readonly #engine: ReaderEngine
+  readonly #budget: ThreadBudget
   readonly #store: ReaderStore
   readonly #storeId: number
-  readonly #versions: VersionHistory
-  readonly #bytesMax: number
   readonly #texts = new LRUCache<string, KnownText>({ max: TEXTS_MAX })
-  /** Counts the transactions that could not begin, for example for the size of the schema. */
-  readonly #failedBegins = new Failures()
-  /** The connections are kept between transactions, because a new one has to parse the schema. */
-  #idleWriter: Connection | undefined
+  readonly #slowSchemas = new Failures()
+  /** The connections are kept between transactions, because a new one has to read the schema. */
+  readonly #idleWriters: Connection[] = []
   readonly #idleReaders: Connection[] = []
   #isWriting = false
   /** The newest is last. */
   readonly #open: OpenVersion[] = []
 
-  constructor(
-    engine: ReaderEngine,
-    store: ReaderStore,
-    storeId: number,
-    versions: VersionHistory,
-    bytesMax: number,
-  ) {
-    this.#engine = engine
+  constructor(budget: ThreadBudget, store: ReaderStore, storeId: number) {
+    this.#budget = budget
     this.#store = store
     this.#storeId = storeId
-    this.#versions = versions
-    this.#bytesMax = bytesMax
   }
 
   get isIdle(): boolean {
     return !this.#isWriting && this.#open.length === 0
   }
 
-  /** Begins to write on top of the committed version. Returns undefined if that fails. */
-  beginWriting(): LocalWriter | undefined {
-    if (this.#isWriting) return undefined
+  /** Begins to write on top of the committed version. */
+  beginWriting(): LocalWriter | SlowPath {
+    if (this.#isWriting) return 'node_unavailable'
     let mayShareCommit = false
-    const connection = this.#begin(this.#idleWriter, true, (begun) => {
-      mayShareCommit = schemaMayShare(begun)
+    const connection = this.#begin(true, (begun) => {
+      mayShareCommit = schemaMayShare(begun, 4 * READ_BUDGET.schemaBytes)
       beginInner(begun)
     })
-    this.#idleWriter = undefined
-    if (!connection) return undefined
+    if (isSlowPath(connection)) return connection
     this.#isWriting = true
     let runner = new StatementRunner(connection, 'interactive')
     const endTransaction = (rollsBack: boolean): boolean => {
@@ -124,49 +110,51 @@ export class BudgetedTransactions {
         return connection.takeWrittenTables()
       },
       run: (statement, clock) => this.#run(connection, runner, statement, clock),
-      endTransaction: (rollsBack) => this.#attempt(() => endTransaction(rollsBack)) ?? false,
+      endTransaction: (rollsBack) => this.#budget.attempt(() => endTransaction(rollsBack)) === true,
       avoid: (sql) => {
-        this.#texts.set(sql, { kind: 'for a worker', failures: new Failures() })
+        this.#texts.set(sql, { kind: 'mismatch', failures: new Failures() })
         // The other outcome may stem from what the connection has cached.
         connection[Symbol.dispose]()
       },
       release: () => {
         this.#isWriting = false
-        if (this.#reset(connection)) this.#idleWriter = connection
+        this.#putBack(connection)
       },
     }
   }
 
   /** Begins to read a version with at least this log index, which has to be published. */
-  beginReading(minimum: number): LocalSnapshot | undefined {
+  beginReading(minimum: number): LocalSnapshot | SlowPath {
     const newest = this.#open.at(-1)
     const isRecent = newest && newest.pinned.index >= minimum && !newest.connection.closed
     const version = isRecent ? newest : this.#openVersion()
-    if (!version) return undefined
+    if (isSlowPath(version)) return version
     version.users++
     const { connection, runner, pinned } = version
     const settings: Statement[] = []
-    const run = (statement: Statement): LocalOutcome | undefined => {
+    const run = (statement: Statement): LocalOutcome | SlowPath => {
       const kind = this.#lookUp(statement.sql)?.kind
       if (kind === 'data' || statement.describe) return this.#run(connection, runner, statement)
       // No setting changes the result of a query, so the shared connection can keep its own.
-      if (kind !== 'settings' || statement.parameters.cells.length > 0) return undefined
+      if (kind !== 'settings' || statement.parameters.cells.length > 0)
+        return kind ? 'unsuitable_sql' : 'large_request'
       settings.push(statement)
       return { statement, result: EMPTY_RESULT, encoded: encodeStatementResult(EMPTY_RESULT) }
     }
     return { pinned, settings, run, release: () => this.#leave(version) }
   }
 
-  #openVersion(): OpenVersion | undefined {
-    if (this.#open.length >= SNAPSHOTS_MAX) return undefined
-    const mark = this.#versions.mark()
-    const connection = this.#begin(this.#idleReaders.pop(), false)
-    if (!connection) return undefined
+  #openVersion(): OpenVersion | SlowPath {
+    if (this.#open.length >= SNAPSHOTS_MAX) return 'many_snapshots'
+    const { versions } = this.#budget
+    const mark = versions.mark()
+    const connection = this.#begin(false)
+    if (isSlowPath(connection)) return connection
     const [store, version] = [this.#storeId, this.#store.committedVersion]
-    const index = this.#versions.indexOf(mark, [{ id: store, version }])
+    const index = versions.indexOf(mark, [{ id: store, version }])
     if (index === undefined) {
-      connection[Symbol.dispose]()
-      return undefined
+      this.#putBack(connection)
+      return 'slow_statement'
     }
     const runner = new StatementRunner(connection, 'interactive')
     const pin = this.#store.keepVersion()
@@ -178,45 +166,44 @@ export class BudgetedTransactions {
   #leave(version: OpenVersion): void {
     if (--version.users > 0) return
     this.#open.splice(this.#open.indexOf(version), 1)
-    if (!this.#engine.closed) version.pin[Symbol.dispose]()
-    if (this.#reset(version.connection)) this.#idleReaders.push(version.connection)
+    if (!this.#budget.engine.closed) version.pin[Symbol.dispose]()
+    this.#putBack(version.connection)
   }
 
   /** Returns a connection whose transaction has pinned the committed version, and read its schema. */
-  #begin(
-    idle: Connection | undefined,
-    writable: boolean,
-    prepare?: (connection: Connection) => void,
-  ): Connection | undefined {
+  #begin(writable: boolean, prepare?: (connection: Connection) => void): Connection | SlowPath {
+    const idle = this.#idle(writable).pop()
     let connection = idle?.closed ? undefined : idle
-    const begin = (): Connection => {
+    const begun = this.#budget.attempt(() => {
       connection ??= this.#store.connect({
         profile: writable ? 'writer' : 'reader',
         writable,
-        valueBytesMax: this.#bytesMax,
+        valueBytesMax: this.#budget.bytesMax,
         cachedStatements: TEXTS_MAX,
       })
+      const unread = this.#budget.readSchema(connection, this.#slowSchemas)
+      if (unread) return unread
       connection.begin(writable ? 'immediate' : 'deferred')
       connection.refresh()
       prepare?.(connection)
       return connection
-    }
-    const isSkipped = this.#failedBegins.skips()
-    const begun = isSkipped ? undefined : this.#attempt(begin)
-    if (begun) this.#failedBegins.clear()
-    else if (!isSkipped) this.#failedBegins.add()
-    if (!begun) connection?.[Symbol.dispose]()
+    })
+    if (isSlowPath(begun) && connection) this.#putBack(connection)
     return begun
   }
 
-  /** Rolls back. Returns whether the connection can be used again, and closes it otherwise. */
-  #reset(connection: Connection): boolean {
-    const isReset = this.#attempt(() => {
+  /** Rolls back, and keeps the connection if it can be used again. */
+  #putBack(connection: Connection): void {
+    const isReset = this.#budget.attempt(() => {
       connection.resetRequestState()
       return connection.isResettable
     })
-    if (!isReset) connection[Symbol.dispose]()
-    return isReset ?? false
+    if (isReset === true) this.#idle(connection.writable).push(connection)
+    else connection[Symbol.dispose]()
+  }
+
+  #idle(writable: boolean): Connection[] {
+    return writable ? this.#idleWriters : this.#idleReaders
   }
 
   #run(
@@ -224,38 +211,45 @@ export class BudgetedTransactions {
     runner: StatementRunner,
     statement: Statement,
     clock?: () => number,
-  ): LocalOutcome | undefined {
+  ): LocalOutcome | SlowPath {
     const known = this.#lookUp(statement.sql)
-    const { many, cells } = statement.parameters
-    if (!known || known.kind === 'for a worker' || many || cells.length > this.#bytesMax)
-      return undefined
-    if (known.failures.skips()) return undefined
-    const engine = this.#engine
-    const outcome = this.#attempt(() => {
-      if (!isRepeatable(connection, statement)) return undefined
-      engine.setTimeLimit(READ_BUDGET.runMs)
+    if (!known || statement.parameters.cells.length > this.#budget.bytesMax) return 'large_request'
+    if (known.kind === 'unsuitable_sql' || known.kind === 'mismatch') return known.kind
+    const skipped = known.failures.skips()
+    if (skipped) return skipped
+    const outcome = this.#budget.attempt((): LocalOutcome | SlowPath => {
+      if (!isRepeatable(connection, statement)) return 'unsuitable_sql'
       const inputs: StatementInputs = inputsOf(statement)
       if (clock) inputs.clock = clock
-      const budget = new ResultBudget(this.#bytesMax, statement.rowsBytesMax)
-      const result = engine.withInputs(inputs, () => runner.step(statement, budget, NO_TIMER))
-      if (inputs.usesTimeZone || connection.autocommit) return undefined
-      const encoded = encodeStepped(result, budget)
-      // The caller may change the array of names, and the compiled statement keeps its own.
-      const copy = { ...result, columns: [...result.columns] }
-      return { statement: withUsedInputs(statement, inputs), result: copy, encoded }
+      const stepped = this.#step(connection, runner, statement, inputs)
+      if (connection.autocommit) return 'error'
+      return inputs.usesTimeZone ? 'unsuitable_sql' : stepped
     })
-    if (outcome) known.failures.clear()
-    else known.failures.add()
+    if (isSlowPath(outcome)) known.failures.add(outcome)
+    else known.failures.clear()
     return outcome
   }
 
-  /** Returns undefined if `work` exceeds the time for a compilation, or fails as a statement can. */
-  #attempt<T>(work: () => T): T | undefined {
+  /** @throws the error of the statement, unless it has violated a constraint */
+  #step(
+    { writable }: Connection,
+    runner: StatementRunner,
+    statement: Statement,
+    inputs: StatementInputs,
+  ): LocalOutcome {
+    const { engine, bytesMax } = this.#budget
+    engine.setTimeLimit(writable ? READ_BUDGET.runWithWriterMs : READ_BUDGET.runMs)
+    const room = new ResultBudget(bytesMax, statement.rowsBytesMax)
     try {
-      return this.#engine.withinBudget(READ_BUDGET.compileMs, work)
+      const result = engine.withInputs(inputs, () => runner.step(statement, room, NO_TIMER))
+      const encoded = encodeStepped(result, room)
+      // The caller may change the array of names, and the compiled statement keeps its own.
+      const copy = { ...result, columns: [...result.columns] }
+      return { statement: withUsedInputs(statement, inputs), result: copy, encoded }
     } catch (error) {
-      if (EXPECTED_ERRORS.some((kind) => error instanceof kind)) return undefined
-      throw error
+      if (!violatesConstraint(error)) throw error
+      const failure = toStatementFailure(error, { sql: statement.sql })
+      return { statement: withUsedInputs(statement, inputs), failure }
     }
   }
 
@@ -267,17 +261,22 @@ export class BudgetedTransactions {
   }
 }
 
-const EXPECTED_ERRORS = [SqliteError, ParameterError, QuorumliteError, ClosedError, PageStoreError]
+function violatesConstraint(error: unknown): boolean {
+  const cause = error instanceof RowError ? error.cause : error
+  return cause instanceof SqliteError && cause.name.startsWith('SQLITE_CONSTRAINT')
+}
 
 function kindOf(sql: string): KnownText['kind'] {
   const verb = firstWord(sql)
   if (describesSchema(sql)) return 'data'
   if (verb !== 'pragma' && !SAVEPOINT_VERBS.has(verb))
-    return DEPENDS_ON_NODE.test(sql) || INTEGRITY_CHECK.test(sql) ? 'for a worker' : 'data'
+    return DEPENDS_ON_NODE.test(sql) || INTEGRITY_CHECK.test(sql) ? 'unsuitable_sql' : 'data'
   // A semicolon within quotes makes a part that passes neither test.
   const parts = sql.split(';').filter((part) => part.trim() !== '')
   if (parts.every(changesSetting)) return 'settings'
-  return parts.every((part) => SAVEPOINT_VERBS.has(firstWord(part))) ? 'savepoints' : 'for a worker'
+  return parts.every((part) => SAVEPOINT_VERBS.has(firstWord(part)))
+    ? 'savepoints'
+    : 'unsuitable_sql'
 }
 
 function changesSetting(sql: string): boolean {

@@ -102,6 +102,13 @@ export interface Connection extends Disposable {
    * and begins the snapshot of a deferred transaction. Throws SqliteError.
    */
   refresh(): void
+  /**
+   * Reads about `bytes` more of the schema and its statistics, and says how much of the current schema
+   * the connection has. It is `unsuitable` if it cannot be read in steps, or within `memoryBytesMax`.
+   * After the first call, no statement reads the schema by itself: it fails with SQLITE_SCHEMA instead.
+   * The connection must not change the schema. Throws SqliteError.
+   */
+  readSchema(bytes: number, memoryBytesMax: number): 'complete' | 'partial' | 'unsuitable'
   commit(): void
   /** Does nothing outside a transaction, or if the connection is closed. */
   rollback(): void

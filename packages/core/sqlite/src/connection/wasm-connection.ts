@@ -12,8 +12,11 @@ import {
   PROFILE_WRITER,
   QL_PREPARE_HOST_CONTROL,
   SQLITE_AUTH,
+  SQLITE_DONE,
   SQLITE_OK,
   SQLITE_PREPARE_PERSISTENT,
+  SQLITE_ROW,
+  SQLITE_TOOBIG,
 } from '../module/abi.ts'
 import type { Runtime } from '../module/runtime.ts'
 import { limitConnection, ROW_BYTES_MAX } from './connection-limits.ts'
@@ -191,6 +194,16 @@ export class WasmConnection implements Connection, StatementConnection {
 
   refresh(): void {
     this.cached('SELECT 1').get()
+  }
+
+  readSchema(bytes: number, memoryBytesMax: number): 'complete' | 'partial' | 'unsuitable' {
+    const pointer = this.usePointer()
+    this.runtime.interrupts.begin()
+    const code = this.runtime.exports.ql_conn_read_schema(pointer, bytes, memoryBytesMax)
+    if (code === SQLITE_DONE) return 'complete'
+    if (code === SQLITE_ROW) return 'partial'
+    if (code === SQLITE_TOOBIG) return 'unsuitable'
+    throw this.error(code)
   }
 
   commit(): void {

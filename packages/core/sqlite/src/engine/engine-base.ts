@@ -100,6 +100,7 @@ export interface EngineBase extends Disposable {
    * such a page fails with SQLITE_IOERR_DATA.
    */
   setPageSource(source: PageSource | undefined): void
+  readonly pageSource: PageSource | undefined
   memoryUsage(): MemoryUsage
   /** Allocations fail if the memory would grow beyond this limit. */
   setMemoryLimit(bytes: number): void
@@ -109,10 +110,11 @@ export interface EngineBase extends Disposable {
    */
   setTimeLimit(timeLimitMs: number | undefined, name?: string): void
   /**
-   * Calls `run` with this time limit and without the page source, so that no statement blocks the
-   * thread for long. `run` may set another time limit. Afterwards the earlier settings apply again.
+   * Calls `run` with this time limit and this page source, so that no statement blocks the thread for
+   * long. One pause of the thread does not count against the limit. `run` may set another limit.
+   * Afterwards the earlier settings apply again.
    */
-  withinBudget<T>(timeLimitMs: number, run: () => T): T
+  withinBudget<T>(timeLimitMs: number, pages: PageSource | undefined, run: () => T): T
   /**
    * Maximum number of steps of SQLite's virtual machine in one call, rounded up to thousands.
    * Undefined: no limit. Most steps take a few tens of nanoseconds. It also bounds the work of
@@ -176,6 +178,10 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
     this.#runtime.pageSource = source
   }
 
+  get pageSource(): PageSource | undefined {
+    return this.#runtime.pageSource
+  }
+
   memoryUsage(): MemoryUsage {
     this.#runtime.assertOpen()
     const { exports, heap } = this.#runtime
@@ -208,16 +214,18 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
     this.#runtime.interrupts.timeLimitName = name
   }
 
-  withinBudget<T>(budgetMs: number, run: () => T): T {
+  withinBudget<T>(budgetMs: number, pages: PageSource | undefined, run: () => T): T {
     const runtime = this.#runtime
     const { interrupts, pageSource } = runtime
     const { timeLimitMs, timeLimitName } = interrupts
     this.setTimeLimit(budgetMs)
-    runtime.pageSource = undefined
+    runtime.pageSource = pages
+    interrupts.ignoresLongestPause = true
     try {
       return run()
     } finally {
       runtime.pageSource = pageSource
+      interrupts.ignoresLongestPause = false
       interrupts.timeLimitMs = timeLimitMs
       interrupts.timeLimitName = timeLimitName
     }

@@ -3,7 +3,7 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 21
+export const ABI_VERSION = 22
 export const PAGE_BYTES = 4096
 export const ROOT_BYTES = 32
 export const HASH_BYTES = 8
@@ -178,7 +178,7 @@ export interface Exports {
   ql_open(store: Pointer, flags: number, out: Pointer): number
   ql_close(connection: Pointer): number
   ql_unwound(): Pointer
-  ql_is_loading_statistics(): number
+  ql_conn_read_schema(connection: Pointer, bytes: number, memoryBytesMax: number): number
   ql_abandon(connection: Pointer): void
   ql_conn_attach(connection: Pointer, store: Pointer, alias: Pointer): number
   ql_conn_freeze(connection: Pointer): number

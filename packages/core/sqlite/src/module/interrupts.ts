@@ -9,12 +9,6 @@ import { SQLITE_INTERRUPT } from './abi.ts'
  * runs reach a poll by then, where SQLite ends them without losing the connection.
  */
 const GRACE_CALLS = 8
-/**
- * A shorter time limit than this does not interrupt the reading of statistics. That happens once for
- * each schema, and takes about ten times as long as parsing it. With the time limit of a calling
- * thread, no query could run there after the ANALYZE of a few hundred indexes.
- */
-const STATISTICS_MS = 100
 
 export interface InterruptSources {
   readonly flag?: Int32Array | undefined
@@ -37,21 +31,26 @@ export class Interrupts {
   onPoll: (() => boolean) | undefined
   timeLimitMs: number | undefined = undefined
   timeLimitName: string | undefined = undefined
+  /**
+   * Whether the longest time between two polls is left out of the time of a run. With a limit of a
+   * millisecond, a run would otherwise fail whenever the operating system preempts its thread.
+   */
+  ignoresLongestPause = false
   /** The number of polls, or of calls of `watchdog`, after which a run is interrupted. */
   pollLimit: number = Infinity
   /** The number of polls in all runs so far. */
   totalPolls = 0
 
   readonly #sources: InterruptSources
-  readonly #isLoadingStatistics: () => boolean
   #startedMs: number | undefined
+  #lastPollMs = 0
+  #longestPauseMs = 0
   #polls = 0
   #watchdogCalls = 0
   #overdueCalls = 0
   #reason: InterruptReason | undefined
 
-  constructor(sources: InterruptSources, isLoadingStatistics: () => boolean) {
-    this.#isLoadingStatistics = isLoadingStatistics
+  constructor(sources: InterruptSources) {
     this.#sources = sources
     this.onPoll = sources.onPoll
   }
@@ -62,6 +61,7 @@ export class Interrupts {
    */
   begin(): void {
     this.#startedMs = undefined
+    this.#longestPauseMs = 0
     this.#polls = 0
     this.#watchdogCalls = 0
     this.#overdueCalls = 0
@@ -130,9 +130,11 @@ export class Interrupts {
     if (calls >= this.pollLimit) return 'step-limit'
     if (this.timeLimitMs === undefined) return undefined
     const nowMs = monotonicMs()
-    this.#startedMs ??= nowMs
-    const elapsedMs = nowMs - this.#startedMs
-    if (elapsedMs < this.timeLimitMs) return undefined
-    return elapsedMs < STATISTICS_MS && this.#isLoadingStatistics() ? undefined : 'time-limit'
+    if (this.#startedMs === undefined) this.#startedMs = nowMs
+    else if (this.ignoresLongestPause)
+      this.#longestPauseMs = Math.max(this.#longestPauseMs, nowMs - this.#lastPollMs)
+    this.#lastPollMs = nowMs
+    const elapsedMs = nowMs - this.#startedMs - this.#longestPauseMs
+    return elapsedMs < this.timeLimitMs ? undefined : 'time-limit'
   }
 }

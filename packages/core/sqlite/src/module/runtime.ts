@@ -86,7 +86,7 @@ export class Runtime {
   #cause: unknown
 
   constructor(options: RuntimeOptions) {
-    this.interrupts = new Interrupts(options, () => this.exports.ql_is_loading_statistics() !== 0)
+    this.interrupts = new Interrupts(options)
     this.scratch = new ScratchHandles(options.createScratchFile ?? noScratchFile)
     const { exports, memory, unwind } = instantiate({
       ...options,

@@ -1,26 +1,29 @@
 // The connections on which a driver runs transactions in the thread of the application. The node in
 // that process implements them, in @quorumlite/sql.
 
+import type { Failure } from '../failure.ts'
 import type { PinnedSnapshot } from '../messages/client-request.ts'
 import type { Statement, StatementResult } from '../messages/statement.ts'
+import type { SlowPath } from './slow-path.ts'
 import type { TableList } from './table-list.ts'
 
-export interface LocalOutcome {
+export type LocalOutcome = {
   /** The statement, with the time and the random values that it has used. */
   readonly statement: Statement
-  readonly result: StatementResult
-  /** The encoded result. */
-  readonly encoded: Uint8Array
-}
+} & (
+  | { readonly result: StatementResult; readonly encoded: Uint8Array }
+  /** The statement has violated a constraint, and its transaction goes on. */
+  | { readonly failure: Failure }
+)
 
 export interface LocalConnection {
   /**
-   * Runs a statement within the budget of the calling thread. Returns undefined if a worker has to
-   * run it, which is also the case after any error. The connection must then be released.
+   * Runs a statement within the budget of the calling thread. Returns the reason if a worker has to
+   * run it, as after any error but that of a constraint. The connection must then be released.
    *
    * @param clock returns the current time for the statement, in milliseconds since 1970
    */
-  run(statement: Statement, clock?: () => number): LocalOutcome | undefined
+  run(statement: Statement, clock?: () => number): LocalOutcome | SlowPath
   /** Discards all changes, and lets others use the connection. Call it only once. */
   release(): void
 }
@@ -54,15 +57,17 @@ export interface LocalWriter extends LocalConnection {
 /** A value, or a promise of it if the call has to wait, which takes a few milliseconds. */
 export type NowOrSoon<T> = T | Promise<T>
 
-/** The methods that begin a transaction return undefined if it has to run on a worker. */
+/** The methods that begin a transaction return the reason if it has to run on a worker. */
 export interface LocalTransactions {
+  /** Whether the thread leaves the pages on disk to others for now, because reading them was slow. */
+  readonly isDiskSlow: boolean
   /** Begins to write on top of the state at this log index, for a leader of this release. */
-  beginWriting(database: string, index: number, release: string): NowOrSoon<LocalWriter | undefined>
+  beginWriting(database: string, index: number, release: string): NowOrSoon<LocalWriter | SlowPath>
   /** Begins to read, linearizably or on a state that has at least the log index `minimum`. */
   beginReading(
     database: string,
     minimum: number | 'linearizable',
-  ): NowOrSoon<LocalSnapshot | undefined>
+  ): NowOrSoon<LocalSnapshot | SlowPath>
   /** Calls `work` now, or in a later turn of the event loop if SQL has had its time in this one. */
   inTurn<T>(work: () => T): NowOrSoon<T>
   /** The tables on which the result of a query depends. Undefined if they are not known. */

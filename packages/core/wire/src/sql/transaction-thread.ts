@@ -4,14 +4,17 @@
 import type { LogPosition } from '../../generated/messages.js'
 import type { Statement } from '../messages/statement.ts'
 import type { LocalOutcome, LocalWriter } from './local-connection.ts'
+import type { SlowPath } from './slow-path.ts'
 
 export interface TransactionThread {
-  /** As in `LocalTransactions`. Returns undefined at once while the thread is not connected. */
+  /** As in `LocalTransactions`. It returns at once while the thread is not connected. */
   beginWriting(
     database: string,
     position: LogPosition,
     release: string,
-  ): Promise<ThreadWriter | undefined> | undefined
+  ): Promise<ThreadWriter | SlowPath> | SlowPath
+  /** Counts a transaction in the metrics of the node, if the thread is connected. */
+  countTransaction(path: SlowPath | 'local'): void
 }
 
 /** A `LocalWriter` in the transaction thread. Its promises resolve soon, also if that is frozen. */
@@ -19,7 +22,7 @@ export interface ThreadWriter extends Pick<
   LocalWriter,
   'mayShareCommit' | 'endTransaction' | 'avoid' | 'release'
 > {
-  run(statement: Statement, clock: () => number): Promise<LocalOutcome | undefined>
+  run(statement: Statement, clock: () => number): Promise<LocalOutcome | SlowPath>
   /**
    * Has to precede `endTransaction(false)`, which does not wait for the thread. Returns a promise if
    * the thread has to check deferred constraints.

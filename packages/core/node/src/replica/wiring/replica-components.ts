@@ -104,7 +104,7 @@ function buildRequests(
   // request of an earlier run of this node may still arrive.
   const firstContext = Math.floor(random.next() * 2 ** 51)
   const readIndexes = new ReadIndexBatcher(raft, clock, firstContext, timing.electionTimeoutMs)
-  const reader = new ReplicaReader({ sql, openReader, limits: context.limits, onFailure })
+  const reader = new ReplicaReader({ sql, openReader, limits: context.limits, clock, onFailure })
   const stalls = createStallDetector(context, core, { disk, storage }, databases)
   const leases = createReadLeases(context, options, core, { readIndexes, stalls, databases })
   const messages = new RaftMessageReceiver({

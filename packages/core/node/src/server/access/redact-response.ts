@@ -66,6 +66,7 @@ function redactStatus(status: NodeStatus, principal: Principal): NodeStatus {
     fleet: fleet && redactFleet(fleet, principal),
     limits: [],
     setAside: undefined,
+    slowPaths: undefined,
     archive: undefined,
     archiveCheck: undefined,
     failure: failure && OUT_OF_SERVICE,

@@ -1,0 +1,60 @@
+import type { Clock } from '@quorumlite/runtime'
+import type { LocalCall, NodeStatus, SlowPath } from '@quorumlite/wire'
+import type { Counter, MetricFamily, MetricRegistry } from './metric-registry.ts'
+
+/** How many calls have run in the thread of the application, and how many have taken each slow path. */
+export type PathCounts = Readonly<Record<LocalCall, Map<SlowPath | 'local', number>>>
+
+/** The status covers the calls of this time. */
+const WINDOW_MS = 60_000
+/** With fewer slow calls than this in that time, their cost does not matter. */
+const SLOW_CALLS_MIN = 100
+const CALLS: readonly LocalCall[] = ['query', 'transaction']
+
+/** Counts the calls that could not run in the thread of the application, for metrics and the status. */
+export class SlowPathMonitor {
+  readonly #clock: Clock
+  readonly #total: MetricFamily<Counter>
+  #recent: { readonly atMs: number; readonly counts: PathCounts }[] = []
+
+  constructor(metrics: MetricRegistry, clock: Clock) {
+    this.#clock = clock
+    this.#total = metrics.counter(
+      'slow_paths_total',
+      'Queries and transactions that could not run in the thread of their application.',
+    )
+  }
+
+  add(counts: PathCounts): void {
+    for (const call of CALLS) {
+      for (const [reason, count] of counts[call])
+        if (reason !== 'local') this.#total.with({ call, reason }).add(count)
+    }
+    this.#forgetOld()
+    this.#recent.push({ atMs: this.#clock.nowMs(), counts })
+  }
+
+  /** Names each kind of call of which most have lately taken a slow path that no option has asked for. */
+  get status(): Pick<NodeStatus, 'slowPaths'> {
+    this.#forgetOld()
+    const slowPaths = CALLS.flatMap((call) => {
+      const byReason = new Map<SlowPath, number>()
+      let [calls, slowCalls] = [0, 0]
+      for (const [path, count] of this.#recent.flatMap(({ counts }) => [...counts[call]])) {
+        calls += count
+        if (path === 'local' || path === 'option') continue
+        slowCalls += count
+        byReason.set(path, (byReason.get(path) ?? 0) + count)
+      }
+      if (slowCalls < SLOW_CALLS_MIN || slowCalls <= calls / 2) return []
+      const [reason] = [...byReason].reduce((most, next) => (next[1] > most[1] ? next : most))
+      return { call, calls, slowCalls, reason }
+    })
+    return slowPaths.length > 0 ? { slowPaths } : {}
+  }
+
+  #forgetOld(): void {
+    const sinceMs = this.#clock.nowMs() - WINDOW_MS
+    this.#recent = this.#recent.filter(({ atMs }) => atMs > sinceMs)
+  }
+}

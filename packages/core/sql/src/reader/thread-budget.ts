@@ -1,0 +1,168 @@
+// What SQL may take in a thread that has other work to do, and why it is left to a worker otherwise.
+
+import { type Backoff, backoffMs, type Clock } from '@quorumlite/runtime'
+import {
+  ClosedError,
+  type Connection,
+  type PageSource,
+  PageStoreError,
+  ParameterError,
+  type ReaderEngine,
+  SqliteError,
+} from '@quorumlite/sqlite'
+import { QuorumliteError, type SlowPath } from '@quorumlite/wire'
+import { isUnreadable, RowError } from '../execution/errors.ts'
+import type { VersionHistory } from '../execution/version-history.ts'
+import { FastDiskReads } from './fast-disk-reads.ts'
+
+export const READ_BUDGET = {
+  /** The time for running a query. */
+  runMs: 1,
+  /**
+   * The time for running a statement of a transaction that holds the writer. It is longer, because the
+   * way to the leader would cost all that wait for the writer a round trip for each further statement.
+   */
+  runWithWriterMs: 5,
+  /** The time for a statement that has read the disk, in a thread that may wait for that. */
+  runWithDiskMs: 200,
+  /** The time for compiling a statement. It is longer, because the result is kept for later calls. */
+  compileMs: 10,
+  /** How much of an unread schema one call reads. That takes a few milliseconds. */
+  schemaBytes: 65_536,
+  /** The memory that one connection may take for a schema and its statistics. */
+  schemaMemoryBytesMax: 67_108_864,
+  rowsMax: 1_000,
+  /** The length of the SQL text, in UTF-16 code units. */
+  textUnitsMax: 16_384,
+  /** A text is skipped for a while after this many failures in a row. */
+  failuresMax: 3,
+} as const
+
+/**
+ * Ends a step of reading a schema that was made to be slow to parse. Ordinary steps take a tenth of it.
+ * It counts work and not time, so that a busy machine never loses the earlier steps.
+ */
+const SCHEMA_STEPS_MAX = 300_000
+/** The number of calls for which a failing text is skipped. It counts calls, not milliseconds. */
+const SKIPPED_CALLS: Backoff = { firstMs: 8, maxMs: 1_024 }
+/** The number of SQL texts for which a connection keeps the statement and the past failures. */
+export const TEXTS_MAX = 256
+
+export interface ThreadBudgetOptions {
+  readonly engine: ReaderEngine
+  readonly versions: VersionHistory
+  readonly clock: Clock
+  /** The size limit of a result, and of each value that a statement computes. */
+  readonly bytesMax: number
+  /** When the thread reads a page that is not in memory from the page source of its engine. */
+  readonly readsDisk: 'never' | 'while it is fast' | 'always'
+}
+
+/** Runs the work of all connections of one thread within `READ_BUDGET`. */
+export class ThreadBudget {
+  readonly engine: ReaderEngine
+  readonly versions: VersionHistory
+  readonly clock: Clock
+  readonly bytesMax: number
+  readonly #pages: PageSource | undefined
+
+  constructor({ engine, versions, clock, bytesMax, readsDisk }: ThreadBudgetOptions) {
+    this.engine = engine
+    this.versions = versions
+    this.clock = clock
+    this.bytesMax = bytesMax
+    const source = readsDisk === 'never' ? undefined : engine.pageSource
+    if (!source) return
+    this.#pages =
+      readsDisk === 'always' ? withTimeToRead(source, engine) : new FastDiskReads(source, clock)
+  }
+
+  get isDiskSlow(): boolean {
+    return this.#pages instanceof FastDiskReads && this.#pages.isPaused
+  }
+
+  /** Calls `work` with the time for a compilation. Returns the reason if it fails as a statement can. */
+  attempt<T>(work: () => T): T | SlowPath {
+    try {
+      return this.engine.withinBudget(READ_BUDGET.compileMs, this.#pages, work)
+    } catch (error) {
+      return toSlowPath(error)
+    }
+  }
+
+  /**
+   * Lets a connection read a further part of its schema, within `attempt`. Returns undefined if it has
+   * all of it. So each call takes a bounded time, and a schema of any size is read after some calls.
+   */
+  readSchema(connection: Connection, failures: Failures): SlowPath | undefined {
+    const { engine } = this
+    const skipped = failures.skips()
+    if (skipped) return skipped
+    engine.setTimeLimit(undefined)
+    engine.setStepLimit(SCHEMA_STEPS_MAX)
+    try {
+      const state = connection.readSchema(READ_BUDGET.schemaBytes, READ_BUDGET.schemaMemoryBytesMax)
+      if (state !== 'complete') return state === 'partial' ? 'schema_unread' : 'large_schema'
+      failures.clear()
+      return undefined
+    } catch (error) {
+      if (!(error instanceof SqliteError) || !error.interruptedBy) throw error
+      return failures.add('large_schema')
+    } finally {
+      engine.setStepLimit(undefined)
+      engine.setTimeLimit(READ_BUDGET.compileMs)
+    }
+  }
+}
+
+/** Counts the failures of an attempt that is repeated, and says when it is not worth making. */
+export class Failures {
+  #count = 0
+  #skipsLeft = 0
+  #reason: SlowPath | undefined
+
+  /** Returns the reason of the last failure if this call should be skipped, and counts the call. */
+  skips(): SlowPath | undefined {
+    if (this.#skipsLeft === 0) return undefined
+    this.#skipsLeft--
+    return this.#reason
+  }
+
+  /** Counts a failure, and returns its reason. */
+  add(reason: SlowPath): SlowPath {
+    const excess = Math.max(0, ++this.#count - READ_BUDGET.failuresMax + 1)
+    this.#skipsLeft = backoffMs(excess, SKIPPED_CALLS)
+    return (this.#reason = reason)
+  }
+
+  clear(): void {
+    this.#count = 0
+  }
+}
+
+function withTimeToRead(source: PageSource, engine: ReaderEngine): PageSource {
+  return {
+    read(root, pgno, hash, page) {
+      engine.setTimeLimit(READ_BUDGET.runWithDiskMs)
+      return source.read(root, pgno, hash, page)
+    },
+  }
+}
+
+/** @throws `error` if no statement can cause it */
+function toSlowPath(error: unknown): SlowPath {
+  if (error instanceof RowError) return toSlowPath(error.cause)
+  if (error instanceof SqliteError) {
+    if (error.interruptedBy) return 'slow_statement'
+    if (error.name === 'SQLITE_SCHEMA') return 'schema_unread'
+    if (error.name === 'SQLITE_TOOBIG') return 'large_result'
+    if (error.name === 'SQLITE_ABORT_ROLLBACK') return 'node_unavailable'
+    return isUnreadable(error) ? 'slow_disk' : 'error'
+  }
+  if (error instanceof QuorumliteError)
+    return error.code === 'RESULT_TOO_LARGE' ? 'large_result' : 'error'
+  if (error instanceof ParameterError) return 'error'
+  if (error instanceof ClosedError || error instanceof PageStoreError)
+    return isUnreadable(error) ? 'slow_disk' : 'node_unavailable'
+  throw error
+}
