@@ -4,6 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { encodeQuery } from '@quorumlite/client/internal'
 import { systemClock } from '@quorumlite/runtime'
+import { isSlowPath, type SlowPath, type Statement, type ThreadWriter } from '@quorumlite/wire'
 import { freeAddresses, generateSecret, open, type OpenOptions, type Quorumlite } from 'quorumlite'
 import { expect, onTestFinished, test } from 'vitest'
 import { PRODUCT_VERSION } from '../../../packages/core/node/src/api/product-version.ts'
@@ -133,22 +134,42 @@ test('the next borrower takes the local writer from a silent one', NIGHTLY, asyn
   const begin = async (client: WriterClient, at = position, release = PRODUCT_VERSION) =>
     client.beginWriting('main', at, release)
   const statement = encodeQuery('insert into t values (2, 0)')
+  const runs = async (writer: ThreadWriter | SlowPath, sql: Statement): Promise<boolean> =>
+    !isSlowPath(writer) &&
+    Object.hasOwn(Object(await writer.run(sql, Date.now)) as object, 'result')
   await expect
     .poll(async () => {
       const first = await begin(silent)
-      const before = await first?.run(statement, Date.now)
+      const before = await runs(first, statement)
       const second = await begin(next)
-      const after = [
-        await first?.run(encodeQuery('select 1'), Date.now),
-        await second?.run(statement, Date.now),
-      ]
-      return [before, ...after].map(Boolean)
+      return [before, await runs(first, encodeQuery('select 1')), await runs(second, statement)]
     })
     .toEqual([true, false, true])
   expect(await guest.db.query('select id from t')).toHaveLength(1)
-  expect(await begin(next, position, 'another release')).toBeUndefined()
-  expect(await begin(next, { ...position, timelineId: new Uint8Array(16).fill(7) })).toBeUndefined()
+  expect(await begin(next, position, 'another release')).toBe('other_release')
+  expect(await begin(next, { ...position, timelineId: new Uint8Array(16).fill(7) })).toBe(
+    'node_unavailable',
+  )
 })
+
+test(
+  'a caught violation stays local, and the node counts the slow paths of its guest',
+  NIGHTLY,
+  async () => {
+    const { guest } = await startMachine()
+    await untilLocal(guest, 1, () =>
+      guest.db.transaction((tx) =>
+        expect(tx.execute('insert into t values (1, 0)')).rejects.toThrow(
+          'UNIQUE constraint failed',
+        ),
+      ),
+    )
+    await guest.db.transaction((tx) => tx.query('select 1'), { concurrent: true })
+    await expect
+      .poll(() => guest.metrics('prometheus'), { timeout: 30_000 })
+      .toContain('slow_paths_total{call="transaction",reason="option"} 1')
+  },
+)
 
 test('the thread needs both the secret and access to the directory', NIGHTLY, async () => {
   const { dataDir, secret } = (await startMachine()).options
