@@ -1,6 +1,7 @@
 // Parses the command line.
 
 import { parseArgs } from 'node:util'
+import { CIRCUMSTANCES_HELP, parseCircumstance, type Circumstance } from './peers/circumstances.ts'
 import type { Suite } from './suite.ts'
 
 /** An invalid command line. The message says what to type instead. */
@@ -24,6 +25,12 @@ export interface Arguments {
   readonly only: string | undefined
   readonly json: string | undefined
   readonly svg: string | undefined
+  /** For `peers`: the warehouses of the load that is derived from TPC-C. */
+  readonly warehouses: number
+  /** For `peers`: each of these gets a further cluster. */
+  readonly circumstances: readonly Circumstance[]
+  /** For `peers`: the names of the systems that are left out. */
+  readonly without: readonly string[]
 }
 
 const DEFAULTS = { seconds: 10, warmUpSeconds: 10 }
@@ -32,6 +39,8 @@ const REPEATS_MAX = 100
 const DATABASE_MIB_MAX = 65_536
 const DAYS_MAX = 365
 const ROUND_TRIP_MS_MAX = 200
+const WAREHOUSES_MAX = 100
+const PEERS = ['PostgreSQL', 'etcd']
 
 export function helpText(suites: readonly Suite[]): string {
   const list = suites.map(({ name, summary }) => `  ${name.padEnd(15)}${summary}`).join('\n')
@@ -54,6 +63,14 @@ ${list}
   --json FILE   writes machine, versions and results to this file, too
   --svg FILE    draws the ratios of peers into this file
   --help        prints this text
+
+Options of peers:
+
+  --warehouses N  size of the load that is derived from TPC-C, and of the data for data=N and read-ms=N (default: 4)
+  --without A,B   leaves out PostgreSQL, etcd or both
+  --with A,B      adds a cluster for each of these circumstances, and compares it with one that has none:
+
+${CIRCUMSTANCES_HELP}
 
 Exit codes: 0 for success, 1 if a measurement failed, 2 for an invalid command line.`
 }
@@ -78,6 +95,8 @@ export function parseArguments(
   if (values.json === '') throw new UsageError('--json needs the name of a file')
   if (values.svg === '') throw new UsageError('--svg needs the name of a file')
   if (values.svg !== undefined && name !== 'peers') throw new UsageError('only peers draws --svg')
+  for (const option of ['warehouses', 'with', 'without'] as const)
+    if (option in values && name !== 'peers') throw new UsageError(`only peers has --${option}`)
   const { seconds, warmUpSeconds } = suite.defaults ?? DEFAULTS
   return {
     suite,
@@ -95,7 +114,27 @@ export function parseArguments(
     only: values.only,
     json: values.json,
     svg: values.svg,
+    warehouses: whole('--warehouses', values.warehouses ?? '4', WAREHOUSES_MAX),
+    circumstances: itemsOf(values.with).map(circumstanceOf),
+    without: itemsOf(values.without).map(peerOf),
   }
+}
+
+/** An option for a list may have commas, and may be repeated. */
+function itemsOf(texts: readonly string[] = []): string[] {
+  return [...new Set(texts.flatMap((text) => text.split(',')))]
+}
+
+function circumstanceOf(text: string): Circumstance {
+  const circumstance = parseCircumstance(text)
+  if (circumstance) return circumstance
+  throw new UsageError(`there is no circumstance '${text}'; there are:\n${CIRCUMSTANCES_HELP}`)
+}
+
+function peerOf(text: string): string {
+  const peer = PEERS.find((name) => name.toLowerCase() === text.toLowerCase())
+  if (peer !== undefined) return peer
+  throw new UsageError(`--without takes ${PEERS.join(' and ')}, not '${text}'`)
 }
 
 interface Values {
@@ -109,6 +148,9 @@ interface Values {
   readonly only?: string | undefined
   readonly json?: string | undefined
   readonly svg?: string | undefined
+  readonly warehouses?: string | undefined
+  readonly with?: string[] | undefined
+  readonly without?: string[] | undefined
   readonly help?: boolean | undefined
 }
 
@@ -128,6 +170,9 @@ function parse(args: readonly string[]): { values: Values; positionals: string[]
         only: { type: 'string' },
         json: { type: 'string' },
         svg: { type: 'string' },
+        warehouses: { type: 'string' },
+        with: { type: 'string', multiple: true },
+        without: { type: 'string', multiple: true },
         help: { type: 'boolean', short: 'h' },
       },
     })

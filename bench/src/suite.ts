@@ -1,5 +1,7 @@
 // The interface of a suite. A new suite is a file in suites/, listed in main.ts.
 
+import type { Circumstance } from './peers/circumstances.ts'
+
 /** One line of the result. Rates are of the whole load, latencies of single operations. */
 export interface Result {
   readonly name: string
@@ -43,6 +45,12 @@ export interface SuiteOptions {
   readonly addVersion: (what: string, version: string) => void
   /** For `peers`: the file for the chart. */
   readonly svg: string | undefined
+  /** For `peers`: the warehouses of the load that is derived from TPC-C. */
+  readonly warehouses: number
+  /** For `peers`: each of these gets a further cluster. */
+  readonly circumstances: readonly Circumstance[]
+  /** For `peers`: the names of the systems that are left out. */
+  readonly without: readonly string[]
 }
 
 export interface Suite {

@@ -18,6 +18,7 @@ const IS_VERSION_2 = existsSync(join(ROOT, 'cgroup.controllers'))
 let count = 0
 
 export class Container {
+  readonly #name = `quorumlite-bench-${process.pid}-${count++}`
   readonly #groups: string[] = []
 
   static isAvailable(): boolean {
@@ -29,22 +30,21 @@ export class Container {
     }
   }
 
-  constructor({ memoryMib, cores }: { readonly memoryMib: number; readonly cores: number }) {
-    const name = `quorumlite-bench-${process.pid}-${count++}`
-    const bytes = memoryMib * 2 ** 20
-    const quotaUs = cores * PERIOD_US
-    const create = (controller: string, settings: Record<string, number | string>): void => {
-      const group = join(parentOf(controller), name)
-      mkdirSync(group)
-      this.#groups.push(group)
-      for (const [file, value] of Object.entries(settings))
-        writeFileSync(join(group, file), String(value))
+  /** What is left out has no limit. */
+  constructor({ memoryMib, cores }: { readonly memoryMib?: number; readonly cores?: number }) {
+    if (memoryMib !== undefined) {
+      const bytes = memoryMib * 2 ** 20
+      if (IS_VERSION_2) this.#set('memory', { 'memory.max': bytes })
+      else this.#set('memory', { 'memory.limit_in_bytes': bytes, 'memory.swappiness': 0 })
     }
-    if (IS_VERSION_2) create('', { 'memory.max': bytes, 'cpu.max': `${quotaUs} ${PERIOD_US}` })
-    else {
-      create('memory', { 'memory.limit_in_bytes': bytes, 'memory.swappiness': 0 })
-      create('cpu', { 'cpu.cfs_period_us': PERIOD_US, 'cpu.cfs_quota_us': quotaUs })
-    }
+    this.limitCores(cores)
+  }
+
+  /** Changes the limit of the processor time, or lifts it. */
+  limitCores(cores: number | undefined): void {
+    const quotaUs = cores === undefined ? undefined : Math.round(cores * PERIOD_US)
+    if (IS_VERSION_2) this.#set('cpu', { 'cpu.max': `${quotaUs ?? 'max'} ${PERIOD_US}` })
+    else this.#set('cpu', { 'cpu.cfs_period_us': PERIOD_US, 'cpu.cfs_quota_us': quotaUs ?? -1 })
   }
 
   /** A command that runs its arguments in the container. */
@@ -56,6 +56,16 @@ export class Container {
   /** To be called when its processes have ended. */
   remove(): void {
     for (const group of this.#groups.splice(0)) rmdirSync(group)
+  }
+
+  #set(controller: string, settings: Record<string, number | string>): void {
+    const group = join(parentOf(controller), this.#name)
+    if (!this.#groups.includes(group)) {
+      mkdirSync(group)
+      this.#groups.push(group)
+    }
+    for (const [file, value] of Object.entries(settings))
+      writeFileSync(join(group, file), String(value))
   }
 }
 

@@ -1,7 +1,6 @@
 // Draws the ratios to PostgreSQL and etcd as bars on a logarithmic scale, from a line at 1.
 
-import type { Comparison } from './comparison.ts'
-import type { Load } from './loads/loads.ts'
+import type { Comparison, Figure } from './comparison.ts'
 
 const RIVALS = ['PostgreSQL', 'etcd'] as const
 
@@ -105,7 +104,7 @@ function drawScale(bottom: number): string[] {
   return parts
 }
 
-function drawLoad(load: Load, comparisons: readonly Comparison[], top: number): string[] {
+function drawLoad(load: Figure, comparisons: readonly Comparison[], top: number): string[] {
   const middle = top + ((comparisons.length - 1) * BAR_PITCH + BAR_HEIGHT) / 2
   const bars = comparisons.flatMap(({ rival, ratio }, i) => {
     const advantage = 'cost' in load ? 1 / ratio : ratio

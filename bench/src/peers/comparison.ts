@@ -1,16 +1,24 @@
 import type { Result } from '../suite.ts'
-import type { Load, Rival } from './loads/loads.ts'
+import type { Bars, Rival } from './loads/loads.ts'
+import type { Slice } from './service.ts'
+
+/** What is compared: a rate, or a cost. Each load is one of these. */
+export type Figure =
+  | { readonly name: string; readonly bars: Bars }
+  | { readonly name: string; readonly bars: Bars; readonly cost: string; readonly unit: string }
 
 /** The result of one slice. */
 export interface Sample {
   readonly value: number
   /** For rates: the processor time of servers and client for one operation. */
   readonly cpuSecondsPerOp?: number
+  /** For rates: what each process with callers has measured. */
+  readonly slices?: readonly Slice[]
 }
 
 /** One load on quorumlite and on a rival. */
 export interface Comparison {
-  readonly load: Load
+  readonly load: Figure
   readonly rival: Rival
   /** Medians of the slices. */
   readonly ours: number
@@ -24,7 +32,7 @@ export interface Comparison {
 
 /** @param ours one sample for each round, like `theirs` */
 export function compareSamples(
-  load: Load,
+  load: Figure,
   rival: Rival,
   ours: readonly Sample[],
   theirs: readonly Sample[],
@@ -64,7 +72,7 @@ export function toResult(comparison: Comparison): Result {
   }
 }
 
-function medianOf(values: readonly number[]): number {
+export function medianOf(values: readonly number[]): number {
   const sorted = values.toSorted((a, b) => a - b)
   const middle = (sorted.length - 1) / 2
   return (sorted[Math.floor(middle)]! + sorted[Math.ceil(middle)]!) / 2

@@ -3,8 +3,12 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { proportionalBytes, startCpuTimer } from '../cluster/process-usage.ts'
 import type { SuiteOptions } from '../suite.ts'
+import { metricOf } from '../suites/leases/metric-of.ts'
+import type { Circumstance } from './circumstances.ts'
 import type { Sample } from './comparison.ts'
 import type { CostLoad, Load, RateLoad } from './loads/loads.ts'
+import type { Sizes } from './loads/workload.ts'
+import { PathCounter, PathCounts } from './path-counts.ts'
 import type { Servers } from './servers/servers.ts'
 import type { Service } from './service.ts'
 
@@ -13,11 +17,24 @@ export interface Contestant {
   readonly servers: Servers
   /** Returns one of the processes for clients, which is started at the first call. */
   readonly service: (index: number) => Service
+  readonly circumstance?: Circumstance | undefined
 }
 
-interface Options extends Pick<SuiteOptions, 'seconds' | 'warmUpSeconds' | 'repeats' | 'progress'> {
+export interface Measured {
+  readonly contestant: Contestant
+  /** One sample for each round. */
+  readonly samples: readonly Sample[]
+  /** Only quorumlite has counts, and only for a load that `watchesServices`. */
+  readonly counts?: PathCounts | undefined
+}
+
+interface Options extends Pick<
+  SuiteOptions,
+  'seconds' | 'warmUpSeconds' | 'repeats' | 'progress' | 'remark'
+> {
   /** No workload has run yet. */
   readonly isCold: boolean
+  readonly sizes: Sizes
 }
 
 /** Before the first workload, V8 has compiled nothing of a node. */
@@ -35,21 +52,28 @@ const FREEZES_PER_REPEAT = 2
 /** Followers measure the leader's heartbeats meanwhile. */
 const CALM_MS = 2_000
 
-/** Returns the samples of each contestant, one for each round. */
-export function measureLoad(
+/** Returns the results in the order of the contestants. */
+export async function measureLoad(
   load: Load,
   contestants: readonly Contestant[],
   options: Options,
-): Promise<Sample[][]> {
-  return 'cost' in load
-    ? measureCost(load, contestants, options)
-    : measureRate(load, contestants, options)
+): Promise<Measured[]> {
+  if (!('cost' in load)) return measureRate(load, contestants, options)
+  const samples = await measureCost(load, contestants, options)
+  return contestants.map((contestant, i) => ({ contestant, samples: samples[i] ?? [] }))
+}
+
+/** Whether the event loops of the services and the paths of their calls are measured. */
+export function watchesServices(load: Load): boolean {
+  if ('cost' in load) return false
+  return load.takesCircumstances ?? (load.embedded === 'all' || 'control' in load.bars)
 }
 
 interface Run extends Contestant {
   readonly table: string
-  /** The processes in which the callers run. */
-  readonly services: readonly Service[]
+  /** The processes in which the callers run. A restart replaces them. */
+  services: readonly Service[]
+  readonly counts: PathCounts
 }
 
 let tableCount = 0
@@ -58,27 +82,17 @@ let tableCount = 0
 async function start(
   load: Load,
   contestants: readonly Contestant[],
-  { warmUpSeconds, isCold, progress }: Options,
+  { warmUpSeconds, isCold, sizes, progress, remark }: Options,
 ): Promise<Run[]> {
-  progress(`${load.name}: warming up`)
+  progress(`${load.name}: creating the tables`)
   const runs = await forAll(contestants, async (contestant) => {
-    const { servers } = contestant
     const table = `t${++tableCount}`
-    const role = 'embedded' in load && load.embedded
-    const embedding = role ? await servers.processesOf?.(role) : undefined
-    const count = role === 'all' ? 3 : 1
-    const services = embedding ?? Array.from({ length: count }, (_, i) => contestant.service(i))
-    for (const [index, service] of services.entries())
-      await service.call('start', {
-        table,
-        load: load.name,
-        target: embedding ? { kind: 'embedded' } : await servers.target(),
-        concurrent: 'concurrent' in load && contestant.name !== 'default mode',
-        contestant: contestant.name,
-        share: { index, count },
-      })
-    return { ...contestant, services, table }
+    const checkDataSize = await watchDataSize(load, contestant, remark)
+    const services = await startCallers(load, contestant, { ...sizes, table })
+    await checkDataSize?.()
+    return { ...contestant, services, table, counts: new PathCounts() }
   })
+  progress(`${load.name}: warming up`)
   if ('isFirst' in load) return runs
   await forAll(runs, ({ servers, services, table }) => {
     const share = servers.isJavaScript || 'usesOrm' in load ? 1 : NATIVE_WARM_UP_SHARE
@@ -86,6 +100,51 @@ async function start(
     return Promise.all(services.map((each) => each.call('run', { table, seconds, isWarmUp: true })))
   })
   return runs
+}
+
+/** Starts the workload in each of its processes, and returns those. */
+async function startCallers(
+  load: Load,
+  { name, servers, service }: Contestant,
+  context: Sizes & { readonly table: string; readonly isResumed?: boolean },
+): Promise<Service[]> {
+  const role = 'embedded' in load && load.embedded
+  const embedding = role ? await servers.processesOf?.(role) : undefined
+  const services = embedding ?? Array.from({ length: role === 'all' ? 3 : 1 }, (_, i) => service(i))
+  for (const [index, each] of services.entries())
+    await each.call('start', {
+      ...context,
+      dataBytes: 'takesCircumstances' in load ? context.dataBytes : undefined,
+      load: load.name,
+      target: embedding ? { kind: 'embedded' } : await servers.target(),
+      concurrent: 'concurrent' in load && name !== 'default mode',
+      contestant: name,
+      share: { index, count: services.length },
+    })
+  return services
+}
+
+/**
+ * For a circumstance with little page memory, returns a function that throws unless the database has
+ * grown by the promised multiple of that memory. The data of earlier loads does not count.
+ */
+async function watchDataSize(
+  load: Load,
+  { name, servers: { metrics }, circumstance }: Contestant,
+  remark: Options['remark'],
+): Promise<(() => Promise<void>) | undefined> {
+  const promised = circumstance?.dataPerMemory
+  if (promised === undefined || !metrics) return undefined
+  const mibOf = async (metric: string): Promise<number> =>
+    Math.max(...(await metrics()).map((each) => metricOf(each, metric))) / 2 ** 20
+  const beforeMib = await mibOf('database_bytes')
+  return async () => {
+    const dataMib = (await mibOf('database_bytes')) - beforeMib
+    const multiple = dataMib / (await mibOf('page_memory_limit_bytes'))
+    const found = `${dataMib.toFixed(1)} MiB of data are ${multiple.toFixed(2)} times the page memory`
+    if (multiple < promised) throw new Error(`${found}, instead of ${promised} times`)
+    remark(`${load.name}, with ${name}: ${found}.`)
+  }
 }
 
 /** Verifies the tables, and closes the clients. */
@@ -99,22 +158,46 @@ async function measureRate(
   load: RateLoad,
   contestants: readonly Contestant[],
   options: Options,
-): Promise<Sample[][]> {
+): Promise<Measured[]> {
   const runs = await start(load, contestants, options)
   const rounds = load.isFirst ? { ...options, repeats: 1, seconds: ONE_CALL_SECONDS } : options
-  const { seconds } = rounds
-  const samples = await inRounds(load, runs, rounds, async ({ servers, services, table }) => {
-    const cpuSeconds = startCpuTimer(() => [
-      ...new Set([...servers.pids(), ...services.map(({ pid }) => pid)]),
-    ])
-    const slices = await Promise.all(services.map((each) => each.call('run', { table, seconds })))
-    const operations = slices.reduce((sum, slice) => sum + slice.operations, 0)
-    // The callers of all processes begin together, and the last to end decides the duration.
-    const tookSeconds = Math.max(...slices.map((slice) => slice.seconds))
-    return { value: operations / tookSeconds, cpuSecondsPerOp: cpuSeconds() / operations }
+  const counter = watchesServices(load) ? new PathCounter() : undefined
+  const samples = await inRounds(load, runs, rounds, async (run) => {
+    await counter?.settled(run.servers)
+    if (run.circumstance?.restarts) await restart(load, run, options.sizes)
+    const slice = (): Promise<Sample> => measureSlice(load, run, rounds.seconds)
+    return counter ? counter.count(run.servers, run.counts, slice) : slice()
   })
+  for (const { servers } of runs) await counter?.settled(servers)
   await finish(runs)
-  return samples
+  return runs.map((run, i) => ({
+    contestant: run,
+    samples: samples[i] ?? [],
+    counts: counter && run.servers.metrics ? run.counts : undefined,
+  }))
+}
+
+async function restart(load: Load, run: Run, sizes: Sizes): Promise<void> {
+  await finish([run])
+  await run.servers.restart?.()
+  run.services = await startCallers(load, run, { ...sizes, table: run.table, isResumed: true })
+}
+
+async function measureSlice(
+  load: Load,
+  { servers, services, table }: Run,
+  seconds: number,
+): Promise<Sample> {
+  await using _ = await servers.slowDown?.()
+  const cpuSeconds = startCpuTimer(() => [
+    ...new Set([...servers.pids(), ...services.map(({ pid }) => pid)]),
+  ])
+  const command = { table, seconds, measuresLoop: watchesServices(load) }
+  const slices = await Promise.all(services.map((each) => each.call('run', command)))
+  const operations = slices.reduce((sum, slice) => sum + slice.operations, 0)
+  // The callers of all processes begin together, and the last to end decides the duration.
+  const tookSeconds = Math.max(...slices.map((slice) => slice.seconds))
+  return { value: operations / tookSeconds, cpuSecondsPerOp: cpuSeconds() / operations, slices }
 }
 
 async function measureCost(

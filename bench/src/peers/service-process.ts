@@ -1,6 +1,8 @@
 // A service: a process that runs workloads on its parent's commands, and may embed a node. It
 // stays for the whole run, so that V8 compiles its code once.
 
+import { monitorEventLoopDelay } from 'node:perf_hooks'
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Quorumlite } from 'quorumlite'
 import { importProduct } from '../cluster/base-build.ts'
 import { reasonOf } from '../load/load.ts'
@@ -13,6 +15,7 @@ import { CALL_TIMEOUT_MS, type Command, type Commands, type Reply, type Target }
 
 /** The connections to PostgreSQL of each of several processes. This is the default of `pg`. */
 const SHARED_POOL_SIZE = 10
+const LOOP_TIMER_MS = 1
 
 let embedded: Quorumlite | undefined
 /** By the name of their table. */
@@ -33,18 +36,38 @@ const commands: Commands = {
       return client
     }
     const workload = LOADS.find(({ name }) => name === load)!.workload!
-    running.set(context.table, { workload: await workload({ ...context, connect }), clients })
+    running.set(context.table, {
+      workload: await workload({ ...context, connect, embedded }),
+      clients,
+    })
   },
 
-  async run({ table, seconds, isWarmUp }) {
+  async run({ table, seconds, isWarmUp, measuresLoop }) {
     const { workload } = running.get(table)!
     const { callers, background = [], warmUp = [], operationsPerCall = 1 } = workload
     if (isWarmUp && warmUp.length > 0) await measureCalls(warmUp, seconds)
-    const [{ operations, opsPerSecond }] = await Promise.all([
+    const delay = monitorEventLoopDelay({ resolution: LOOP_TIMER_MS })
+    // The timer costs processor time, which would distort the loads of a single caller.
+    if (measuresLoop) delay.enable()
+    // The histogram sees a delay only if its timer has run before it and after it.
+    await pause(2 * LOOP_TIMER_MS)
+    const usageBefore = process.cpuUsage()
+    const [{ operations, opsPerSecond, p50Ms }] = await Promise.all([
       measureCalls(callers, seconds),
       measureCalls(background, seconds),
     ])
-    return { operations: operations * operationsPerCall, seconds: operations / opsPerSecond }
+    const { user, system } = process.cpuUsage(usageBefore)
+    await pause(2 * LOOP_TIMER_MS)
+    delay.disable()
+    const tookSeconds = operations / opsPerSecond
+    return {
+      operations: operations * operationsPerCall,
+      seconds: tookSeconds,
+      p50Ms,
+      loopP99Ms: delay.percentile(99) / 1e6,
+      loopMaxMs: delay.max / 1e6,
+      cores: (user + system) / 1e6 / tookSeconds,
+    }
   },
 
   async finish({ table }) {
@@ -52,6 +75,16 @@ const commands: Commands = {
     running.delete(table)
     await workload.verify?.()
     await Promise.all(clients.map((client) => client[Symbol.asyncDispose]()))
+  },
+
+  async metrics() {
+    if (!embedded) throw new Error('this process has no node')
+    return (await embedded.metrics()).metrics
+  },
+
+  async delayReads(readMs) {
+    const { delayReads } = await import('./slow-reads.ts')
+    return delayReads(readMs)
   },
 
   async close() {

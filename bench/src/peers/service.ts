@@ -2,6 +2,7 @@
 
 import { fork, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
+import type { Metrics } from '@quorumlite/wire'
 import type { ConnectOptions, OpenOptions } from 'quorumlite'
 import { endWithUs } from '../leftovers.ts'
 import { NODE_FLAGS } from '../load/load.ts'
@@ -17,9 +18,17 @@ export type Target =
   | { readonly kind: 'remote'; readonly checkout: string; readonly options: ConnectOptions }
   | { readonly kind: 'embedded' }
 
+/** What one process has measured in one turn of its system. */
 export interface Slice {
   readonly operations: number
   readonly seconds: number
+  /** The median latency of a call. */
+  readonly p50Ms: number
+  /** The time between two runs of a timer of 1 ms, which shows the delay of the event loop. */
+  readonly loopP99Ms: number
+  readonly loopMaxMs: number
+  /** The processor time of all threads, divided by the duration. */
+  readonly cores: number
 }
 
 export interface Commands {
@@ -27,11 +36,19 @@ export interface Commands {
   embed(argument: { checkout: string; options: OpenOptions }): Promise<number>
   /** Creates the tables and clients of a load. */
   start(
-    argument: { load: string; target: Target } & Omit<WorkloadContext, 'connect'>,
+    argument: { load: string; target: Target } & Omit<WorkloadContext, 'connect' | 'embedded'>,
   ): Promise<void>
-  run(argument: { table: string; seconds: number; isWarmUp?: true }): Promise<Slice>
+  run(argument: {
+    table: string
+    seconds: number
+    isWarmUp?: true
+    measuresLoop?: boolean
+  }): Promise<Slice>
   /** Verifies the tables, and closes the clients. */
   finish(argument: { table: string }): Promise<void>
+  metrics(argument: undefined): Promise<Metrics>
+  /** Calls the function of slow-reads.ts, which the process must have preloaded. */
+  delayReads(readMs: number): Promise<number>
   close(argument: undefined): Promise<void>
 }
 
@@ -53,10 +70,14 @@ export class Service implements AsyncDisposable {
   readonly #waiting = new Map<number, (reply: Reply) => void>()
   #nextId = 0
 
-  /** @param execArgv options of Node.js */
-  constructor(execArgv: readonly string[] = []) {
+  /**
+   * @param execArgv options of Node.js
+   * @param wrapper a command that replaces itself with its arguments
+   */
+  constructor(execArgv: readonly string[] = [], wrapper: readonly string[] = []) {
+    const [execPath, ...args] = [...wrapper, process.execPath, ...execArgv]
     const module = fileURLToPath(new URL('service-process.js', import.meta.url))
-    const child = (this.#child = fork(module, { execArgv: [...execArgv] }))
+    const child = (this.#child = fork(module, { execPath, execArgv: args }))
     endWithUs(child)
     child.on('message', (reply: Reply) => this.#waiting.get(reply.id)!(reply))
     this.#ended = new Promise((resolve) => {
@@ -84,12 +105,17 @@ export class Service implements AsyncDisposable {
     return result as Awaited<ReturnType<Commands[Name]>>
   }
 
+  /** Closes the node in order, and ends the process. */
+  async stop(): Promise<void> {
+    await this.call('close', undefined)
+    this.#child.disconnect()
+    await this.#ended
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     // A killed process writes no profile.
-    if (NODE_FLAGS.length > 0 && this.#child.connected) {
-      await this.call('close', undefined)
-      this.#child.disconnect()
-    } else this.#child.kill('SIGKILL')
+    if (NODE_FLAGS.length > 0 && this.#child.connected) return this.stop()
+    this.#child.kill('SIGKILL')
     await this.#ended
   }
 }

@@ -16,6 +16,9 @@ test('by default, a suite has three repeats of ten seconds after a warm-up', () 
     json: undefined,
     databaseMib: 1024,
     days: 30.5,
+    warehouses: 4,
+    circumstances: [],
+    without: [],
   })
 })
 
@@ -37,6 +40,19 @@ test('a suite may have durations of its own, which options replace', () => {
     warmUpSeconds: 0,
     svg: 'a.svg',
   })
+})
+
+test('peers takes lists of circumstances and of systems to leave out', () => {
+  const parse = (line: string): unknown => parseArguments(line.split(' '), [suite('peers')])
+  expect(
+    parse('peers --with tables=600,cores=0.5 --with read-ms=20 --without postgresql'),
+  ).toMatchObject({
+    circumstances: [{ tables: 600 }, { cores: 0.5 }, { readMs: 20, dataPerMemory: 3 }],
+    without: ['PostgreSQL'],
+  })
+  for (const text of ['tables', 'tables=0', 'processes=1.5', 'rain=1'])
+    expect(() => parse(`peers --with ${text}`)).toThrow(`there is no circumstance '${text}'`)
+  expect(() => parse('peers --without base')).toThrow('--without takes PostgreSQL and etcd')
 })
 
 test('the help text lists every suite', () => {
@@ -66,6 +82,7 @@ describe('an invalid command line has an explanation:', () => {
     ['writes --only=', '--only needs a text'],
     ['writes --json=', '--json needs the name of a file'],
     ['writes --svg=', '--svg needs the name of a file'],
+    ['writes --with restart', 'only peers has --with'],
     ['writes --svg a.svg', 'only peers draws --svg'],
   ])('%s', (line, message) => {
     const parse = (): unknown => parseArguments(line.split(' ').filter(Boolean), SUITES)

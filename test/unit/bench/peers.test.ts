@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { Metrics } from '@quorumlite/wire'
 import { createTestDatabase } from 'quorumlite/testing'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { drawChart } from '../../../bench/src/peers/chart.ts'
@@ -9,9 +10,11 @@ import { compareSamples, toResult, type Comparison } from '../../../bench/src/pe
 import { inserts, pointReads } from '../../../bench/src/peers/loads/key-value.ts'
 import { LOADS, type Rival } from '../../../bench/src/peers/loads/loads.ts'
 import { hotRow, save } from '../../../bench/src/peers/loads/save.ts'
+import { checkConsistency, createTables } from '../../../bench/src/peers/loads/tpcc-tables.ts'
 import { insertsBeside, transactions } from '../../../bench/src/peers/loads/transactions.ts'
 import { webRequests } from '../../../bench/src/peers/loads/web-requests.ts'
 import type { StartWorkload, Workload } from '../../../bench/src/peers/loads/workload.ts'
+import { PathCounts } from '../../../bench/src/peers/path-counts.ts'
 import { findPostgres } from '../../../bench/src/peers/servers/programs.ts'
 
 describe('a load fails if the database is wrong:', () => {
@@ -60,6 +63,40 @@ describe('a load fails if the database is wrong:', () => {
     await db.execute(damage)
     await expect(run(workload)).rejects.toThrow(message)
   })
+})
+
+test.each([
+  ['3.3.2.1', 'UPDATE district SET ytd=0'],
+  ['3.3.2.2', 'UPDATE district SET next_order=5'],
+  ['3.3.2.3', 'DELETE FROM new_order WHERE o=2'],
+  ['3.3.2.4', 'DELETE FROM order_line WHERE o=2'],
+  ['3.3.2.8', 'DELETE FROM payment'],
+])('condition %s of TPC-C is violated after %s', async (clause, damage) => {
+  await using db = await createTestDatabase()
+  const client = new QuorumliteClient(db)
+  await createTables(client)
+  await db.batch([
+    'INSERT INTO warehouse(w,ytd) VALUES(1,7)',
+    'INSERT INTO district(w,d,ytd,next_order) VALUES(1,1,7,4)',
+    'INSERT INTO payment(w,amount) VALUES(1,7)',
+    'INSERT INTO new_order VALUES(1,1,1), (1,1,2), (1,1,3)',
+    'INSERT INTO orders(w,d,o,lines) SELECT *, 1 FROM new_order',
+    'INSERT INTO order_line(w,d,o,number) SELECT *, 1 FROM new_order',
+  ])
+  await checkConsistency(client)
+  await db.execute(damage)
+  await expect(checkConsistency(client)).rejects.toThrow(`violates condition ${clause}`)
+})
+
+test('slow paths are counted during a slice, over the nodes that have the metric', () => {
+  const node = (value: number): Metrics => {
+    const samples = [{ labels: { call: 'query', reason: 'time' }, value }]
+    return { quorumlite_slow_paths_total: { samples } } as unknown as Metrics
+  }
+  const counts = new PathCounts()
+  counts.addDifference([node(5), {}, {}], [node(7), node(1), {}])
+  expect([...counts.slowPaths]).toEqual([['query/time', 3]])
+  expect(counts.localTransactions).toBe(0)
 })
 
 function compare(name: string, rival: Rival, ours: number[], theirs: number[]): Comparison {

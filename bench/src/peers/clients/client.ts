@@ -9,7 +9,7 @@ export interface KeyValueClient extends AsyncDisposable {
   count(table: string): Promise<number>
 }
 
-export type Parameter = number | Uint8Array
+export type Parameter = number | string | Uint8Array
 
 /** Runs a statement in the SQL that SQLite and PostgreSQL share, with `?` for its parameters. */
 export type Execute = <Row>(sql: string, params?: readonly Parameter[]) => Promise<Row[]>
@@ -29,6 +29,8 @@ export abstract class SqlClient implements KeyValueClient {
   abstract insertMany(table: string, rows: readonly KeyAndValue[]): Promise<void>
   /** BEGIN, the statements of `work`, and COMMIT. `work` runs again after a conflict. */
   abstract transaction<T>(work: (execute: Execute) => Promise<T>, concurrent: boolean): Promise<T>
+  /** Like `transaction`, for one that is declared as read-only. */
+  abstract readTransaction<T>(work: (execute: Execute) => Promise<T>): Promise<T>
   abstract [Symbol.asyncDispose](): Promise<void>
 
   async createTable(table: string): Promise<void> {

@@ -28,18 +28,29 @@ export class PostgresClient extends SqlClient {
     await this.execute(`INSERT INTO ${table}(k,v) VALUES ${values}`, rows.flat())
   }
 
+  transaction<T>(work: (execute: Execute) => Promise<T>): Promise<T> {
+    return this.#transaction('BEGIN', work)
+  }
+
+  readTransaction<T>(work: (execute: Execute) => Promise<T>): Promise<T> {
+    return this.#transaction('BEGIN READ ONLY', work)
+  }
+
   /** At READ COMMITTED, the default. */
-  async transaction<T>(work: (execute: Execute) => Promise<T>): Promise<T> {
+  async #transaction<T>(begin: string, work: (execute: Execute) => Promise<T>): Promise<T> {
     const connection = await this.#pool.connect()
     try {
-      await connection.query('BEGIN')
+      await connection.query(begin)
       const result = await work(executeOn(connection))
       await connection.query('COMMIT')
       connection.release()
       return result
     } catch (error) {
-      // Closes the connection, which rolls back.
-      connection.release(true)
+      // Some loads roll back on purpose, so the connection is closed only if it is broken.
+      await connection.query('ROLLBACK').then(
+        () => connection.release(),
+        () => connection.release(true),
+      )
       throw error
     }
   }

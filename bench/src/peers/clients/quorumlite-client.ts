@@ -29,6 +29,12 @@ export class QuorumliteClient extends SqlClient {
     return this.database.transaction((tx) => work(executeOn(tx)), concurrent ? CONCURRENT : {})
   }
 
+  readTransaction<T>(work: (execute: Execute) => Promise<T>): Promise<T> {
+    return this.database.transaction((tx) => work((sql, params) => tx.query(sql, params)), {
+      readOnly: true,
+    })
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#close?.()
   }

@@ -1,18 +1,29 @@
 // What `peers` measures, against whom, and the ratios that quorumlite has to reach.
 
 import type { Embedding } from '../servers/servers.ts'
+import { queriesWith, transactionsWith } from './habits.ts'
 import { bulkInserts, inserts, insertsInSequence, largeResults, pointReads } from './key-value.ts'
 import { ORMS, saveThrough } from './orms.ts'
 import { hotRow, save, wrappedReads } from './save.ts'
+import { tpcc } from './tpcc.ts'
 import { insertsBeside, transactions } from './transactions.ts'
 import { webRequests } from './web-requests.ts'
 import type { StartWorkload } from './workload.ts'
 
 /**
  * `base` is the build of `--base`. `default mode` is this build without `concurrent`, and
- * `no transaction` is this build without BEGIN and COMMIT.
+ * `no transaction` is this build without BEGIN and COMMIT. `control` is this build without the habit
+ * of the load. The last two are what the cluster of a circumstance is compared with.
  */
-export type Rival = 'PostgreSQL' | 'etcd' | 'base' | 'default mode' | 'no transaction'
+export type Rival =
+  | 'PostgreSQL'
+  | 'etcd'
+  | 'base'
+  | 'default mode'
+  | 'no transaction'
+  | 'control'
+  | 'no circumstance'
+  | 'fastest process'
 
 /** For each rival the bar of the ratio, or null if it has none. `base` takes part unless it has false. */
 export type Bars = Readonly<Partial<Record<Rival, number | null | false>>>
@@ -30,6 +41,10 @@ export interface RateLoad {
   /** One call is measured on fresh servers, without a warm-up. */
   readonly isFirst?: true
   readonly usesOrm?: true
+  /** The load also runs in each circumstance of `--with`. */
+  readonly takesCircumstances?: true
+  /** A sentence for the report. */
+  readonly remark?: string
 }
 
 /** A cost. Its ratios have to be at most the bars. */
@@ -45,6 +60,12 @@ export interface CostLoad {
 export type Load = RateLoad | CostLoad
 
 const PAUSE_MS = 2
+
+const TPCC = {
+  embedded: 'all',
+  remark:
+    'The load "TPC-C" is derived from TPC-C. It gives no tpmC, and is not comparable with published results.',
+} as const
 
 /** Transactions without any option, between the zones of a region. `base` is meant to be 0.5.0. */
 const DISTANT_LOADS: readonly RateLoad[] = [
@@ -70,6 +91,7 @@ const DISTANT_LOADS: readonly RateLoad[] = [
     name: 'save, 48 callers',
     bars: { PostgreSQL: 1.4, base: 0.95 },
     workload: save({ callers: 48 }),
+    takesCircumstances: true,
     embedded: 'all',
   },
   ...ORMS.map((orm): RateLoad => ({
@@ -114,6 +136,28 @@ const DISTANT_LOADS: readonly RateLoad[] = [
     workload: wrappedReads,
     embedded: 'follower',
   },
+  {
+    ...TPCC,
+    name: 'TPC-C, 30 callers',
+    bars: { PostgreSQL: 2 },
+    workload: tpcc(30),
+    takesCircumstances: true,
+  },
+  { ...TPCC, name: 'TPC-C, 3 callers', bars: { PostgreSQL: 1.5 }, workload: tpcc(3) },
+  ...(['a caught constraint error', 'executeMany', '5,000 SQL texts', '200 tenants'] as const).map(
+    (habit): RateLoad => ({
+      name: `habit: ${habit} in transactions`,
+      bars: { control: 0.5 },
+      workload: transactionsWith(habit, 48),
+      embedded: 'all',
+    }),
+  ),
+  ...(['5,000 SQL texts', '200 tenants'] as const).map((habit): RateLoad => ({
+    name: `habit: ${habit} in queries`,
+    bars: { control: 0.5 },
+    workload: queriesWith(habit),
+    embedded: 'follower',
+  })),
 ]
 
 /** In the order of the run: the first three need fresh servers, and large writes leave work behind. */
@@ -142,6 +186,7 @@ export const LOADS: readonly Load[] = [
     name: "web requests in a follower's process",
     bars: { PostgreSQL: 3 },
     workload: webRequests({ callers: 1 }),
+    takesCircumstances: true,
     embedded: 'follower',
   },
   {

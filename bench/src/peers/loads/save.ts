@@ -5,9 +5,20 @@ import { parseSql, SqlSession } from '@quorumlite/client/internal'
 import type { Execute, SqlClient } from '../clients/client.ts'
 import { QuorumliteClient } from '../clients/quorumlite-client.ts'
 import { withPauses } from './transactions.ts'
-import { connectSql, expectEqual, ownCallers, type StartWorkload } from './workload.ts'
+import {
+  connectSql,
+  createsTables,
+  expectEqual,
+  filler,
+  generateRows,
+  ownCallers,
+  randomProcessId,
+  type StartWorkload,
+} from './workload.ts'
 
 export const CUSTOMERS = 1_000
+/** With `dataBytes`, four customers fill a page. */
+const LARGE_CUSTOMER = { bytes: 1_024, fillerBytes: 960 }
 /** Takes longer than a statement may take in the calling thread. */
 const SLOW_QUERY = `WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i+1 FROM n WHERE i<30000)
   SELECT count(*) FROM n`
@@ -22,15 +33,18 @@ export interface SaveOptions {
 /** A select, three inserts whose keys the database generates, and a select of the new row. */
 export function save({ callers, pauseMs, hasSlowQuery }: SaveOptions): StartWorkload {
   return async (context) => {
-    const { table, share } = context
+    const { table, dataBytes } = context
     const client = await connectSql(context)
-    if (share.index === 0) await createOrderTables(client, table)
+    const customers = dataBytes ? Math.ceil(dataBytes / LARGE_CUSTOMER.bytes) : CUSTOMERS
+    const fillerBytes = dataBytes ? LARGE_CUSTOMER.fillerBytes : 0
+    if (createsTables(context)) await createOrderTables(client, table, customers, fillerBytes)
+    const process = randomProcessId()
     const run = async (execute: Execute): Promise<number> => {
-      const customer = randomInt(CUSTOMERS)
+      const customer = randomInt(customers)
       await execute(`SELECT * FROM ${table}_customer WHERE id=?`, [customer])
       const [order] = await execute<{ id: number }>(
         `INSERT INTO ${table}_order(customer,process) VALUES(?,?) RETURNING id`,
-        [customer, share.index],
+        [customer, process],
       )
       if (hasSlowQuery) await execute(SLOW_QUERY)
       for (const amount of [1, 2])
@@ -43,19 +57,23 @@ export function save({ callers, pauseMs, hasSlowQuery }: SaveOptions): StartWork
       ])
       return saved!.id
     }
-    const orders = new SavedOrders(client, table, share.index)
+    const orders = new SavedOrders(client, table, process)
     const call = async (): Promise<void> =>
       orders.add(await client.transaction((execute) => run(withPauses(execute, pauseMs)), false))
     return { callers: ownCallers(context, callers, call), verify: () => orders.verify() }
   }
 }
 
-export async function createOrderTables(client: SqlClient, prefix: string): Promise<void> {
+export async function createOrderTables(
+  client: SqlClient,
+  prefix: string,
+  customers: number = CUSTOMERS,
+  fillerBytes = 0,
+): Promise<void> {
   const { execute, generatedKey } = client
   await execute(`CREATE TABLE ${prefix}_customer(id INTEGER PRIMARY KEY, name TEXT NOT NULL)`)
-  await execute(`INSERT INTO ${prefix}_customer
-    WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i+1 FROM n WHERE i<${CUSTOMERS - 1})
-    SELECT i, 'customer ' || i FROM n`)
+  const columns = `i, 'customer ' || i || ${filler(fillerBytes)}`
+  await generateRows(client, `${prefix}_customer`, customers, columns)
   await execute(`CREATE TABLE ${prefix}_order(
     id ${generatedKey}, customer INTEGER NOT NULL, process INTEGER NOT NULL)`)
   await execute(`CREATE TABLE ${prefix}_item(

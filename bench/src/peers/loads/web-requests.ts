@@ -1,14 +1,24 @@
 // A typical request of a web service: six queries, each of which needs the result of an earlier one.
 // Every twentieth request also writes.
 
+import { randomInt } from 'node:crypto'
 import type { SqlClient } from '../clients/client.ts'
-import { connectSql, expectEqual, type StartWorkload } from './workload.ts'
+import {
+  connectSql,
+  createsTables,
+  expectEqual,
+  filler,
+  generateRows,
+  type StartWorkload,
+} from './workload.ts'
 
-const USERS = 1_000
 const TEAMS = 50
+const USERS_PER_TEAM = 20
 const POSTS_PER_USER = 30
 const PAGE_POSTS = 20
 const REQUESTS_PER_WRITE = 20
+/** With `dataBytes`, posts have a body, and 16 of them fill a page. */
+const LARGE_POST = { bytes: 256, bodyBytes: 212 }
 
 export interface WebRequestOptions {
   readonly callers: number
@@ -18,8 +28,8 @@ export interface WebRequestOptions {
 
 export function webRequests({ callers, busyWriter }: WebRequestOptions): StartWorkload {
   return async (context) => {
-    const site = new Site(await connectSql(context), context.table)
-    await site.create()
+    const site = new Site(await connectSql(context), context.table, context.dataBytes)
+    await (createsTables(context) ? site.create() : site.resume())
     const write = busyWriter === 'same table' ? () => site.like() : () => site.log()
     return {
       callers: Array.from({ length: callers }, () => () => site.showPage()),
@@ -34,35 +44,49 @@ export function webRequests({ callers, busyWriter }: WebRequestOptions): StartWo
 class Site {
   readonly #client: SqlClient
   readonly #prefix: string
+  readonly #teams: number
+  readonly #users: number
+  readonly #bodyBytes: number
   #requests = 0
   /** The acknowledged likes of each user's latest post. */
-  readonly #likes = Array.from({ length: USERS }, () => 0)
+  readonly #likes: number[]
   #likeCount = 0
   #logCount = 0
 
-  constructor(client: SqlClient, prefix: string) {
+  constructor(client: SqlClient, prefix: string, dataBytes: number | undefined) {
     this.#client = client
     this.#prefix = prefix
+    const teamBytes = USERS_PER_TEAM * POSTS_PER_USER * LARGE_POST.bytes
+    this.#teams = dataBytes ? Math.ceil(dataBytes / teamBytes) : TEAMS
+    this.#users = this.#teams * USERS_PER_TEAM
+    this.#bodyBytes = dataBytes ? LARGE_POST.bodyBytes : 0
+    this.#likes = Array.from({ length: this.#users }, () => 0)
   }
 
   async create(): Promise<void> {
     const t = this.#prefix
-    const rows = (count: number): string =>
-      `WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i+1 FROM n WHERE i<${count - 1})`
+    const client = this.#client
+    const users = this.#users
     for (const sql of [
       `CREATE TABLE ${t}_sessions(token INTEGER PRIMARY KEY, user_id INTEGER)`,
       `CREATE TABLE ${t}_users(id INTEGER PRIMARY KEY, team_id INTEGER, name TEXT)`,
       `CREATE TABLE ${t}_teams(id INTEGER PRIMARY KEY, name TEXT)`,
-      `CREATE TABLE ${t}_posts(id INTEGER PRIMARY KEY, user_id INTEGER, likes INTEGER, title TEXT)`,
+      `CREATE TABLE ${t}_posts(id INTEGER PRIMARY KEY, user_id INTEGER, likes INTEGER, title TEXT, body TEXT)`,
       `CREATE TABLE ${t}_log(id INTEGER PRIMARY KEY)`,
       `CREATE INDEX ${t}_users_of_team ON ${t}_users(team_id)`,
       `CREATE INDEX ${t}_posts_of_user ON ${t}_posts(user_id, id)`,
-      `${rows(USERS)} INSERT INTO ${t}_sessions SELECT i, ${USERS - 1}-i FROM n`,
-      `${rows(USERS)} INSERT INTO ${t}_users SELECT i, i%${TEAMS}, 'user ' || i FROM n`,
-      `${rows(TEAMS)} INSERT INTO ${t}_teams SELECT i, 'team ' || i FROM n`,
-      `${rows(USERS * POSTS_PER_USER)} INSERT INTO ${t}_posts SELECT i, i/${POSTS_PER_USER}, 0, 'the title of post ' || i FROM n`,
     ])
-      await this.#client.execute(sql)
+      await client.execute(sql)
+    await generateRows(client, `${t}_sessions`, users, `i, ${users - 1}-i`)
+    await generateRows(client, `${t}_users`, users, `i, i%${this.#teams}, 'user ' || i`)
+    await generateRows(client, `${t}_teams`, this.#teams, "i, 'team ' || i")
+    const post = `i, i/${POSTS_PER_USER}, 0, 'the title of post ' || i, ${filler(this.#bodyBytes)}`
+    await generateRows(client, `${t}_posts`, users * POSTS_PER_USER, post)
+  }
+
+  /** Continues with the likes of the process before a restart, which has verified them. */
+  async resume(): Promise<void> {
+    this.#likeCount = await this.#client.aggregate(`${this.#prefix}_posts`, 'sum(likes)')
   }
 
   async showPage(): Promise<void> {
@@ -71,7 +95,7 @@ class Site {
     const request = ++this.#requests
     const [session] = await query<{ user_id: number }>(
       `SELECT user_id FROM ${t}_sessions WHERE token=?`,
-      [(request * 7919) % USERS],
+      [randomInt(this.#users)],
     )
     const [user] = await query<{ id: number; team_id: number }>(
       `SELECT id, team_id, name FROM ${t}_users WHERE id=?`,
@@ -92,14 +116,14 @@ class Site {
     const [post] = await query<{ likes: number }>(`SELECT likes FROM ${t}_posts WHERE id=?`, [
       posts[0]!.id,
     ])
-    expectEqual('the size of a team', Number(members!.n), USERS / TEAMS)
+    expectEqual('the size of a team', Number(members!.n), USERS_PER_TEAM)
     expectEqual('the number of posts', posts.length, PAGE_POSTS)
     if (post!.likes < acknowledged) throw new Error('a read has missed an acknowledged like')
     if (request % REQUESTS_PER_WRITE === 0) await this.like()
   }
 
   async like(): Promise<void> {
-    const user = this.#likeCount++ % USERS
+    const user = this.#likeCount++ % this.#users
     const latestPost = (user + 1) * POSTS_PER_USER - 1
     await this.#client.execute(`UPDATE ${this.#prefix}_posts SET likes=likes+1 WHERE id=?`, [
       latestPost,

@@ -1,58 +1,194 @@
-// Three services, each of which embeds a node with default settings.
+// Three services, each of which embeds a node. All that the conditions leave out has its default.
 
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import type { Metrics } from '@quorumlite/wire'
 import { freeAddresses, type Client, generateSecret } from 'quorumlite'
 import { importProduct } from '../../cluster/base-build.ts'
+import { Container } from '../../cluster/container.ts'
+import { importManyTables } from '../../cluster/many-tables.ts'
+import { preloading } from '../../cluster/preloading.ts'
 import { NODE_FLAGS } from '../../load/load.ts'
-import { CALL_TIMEOUT_MS, Service } from '../service.ts'
+import type { Conditions } from '../circumstances.ts'
+import { CALL_TIMEOUT_MS, Service, type Target } from '../service.ts'
 import type { Owner } from './owner.ts'
-import { timeWhileFrozen, type Servers } from './servers.ts'
+import { timeWhileFrozen, type Embedding, type Servers } from './servers.ts'
+
+const SLOW_READS = fileURLToPath(new URL('../slow-reads.js', import.meta.url))
+const UNUSED_COLUMNS = `id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE,
+  owner INTEGER, created TEXT, updated TEXT, state TEXT DEFAULT 'new'`
+
+interface Settings extends Conditions {
+  /** The size of the data of each load, which `dataPerMemory` refers to. */
+  readonly dataBytes?: number | undefined
+}
+
+interface Machine {
+  readonly address: string
+  readonly dataDir: string
+  readonly container: Container | undefined
+}
+
+interface RunningNode {
+  readonly nodeId: number
+  readonly machine: Machine
+  /** The process that owns the directory. */
+  readonly service: Service
+  readonly guests: readonly Service[]
+}
 
 /** Nodes and clients are those of the build in `checkout`. */
-export async function startQuorumlite(checkout: string, owner: Owner): Promise<Servers> {
-  const { connect } = await importProduct(checkout)
+export async function startQuorumlite(
+  checkout: string,
+  owner: Owner,
+  settings: Settings = {},
+): Promise<Servers> {
   const directory = owner.makeDirectory('cluster')
-  const peers = await freeAddresses(3)
-  const secret = generateSecret()
-  const services = peers.map(() => owner.use(new Service(NODE_FLAGS)))
-  const embed = (service: Service, i: number): Promise<number> => {
-    const options = { dataDir: join(directory, `node-${i}`), peers, secret, listen: [peers[i]!] }
-    return service.call('embed', { checkout, options })
-  }
-  const nodeIds = await Promise.all(services.map(embed))
+  const machines = (await freeAddresses(3)).map((address, i) => ({
+    address,
+    dataDir: join(directory, `node-${i}`),
+    container: settings.cores === undefined ? undefined : createContainer(owner),
+  }))
+  const servers = new QuorumliteServers(checkout, owner, machines, settings)
+  await servers.startNodes()
+  await servers.createTables()
+  return servers
+}
 
-  const options = { addresses: peers, secret }
-  const withClient = async <T>(work: (client: Client) => Promise<T>): Promise<T> => {
-    await using client = await connect({ ...options, timeoutMs: CALL_TIMEOUT_MS })
-    return await work(client)
+class QuorumliteServers implements Servers {
+  readonly isJavaScript = true
+  readonly #checkout: string
+  readonly #owner: Owner
+  readonly #machines: readonly Machine[]
+  readonly #settings: Settings
+  readonly #access: { readonly addresses: string[]; readonly secret: string }
+  #nodes: readonly RunningNode[] = []
+
+  constructor(checkout: string, owner: Owner, machines: readonly Machine[], settings: Settings) {
+    this.#checkout = checkout
+    this.#owner = owner
+    this.#machines = machines
+    this.#settings = settings
+    this.#access = { addresses: machines.map(({ address }) => address), secret: generateSecret() }
   }
-  const write = (client: Client): Promise<unknown> => client.execute('INSERT INTO freeze VALUES(1)')
-  /** After a write, the client knows the current leader. */
-  const leaderOf = async (client: Client): Promise<Service> => {
+
+  async startNodes(): Promise<void> {
+    const { processes = 1 } = this.#settings
+    const startNode = async (machine: Machine): Promise<RunningNode> => {
+      const service = this.#fork(machine)
+      const guests = Array.from({ length: processes - 1 }, () => this.#fork(machine))
+      const nodeId = await this.#embed(service, machine)
+      await Promise.all(guests.map((guest) => this.#embed(guest, machine)))
+      return { nodeId, machine, service, guests }
+    }
+    this.#nodes = await Promise.all(this.#machines.map(startNode))
+  }
+
+  async createTables(): Promise<void> {
+    await using client = await this.#connect()
+    const { tables } = this.#settings
+    if (tables !== undefined) await importManyTables(client, 'main', tables, UNUSED_COLUMNS)
+    await client.execute('CREATE TABLE freeze(v)')
+  }
+
+  pids(): number[] {
+    return this.#services.map(({ pid }) => pid)
+  }
+
+  async target(): Promise<Target> {
+    return { kind: 'remote', checkout: this.#checkout, options: this.#access }
+  }
+
+  readonly metrics = (): Promise<Metrics[]> =>
+    Promise.all(this.#nodes.map(({ service }) => service.call('metrics', undefined)))
+
+  async processesOf(role: Embedding): Promise<Service[] | undefined> {
+    if (role === 'all') return this.#services
+    await using client = await this.#connect()
+    const { service, machine } = await this.#find(role === 'leader' ? role : 'follower', client)
+    if (role !== 'guest') return [service]
+    const guest = this.#fork(machine)
+    // Release 0.4 cannot share a directory, so its second process has to connect.
+    return await this.#embed(guest, machine).then(
+      () => [guest],
+      (error: Error) => (error.message.includes('is in use') ? undefined : Promise.reject(error)),
+    )
+  }
+
+  async freezeLeader(): Promise<number> {
+    await using client = await this.#connect()
+    const { service } = await this.#find('leader', client)
+    return await timeWhileFrozen(service.pid, () => write(client))
+  }
+
+  async restart(): Promise<void> {
+    await Promise.all(this.#services.map((service) => service.stop()))
+    await this.startNodes()
+    await using client = await this.#connect()
     await write(client)
-    return services[nodeIds.indexOf(client.leaderId!)]!
   }
-  await withClient((client) => client.execute('CREATE TABLE freeze(v)'))
 
-  return {
-    isJavaScript: true,
-    pids: () => services.map(({ pid }) => pid),
-    target: async () => ({ kind: 'remote', checkout, options }),
-    async processesOf(role) {
-      if (role === 'all') return services
-      const leader = await withClient(leaderOf)
-      const follower = services.findIndex((service) => service !== leader)
-      if (role !== 'guest') return [role === 'leader' ? leader : services[follower]!]
-      const guest = owner.use(new Service(NODE_FLAGS))
-      // Release 0.4 cannot share a directory, so its second process has to connect.
-      return embed(guest, follower).then(
-        () => [guest],
-        (error: Error) => (error.message.includes('is in use') ? undefined : Promise.reject(error)),
-      )
-    },
-    freezeLeader: () =>
-      withClient(async (client) =>
-        timeWhileFrozen((await leaderOf(client)).pid, () => write(client)),
-      ),
+  async slowDown(): Promise<AsyncDisposable> {
+    const { cores, readMs } = this.#settings
+    if (readMs !== undefined) await this.#delayReads(readMs)
+    for (const { container } of this.#machines) container?.limitCores(cores)
+    return {
+      [Symbol.asyncDispose]: async () => {
+        for (const { container } of this.#machines) container?.limitCores(undefined)
+        if (readMs !== undefined && (await this.#delayReads(0)) === 0)
+          throw new Error('no read has reached the slow disk')
+      },
+    }
   }
+
+  get #services(): Service[] {
+    return this.#nodes.flatMap(({ service, guests }) => [service, ...guests])
+  }
+
+  async #delayReads(readMs: number): Promise<number> {
+    const counts = await Promise.all(this.#services.map((each) => each.call('delayReads', readMs)))
+    return counts.reduce((sum, count) => sum + count)
+  }
+
+  #fork({ container }: Machine): Service {
+    const { execArgv = [], wrapper = [] } =
+      this.#settings.readMs === undefined ? {} : preloading('--import', SLOW_READS)
+    return this.#owner.use(
+      new Service([...NODE_FLAGS, ...execArgv], [...(container?.wrapper ?? []), ...wrapper]),
+    )
+  }
+
+  #embed(service: Service, { address, dataDir }: Machine): Promise<number> {
+    const { addresses: peers, secret } = this.#access
+    const { dataBytes, dataPerMemory } = this.#settings
+    const limits =
+      dataBytes && dataPerMemory ? { pageMemoryBytes: Math.floor(dataBytes / dataPerMemory) } : {}
+    const options = { dataDir, peers, secret, listen: [address], limits }
+    return service.call('embed', { checkout: this.#checkout, options })
+  }
+
+  async #connect(): Promise<Client> {
+    const { connect } = await importProduct(this.#checkout)
+    return connect({ ...this.#access, timeoutMs: CALL_TIMEOUT_MS })
+  }
+
+  async #find(role: 'leader' | 'follower', client: Client): Promise<RunningNode> {
+    // After a write, the client knows the current leader.
+    await write(client)
+    const isLeader = ({ nodeId }: RunningNode): boolean => nodeId === client.leaderId
+    const found = this.#nodes.find((node) => isLeader(node) === (role === 'leader'))
+    if (!found) throw new Error(`the cluster has no ${role}`)
+    return found
+  }
+}
+
+function write(client: Client): Promise<unknown> {
+  return client.execute('INSERT INTO freeze VALUES(1)')
+}
+
+function createContainer(owner: Owner): Container {
+  if (!Container.isAvailable()) throw new Error('throttling a process needs root and cgroups')
+  const container = new Container({})
+  owner.use({ [Symbol.asyncDispose]: async () => container.remove() })
+  return container
 }

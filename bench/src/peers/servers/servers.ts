@@ -1,3 +1,4 @@
+import type { Metrics } from '@quorumlite/wire'
 import type { Service, Target } from '../service.ts'
 
 /** In which processes of quorumlite callers run. A guest shares the directory of a follower. */
@@ -14,6 +15,12 @@ export interface Servers {
   processesOf?(role: Embedding): Promise<Service[] | undefined>
   /** Only in systems that replace a leader: freezes it, and returns the time until a write succeeds. */
   freezeLeader?(): Promise<number>
+  /** Only in quorumlite: returns the metrics of each node. */
+  readonly metrics?: () => Promise<Metrics[]>
+  /** Only in quorumlite: replaces all processes, and resolves when a write has succeeded. */
+  restart?(): Promise<void>
+  /** Only in quorumlite: applies the slow disk or the throttling of its circumstance, until disposal. */
+  slowDown?(): Promise<AsyncDisposable>
 }
 
 /** Returns the milliseconds that `write` takes while the process is stopped. */
