@@ -11,6 +11,7 @@ import type { Result, SuiteOptions } from '../suite.ts'
 import { runBystander, runCalls } from './bystander.ts'
 import { Service } from './service.ts'
 import type { ServiceAttackSettings } from './service-attack-process.ts'
+import { SERVICE_ATTACKS } from './service-attacks.ts'
 import { SYNC_ATTACKS, type SyncAttack } from './sync-attacks.ts'
 import { mutations } from './sync-mutations.ts'
 
@@ -40,6 +41,9 @@ export async function measureService(
   progress(name)
   await using service = await Service.start(3, hasOwnServer)
   const { cluster, client, ready, pid } = service
+  const serviceAttack = SERVICE_ATTACKS.find((it) => it.name === attack)
+  await serviceAttack?.prepareTenant?.(client)
+  const url = serviceAttack?.callsApplication ? ready.applicationUrl : ready.url
   const { honest, ...tokens } = await service.createTokens()
   const agent = new Agent({ keepAlive: true })
   const syncAttack = SYNC_ATTACKS.find((it) => it.name === attack)
@@ -62,7 +66,7 @@ export async function measureService(
     addresses,
     secretFile: cluster.secretFile,
     seconds,
-    url: syncAttack ? ready.syncUrl : ready.url,
+    url: syncAttack ? ready.syncUrl : url,
     tokens,
     cursor,
     attack,
@@ -79,7 +83,7 @@ export async function measureService(
   remark(`${name}: ${counts.join(', ') || 'no responses'}`)
   const errors = [...driver.errors, ...http.errors]
   for (const error of new Set(errors)) remark(`${name}: an honest client got ${error}`)
-  const { pauseMs, restarts } = await service.ask('measure')
+  const { pauseMs, pauseP99Ms, restarts } = await service.ask('measure')
   const extra: typeof BARS = {
     gapMs: driver.gapMs,
     httpGapMs: http.gapMs,
@@ -94,7 +98,7 @@ export async function measureService(
   )
   const reference =
     missed.map(([figure, bar]) => `${figure} ABOVE ${bar}`).join(', ') || 'within the bars'
-  return { name, extra, reference }
+  return { name, extra: { ...extra, pauseP99Ms }, reference }
 }
 
 /** Fills the databases, and resolves with a cursor from before that. */

@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
 import { generateToken } from '@quorumlite/transport'
 import { concurrently } from './attack.ts'
+import { SCHEMA_ATTACKS } from './schema-attacks.ts'
 import { type ServiceAttack, toRequest } from './service-target.ts'
 import { resetStreams } from './stream-resets.ts'
 
@@ -234,4 +235,5 @@ export const SERVICE_ATTACKS: readonly ServiceAttack[] = [
       ])
     },
   },
+  ...SCHEMA_ATTACKS,
 ]

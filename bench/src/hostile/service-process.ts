@@ -21,6 +21,8 @@ export interface ServiceSettings {
 export interface ServiceReady {
   readonly url: string
   readonly syncUrl: string
+  /** The service's own code: `GET /TABLE` queries a table of `tenant`, and `POST` writes in a transaction. */
+  readonly applicationUrl: string
   readonly nodeId: number
   readonly addresses: readonly string[]
 }
@@ -31,6 +33,7 @@ export type ServiceQuestion = 'measure' | 'collect'
 export interface ServiceFigures {
   /** The longest pause of the event loop since the last answer. */
   readonly pauseMs: number
+  readonly pauseP99Ms: number
   /** Heap and buffers of the main thread. */
   readonly heapBytes: number
   /** How often the thread of the gateway has ended. */
@@ -69,19 +72,42 @@ const syncUrl = await serve(
     }),
   }),
 )
+const applicationUrl = await serve({
+  listener({ method, url: path = '' }, response) {
+    const tenant = service.database('tenant')
+    const table = path.replaceAll(/\W/g, '')
+    const call =
+      method === 'GET'
+        ? tenant.query(`SELECT * FROM ${table} LIMIT 1`)
+        : tenant.transaction((tx) => tx.execute(`INSERT INTO ${table} DEFAULT VALUES`))
+    call.then(
+      () => response.writeHead(method === 'GET' ? 200 : 201).end(),
+      (cause: unknown) => {
+        console.error(`${method} of the tenant has failed: ${String(cause)}`)
+        response.writeHead(500).end()
+      },
+    )
+  },
+})
 let delay = monitorEventLoopDelay({ resolution: 2 })
 process.on('message', (question: ServiceQuestion) => {
   // The timer of the histogram sees a pause only after it.
   setTimeout(() => {
     const pauseMs = delay.max / 1e6
+    const pauseP99Ms = delay.percentile(99) / 1e6
     delay.disable()
     // The second collection waits until the buffers of the first are freed.
     if (question === 'collect') for (let i = 0; i < 2; i++) globalThis.gc!()
     const { heapUsed, external } = process.memoryUsage()
     delay = monitorEventLoopDelay({ resolution: 2 })
     delay.enable()
-    const figures: ServiceFigures = { pauseMs, heapBytes: heapUsed + external, restarts }
+    const figures: ServiceFigures = {
+      pauseMs,
+      pauseP99Ms,
+      heapBytes: heapUsed + external,
+      restarts,
+    }
     setTimeout(() => process.send!(figures), 5)
   }, 5)
 })
-process.send!({ url, syncUrl, nodeId, addresses } satisfies ServiceReady)
+process.send!({ url, syncUrl, applicationUrl, nodeId, addresses } satisfies ServiceReady)

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
+import type { Client } from '@quorumlite/client'
 import { concurrently, Target, type TargetSettings } from './attack.ts'
 
 /** By their role for the database `tenant`. `small` may write to the database of that name, and `root` is `admin` for all. */
@@ -20,6 +21,10 @@ export interface ServiceAttack {
   readonly name: string
   /** Set if it aims at something that a server of the application has to limit itself, or at no gateway. */
   readonly skipsOwnServer?: boolean
+  /** Set if its HTTP requests go to the service's own code instead of the gateway. */
+  readonly callsApplication?: boolean
+  /** Fills the database `tenant` before the measurement. */
+  readonly prepareTenant?: (client: Client) => Promise<void>
   readonly run: (target: ServiceTarget) => Promise<unknown>
 }
 
