@@ -1,4 +1,4 @@
-// Transactions in the threads of three real processes, which fail while they have the writer.
+// Transactions of real processes on three machines, which fail while they have the writer.
 
 import { type ChildProcess, execFileSync, fork, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -11,10 +11,13 @@ import { SEED } from '../../support/seed.ts'
 import { directoryOfTest } from '../lifecycle/hosting/service-process.ts'
 
 const KILLS = Number(process.env['QUORUMLITE_LEADER_KILLS'] ?? 50)
+const FAULTS = Number(process.env['QUORUMLITE_GUEST_FAULTS'] ?? 6)
 const CAN_UNSHARE = spawnSync('unshare', ['--net', 'true']).status === 0
 const CALLERS = 3
 /** The transactions move on to other lists after so many calls, which keeps the results short. */
 const CALLS_PER_LIST = 30
+const OUTAGE_CODES =
+  /^(TRANSACTION_LOST|TRANSACTION_TIMEOUT|OUTCOME_UNKNOWN|NOT_EXECUTED|TIMEOUT|UNAVAILABLE|NO_LEADER)$/
 const LONG = { timeout: 900_000 }
 const POLL = { timeout: 60_000 }
 
@@ -24,10 +27,12 @@ interface Reply {
   readonly error?: { readonly code: string; readonly message: string }
 }
 
-/** One machine, which runs service.js. */
+/** One process of a machine, which runs service.js. */
 class Machine {
   child!: ChildProcess
   isUp = false
+  /** The number of transactions that it has been asked for. */
+  calls = 0
   /** The command that runs a program in its network namespace; empty if it has none. */
   readonly enter: readonly string[]
   readonly #options: OpenOptions
@@ -38,6 +43,11 @@ class Machine {
     this.#options = options
     this.enter = enter
     onTestFinished(() => void this.child.kill('SIGKILL'))
+  }
+
+  /** Returns a further process of the same machine. */
+  sibling(): Machine {
+    return new Machine(this.#options, this.enter)
   }
 
   async start(): Promise<void> {
@@ -74,12 +84,16 @@ class Load {
   readonly history: ListTransaction[] = []
   /** The codes of the calls that have failed in a process that has lived on. */
   readonly errors: string[] = []
+  /** The processes that get no further calls for now. */
+  readonly paused = new Set<Machine>()
   readonly #random = new SeededRandom(SEED)
   readonly #loops: Promise<void>[]
+  readonly #hasReadOnly: boolean
   #calls = 0
   #isStopped = false
 
-  constructor(writers: readonly Machine[]) {
+  constructor(writers: readonly Machine[], { hasReadOnly = false } = {}) {
+    this.#hasReadOnly = hasReadOnly
     this.#loops = writers.flatMap((it) => Array.from({ length: CALLERS }, () => this.#loop(it)))
   }
 
@@ -87,6 +101,8 @@ class Load {
     const random = this.#random
     const number = ++this.#calls
     const rollsBack = random.chance(0.15)
+    const readOnly = this.#hasReadOnly && rollsBack && random.chance(0.5)
+    machine.calls++
     const planned = [0, 1, 2].map((i): ListStep => {
       const key = Math.floor(number / CALLS_PER_LIST) + random.below(2)
       const appends = !rollsBack && (i === 0 || random.chance(0.4))
@@ -95,7 +111,12 @@ class Load {
         : { kind: 'read', key, values: [] }
     })
     const call = performance.now()
-    const { result, error } = await machine.ask('transact', { steps: planned, rollsBack, fault })
+    const { result, error } = await machine.ask('transact', {
+      steps: planned,
+      rollsBack,
+      readOnly,
+      fault,
+    })
     const isOpen = error?.code === 'KILLED' || error?.code === 'OUTCOME_UNKNOWN'
     if (error && error.code !== 'KILLED') this.errors.push(`${error.code}: ${error.message}`)
     this.history.push({
@@ -129,9 +150,10 @@ class Load {
   }
 
   async #loop(machine: Machine): Promise<void> {
+    const mayCall = (): boolean => machine.isUp && !this.paused.has(machine)
     while (!this.#isStopped) {
-      await expect.poll(() => machine.isUp, POLL).toBe(true)
-      for (let i = 0; i < CALLS_PER_LIST && machine.isUp; i++) await this.transact(machine)
+      await expect.poll(mayCall, POLL).toBe(true)
+      for (let i = 0; i < CALLS_PER_LIST && mayCall(); i++) await this.transact(machine)
     }
   }
 }
@@ -195,7 +217,8 @@ function ip([command, ...args]: readonly string[], ...lines: string[]): void {
   execFileSync(command!, [...args, 'ip', '-batch', '-'], { input: lines.join('\n') })
 }
 
-test.runIf(CAN_UNSHARE)('a borrower is frozen, cut off or killed', LONG, async () => {
+/** Starts three machines, each in a network namespace of its own. */
+async function startApart(): Promise<Machine[]> {
   const hub = await createNamespace()
   ip(hub.enter, 'link add hub up type bridge')
   const hosts = ['10.9.0.1', '10.9.0.2', '10.9.0.3']
@@ -206,26 +229,90 @@ test.runIf(CAN_UNSHARE)('a borrower is frozen, cut off or killed', LONG, async (
     ip(enter, `address add ${host}/24 dev eth0`, 'link set eth0 up', 'link set lo up')
     namespaces.push(enter)
   }
-  const machines = await startMachines(
+  return startMachines(
     hosts.map((host) => `${host}:4100`),
     namespaces,
   )
+}
+
+/** Lets a process fail in the middle of a transaction, and brings it back. */
+async function strike(load: Load, victim: Machine, fault: Fault): Promise<void> {
+  const striking = once(victim.child, 'striking')
+  let struck = load.transact(victim, fault)
+  // After an earlier fault, a transaction can fail before its first statement.
+  while (!(await Promise.race([striking, struck]))) struck = load.transact(victim, fault)
+  if (fault === 'kill') await struck
+  // The other processes have to get the writer back.
+  await load.progress()
+  await load.progress()
+  if (fault === 'kill') await victim.start()
+  else if (fault === 'cut off') ip(victim.enter, 'link set eth0 up')
+  else victim.child.kill('SIGCONT')
+  await struck
+}
+
+test.runIf(CAN_UNSHARE)('a borrower is frozen, cut off or killed', LONG, async () => {
+  const machines = await startApart()
   const load = new Load(machines)
   for (const fault of ['freeze', 'cut off', 'kill'] as const)
     for (const strikesLeader of [false, true, false, true]) {
       await load.progress()
       const leader = await leaderOf(machines)
       const victim = strikesLeader ? leader : machines.find((it) => it !== leader)!
-      const striking = once(victim.child, 'striking')
-      const struck = load.transact(victim, fault)
-      await (fault === 'kill' ? struck : striking)
-      // The other processes have to get the writer back.
-      await load.progress()
-      await load.progress()
-      if (fault === 'kill') await victim.start()
-      else if (fault === 'cut off') ip(victim.enter, 'link set eth0 up')
-      else victim.child.kill('SIGCONT')
-      await struck
+      await strike(load, victim, fault)
     }
   await load.check(machines[0]!)
 })
+
+/** Returns the processes that run a node, and how many local transactions their nodes have verified. */
+async function findOwners(all: readonly Machine[]): Promise<{ owners: Machine[]; local: number }> {
+  let answers: ({ local: number; mismatches: number } | undefined)[] = []
+  const ask = async (): Promise<unknown[]> => {
+    const replies = await Promise.all(all.map((it) => it.ask('counters')))
+    answers = replies.map(({ result }) => result) as typeof answers
+    return answers.flatMap((it) => it?.mismatches ?? [])
+  }
+  await expect.poll(ask, POLL).toEqual([0, 0, 0])
+  const local = answers.reduce((sum, it) => sum + (it?.local ?? 0), 0)
+  return { owners: all.filter((_, i) => answers[i]), local }
+}
+
+/** Waits until more transactions have been local than all processes but `guest` have run. */
+async function expectLocal(all: readonly Machine[], guest: Machine, load: Load): Promise<void> {
+  const others = all.filter((it) => it !== guest)
+  const callsOfOthers = (): number => others.reduce((sum, { calls }) => sum + calls, 0)
+  for (const it of others) load.paused.add(it)
+  const endedBefore = callsOfOthers() - CALLERS * others.length
+  const before = (await findOwners(all)).local
+  const surplus = async (): Promise<number> =>
+    (await findOwners(all)).local - before - (callsOfOthers() - endedBefore)
+  await expect.poll(surplus, POLL).toBeGreaterThan(10)
+  load.paused.clear()
+}
+
+test.runIf(CAN_UNSHARE)(
+  `owners and guests are frozen, cut off or killed ${FAULTS} times`,
+  { timeout: (FAULTS + 5) * 60_000 },
+  async () => {
+    const first = await startApart()
+    const second = first.map((it) => it.sibling())
+    await Promise.all(second.map((it) => it.start()))
+    const all = [...first, ...second]
+    const load = new Load(all, { hasReadOnly: true })
+    const random = new SeededRandom(SEED)
+    for (let round = 0; round < FAULTS; round++) {
+      const { owners } = await findOwners(all)
+      const guests = all.filter((it) => !owners.includes(it))
+      for (const guest of guests) await expectLocal(all, guest, load)
+      await load.progress()
+      // Six rounds in a row have each fault in an owner and in a guest.
+      const candidates = round % 2 === 0 ? owners : guests
+      const victim = random.chance(0.3) ? await leaderOf(candidates) : candidates[random.below(3)]!
+      await strike(load, victim, (['kill', 'freeze', 'cut off'] as const)[round % 3]!)
+    }
+    await load.check(all[0]!)
+    const codes = new Set(load.errors.map((it) => it.split(':')[0]))
+    console.log(`${load.errors.length} of ${load.history.length} calls have failed`, codes)
+    expect([...codes].filter((code) => !OUTAGE_CODES.test(String(code)))).toEqual([])
+  },
+)

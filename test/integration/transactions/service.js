@@ -4,7 +4,8 @@ import { execFileSync } from 'node:child_process'
 import { open } from 'quorumlite'
 
 process.once('disconnect', () => process.exit(1))
-const { db, client, cluster, node } = await open(JSON.parse(process.argv[2]))
+const ql = await open(JSON.parse(process.argv[2]))
+const { db, client, cluster, node } = ql
 await db.execute(`create table if not exists item (
   id integer primary key autoincrement, list integer, value integer);
   create index if not exists item_of_list on item (list)`)
@@ -17,29 +18,44 @@ const FAULTS = {
 
 const commands = {
   /** Returns the steps with what they have read. `fault` strikes after the first one. */
-  transact: ({ steps, rollsBack, fault }) =>
-    db.transaction(async (tx) => {
-      for (const step of steps) {
-        if (step.kind === 'append')
-          await tx.execute('insert into item (list, value) values (?, ?) returning id', [
-            step.key,
-            step.value,
-          ])
-        else {
-          const rows = await tx.query('select value from item where list = ? order by id', [
-            step.key,
-          ])
-          step.values = rows.map(({ value }) => value)
+  transact: ({ steps, rollsBack, readOnly, fault }) =>
+    db.transaction(
+      async (tx) => {
+        for (const step of steps) {
+          if (step.kind === 'append')
+            await tx.execute('insert into item (list, value) values (?, ?) returning id', [
+              step.key,
+              step.value,
+            ])
+          else {
+            const rows = await tx.query('select value from item where list = ? order by id', [
+              step.key,
+            ])
+            step.values = rows.map(({ value }) => value)
+          }
+          if (!fault || step !== steps[0]) continue
+          await new Promise((resolve) => process.send('striking', resolve))
+          FAULTS[fault]()
         }
-        if (!fault || step !== steps[0]) continue
-        await new Promise((resolve) => process.send('striking', resolve))
-        FAULTS[fault]()
-      }
-      if (rollsBack) await tx.rollback()
-      return steps
-    }),
+        if (rollsBack) await tx.rollback()
+        return steps
+      },
+      { readOnly },
+    ),
   items: () => db.query('select list, value from item order by id').then((rows) => [...rows]),
   leads: async () => (await client.waitForLeader()) === node.nodeId,
+  /** The counters of the node, or null in a guest. */
+  async counters() {
+    try {
+      db.local.query('select 1')
+    } catch (error) {
+      if (error.message.includes('runs in another process')) return null
+    }
+    const text = await ql.metrics('prometheus')
+    const read = (name) =>
+      Number(new RegExp(`^quorumlite_${name}_total\\S* (\\d+)`, 'm').exec(text)[1])
+    return { local: read('local_transactions'), mismatches: read('local_transaction_mismatches') }
+  },
   resign: () => cluster.transferLeadership().then(() => undefined),
 }
 process.on('message', ({ id, name, argument }) =>
