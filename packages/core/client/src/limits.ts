@@ -60,6 +60,11 @@ export const CONCURRENT_BEGINS_MAX = 16
  */
 export const LOAN_MS = 25
 /**
+ * The same for a loan in the transaction thread. Its statements take several times as long, so a guest
+ * would otherwise get through far fewer transactions in each turn than an owner.
+ */
+export const THREAD_LOAN_MS = 50
+/**
  * The log of a transaction waits for later ones of its loan, with which it shares a commit, until they
  * have run no statement for this long. It leaves at once when no transaction follows.
  */

@@ -20,7 +20,7 @@ import { resultOf, statementText } from './scripted-leader.ts'
 export class ScriptedThread implements LocalTransactions {
   /** Whether the node lacks the state that a transaction needs. */
   lags = false
-  readonly isDiskSlow = false
+  isDiskSlow = false
   mayShareCommit = true
   /** If false, the leader has to end each transaction, as after the violation of a deferred constraint. */
   canEnd = true

@@ -31,7 +31,7 @@ export interface EmbeddedNode {
   readonly nodeId: number
   health(): { readonly ready: boolean; readonly leader: boolean; readonly role?: string }
   readonly reader: EmbeddedReader
-  /** Runs the statements of loans if `reader` has no transactions, as in a guest. */
+  /** Runs the statements of loans if `reader` has no transactions, as in a guest, or a slow disk. */
   readonly transactionThread?: TransactionThread | undefined
 }
 
@@ -114,8 +114,12 @@ export class EmbeddedReads {
   ): NowOrSoon<LocalWriter | ThreadWriter | SlowPath> {
     const { reader, transactionThread } = this.#node
     const { timelineId, transactions } = reader
-    if (!transactions && transactionThread && this.servesTransactions)
-      return transactionThread.beginWriting(database, position, release)
+    const needsThread = !transactions || transactions.isDiskSlow
+    if (needsThread && transactionThread && this.servesTransactions) {
+      const writer = transactionThread.beginWriting(database, position, release)
+      // Until the thread is connected, an owner still has the pages in memory.
+      if (!transactions || !isSlowPath(writer)) return writer
+    }
     if (!timelineId || !isSameTimeline(position, { timelineId, index: 0 }))
       return 'node_unavailable'
     return this.transactions?.beginWriting(database, position.index, release) ?? 'node_unavailable'

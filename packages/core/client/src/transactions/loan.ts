@@ -22,7 +22,7 @@ import {
 } from '@quorumlite/wire'
 import assert from 'node:assert'
 import { WriteError } from '../api/write-error.ts'
-import { LOAN_MS, LOG_DELAY_MS } from '../limits.ts'
+import { LOAN_MS, LOG_DELAY_MS, THREAD_LOAN_MS } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
 import type { SendWrite, SentOnce } from '../writes/exactly-once-requests.ts'
 import { type LocalTransaction, type NodeTransaction, rollBack } from './transaction-sites.ts'
@@ -75,7 +75,7 @@ export class Loan {
     this.node = options.node
     this.#options = options
     this.#writer = options.writer
-    this.#endsAtMs = options.clock.nowMs() + LOAN_MS
+    this.#endsAtMs = options.clock.nowMs() + (isInThread(options.writer) ? THREAD_LOAN_MS : LOAN_MS)
   }
 
   /** Whether further transactions can run on top of the earlier ones. */
@@ -113,7 +113,7 @@ export class Loan {
   /** Returns a promise if the running transaction has to wait before it ends with a commit. */
   prepareCommit(): Promise<void> | undefined {
     const writer = this.#writer
-    return writer && 'prepareCommit' in writer ? writer.prepareCommit() : undefined
+    return writer && isInThread(writer) ? writer.prepareCommit() : undefined
   }
 
   /** Undoes the running transaction, whose outcomes nobody relies on. */
@@ -211,7 +211,7 @@ export class Loan {
     const { thread, database } = this.#options
     const writer = this.#writer
     if (!writer) return true
-    if ('mayHaveWritten' in writer) return writer.mayHaveWritten(sql)
+    if (isInThread(writer)) return writer.mayHaveWritten(sql)
     return mayReadWritten(thread?.tablesOf(database, sql), writer.writtenTables)
   }
 
@@ -327,6 +327,10 @@ export class LoanTransaction implements LocalTransaction {
   abandon(): void {
     this.loan.abandon()
   }
+}
+
+function isInThread(writer: LocalWriter | ThreadWriter): writer is ThreadWriter {
+  return 'prepareCommit' in writer
 }
 
 function notCommitted(why: string): QuorumliteError {
