@@ -158,6 +158,15 @@ describe('a linearizable query', () => {
     expect(reader.tablesOf('name 1', 'SELECT * FROM w')).toEqual(['a'])
   })
 
+  test('does not search for its tables when SQL has had its time in this turn', async () => {
+    const tablesOf = (table: string): unknown => reader.tablesOf('name 1', `SELECT * FROM ${table}`)
+    expect(tablesOf('a')).toEqual(['a'])
+    nowMs += 1
+    expect([tablesOf('a'), tablesOf('b')]).toEqual([['a'], undefined])
+    await nextTurn(systemClock)
+    expect(tablesOf('b')).toEqual(['b'])
+  })
+
   test('finds its tables again after a change of the schema', async () => {
     acknowledge('b\0')
     expect(outcomeOf('SELECT v FROM w')).toBe('at once')

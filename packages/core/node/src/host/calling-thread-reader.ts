@@ -153,11 +153,20 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
   tablesOf(name: string, sql: string): readonly string[] | undefined {
     const address = this.#databases.addressOf(name)
     if (!address?.store || !this.#hasLease(this.#clock.nowMs())) return undefined
-    const { database, store } = address
     const { required } = this.#lease
-    const schema = required.ofSchema(database)
+    const schema = required.ofSchema(address.database)
     if (Math.max(schema, required.common) > this.#databases.publishedIndex) return undefined
-    return this.#databases.reader?.tablesOf(database, store, sql, schema)
+    return this.#tablesInSlice(address, sql, schema)
+  }
+
+  /** A search may read a part of the schema, so many calls in one turn must not each make one. */
+  #tablesInSlice(
+    { database, store }: DatabaseAddress,
+    sql: string,
+    schema: number,
+  ): readonly string[] | undefined {
+    const maySearch = this.#hasTime(this.#clock.nowMs())
+    return store && this.#databases.reader?.tablesOf(database, store, sql, schema, maySearch)
   }
 
   #count(name: string, answer: LocalAnswer | SlowPath, startedMs: number): LocalAnswer | SlowPath {
@@ -193,7 +202,8 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
    * Returns the log index that a linearizable query needs. It goes from the coarsest index to the
    * finest, and stops at the first that is published, because the finer ones cost more to find.
    */
-  #requiredIndex({ database, store }: DatabaseAddress, sql: string): number {
+  #requiredIndex(address: DatabaseAddress, sql: string): number {
+    const { database } = address
     const { required } = this.#lease
     const { ofNode } = required
     const { publishedIndex } = this.#databases
@@ -207,7 +217,7 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     // The tables of a text are known only for the published schema.
     const schema = required.ofSchema(database)
     if (schema > publishedIndex) return Math.max(ofDatabase, schema)
-    const tables = store && this.#databases.reader?.tablesOf(database, store, sql, schema)
+    const tables = this.#tablesInSlice(address, sql, schema)
     if (!tables) return ofDatabase
     if (tables.length === 0) return ofNode
     let index = common

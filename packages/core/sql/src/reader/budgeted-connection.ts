@@ -81,10 +81,11 @@ export class BudgetedConnection {
   }
 
   /** See `BudgetedReader.tablesOf`. */
-  tablesOf(sql: string, schema: number): readonly string[] | undefined {
+  tablesOf(sql: string, schema: number, maySearch: boolean): readonly string[] | undefined {
     const known = this.#lookUp(sql)
     if (!known?.isQuery) return undefined
     if (known.tables?.schema !== schema) {
+      if (!maySearch) return undefined
       if (known.failedSearches.skips() ?? this.#slowCompilations.skips()) return undefined
       const names = this.#findTables(sql, schema)
       if (isSlowPath(names)) {

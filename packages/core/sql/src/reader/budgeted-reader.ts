@@ -54,14 +54,18 @@ export class BudgetedReader {
    * Returns the tables on which the result of a query depends; undefined if any commit may change
    * it. Finding them takes much longer than a query, so they are kept for as long as `schema` is
    * the same. That number has to change whenever the schema of the database may have changed.
+   * Without `maySearch`, only tables that were found before are returned.
    */
   tablesOf(
     database: number,
     address: StoreAddress,
     sql: string,
     schema: number,
+    maySearch: boolean,
   ): readonly string[] | undefined {
-    const names = this.#use(database, address, ({ connection }) => connection.tablesOf(sql, schema))
+    const names = this.#use(database, address, ({ connection }) =>
+      connection.tablesOf(sql, schema, maySearch),
+    )
     return isSlowPath(names) ? undefined : names
   }
 

@@ -89,7 +89,7 @@ export class BudgetedTransactions {
     if (this.#isWriting) return 'node_unavailable'
     let mayShareCommit = false
     const connection = this.#begin(true, (begun) => {
-      mayShareCommit = schemaMayShare(begun, 4 * READ_BUDGET.schemaBytes)
+      mayShareCommit = schemaMayShare(begun, READ_BUDGET.schemaBytes)
       beginInner(begun)
     })
     if (isSlowPath(connection)) return connection
