@@ -7,12 +7,6 @@
 #include "vfs/vfs.h"
 #include "base/wasm-imports.h"
 
-/* Only the writer can add a page to the shared memory. A reader asks it for one in this many of the
-** pages that it reads from disk, so that those in frequent use return to memory, at little cost. */
-#define READS_PER_REQUEST 7u
-
-static QL_PER_INSTANCE uint32_t disk_reads;
-
 static int code_of(int answer) {
   switch (answer) {
     case QL_READER_GONE:
@@ -73,9 +67,6 @@ int ql_remote_read(const ql_pin *pin, uint32_t pgno, uint32_t within, void *out,
       uint64_t hash;
       code = ql_root_read(root, pgno, &data, &hash);
       if (code == SQLITE_OK) memcpy(out, data + within, bytes);
-      if (code == SQLITE_OK && ++disk_reads % READS_PER_REQUEST == 0 && !ql_current_run.read_failure) {
-        ql_import_remote_want(store->remote, pgno);
-      }
     }
     if (code == QL_HOLE) memset(out, 0, bytes);
     if (code != QL_UNREADABLE) return code;

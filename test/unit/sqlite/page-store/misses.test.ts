@@ -110,6 +110,12 @@ describe('a reader engine', () => {
     expect(pagesInMemory()).toBe(0)
   })
 
+  test('has some of the pages loaded that it misses within a budget', () => {
+    expect(reader.withinBudget(60_000, disk, () => value(remote, COUNT))).toBe(ROWS)
+    maintain()
+    expect(pagesInMemory()).toBe(1)
+  })
+
   test('delays no eviction while it reads the disk', () => {
     expect(value(openReader(store), 'SELECT length(v) FROM t WHERE rowid = 1')).toBe(3000)
     const left: number[] = []

@@ -45,10 +45,19 @@ export function loadPageReader(shared: boolean): Promise<WebAssemblyModule> {
   ))
 }
 
+/**
+ * Only the writer can add a page to the shared memory. Asking it for one in this many missing pages
+ * brings those in frequent use back, and costs it little.
+ */
+const MISSES_PER_REQUEST = 7
+
 export class RemotePages {
+  /** Whether the writer is asked to load some of the missing pages. A scan would replace useful ones. */
+  requestsPages = false
   readonly #exports: PageReaderExports
   readonly #sharing: EngineSharing
   readonly #reader: number
+  #misses = 0
 
   /** `module` is the result of `loadPageReader`. */
   constructor(sharing: EngineSharing, reader: number, module: WebAssemblyModule) {
@@ -97,6 +106,8 @@ export class RemotePages {
         if (isMiss) views.copy((page >>> 0) - 1, root >>> 0, ROOT_BYTES)
         else if (isAddress) views.copy((page >>> 0) + within, to >>> 0, bytes)
         exports.ql_reader_leave(sharing, reader)
+        if (isMiss && this.requestsPages && ++this.#misses % MISSES_PER_REQUEST === 0)
+          exports.ql_reader_want(sharing, reader, store, pgno)
         if (isAddress) return isMiss ? READER_MISS : 0
         return page === 0 ? READER_HOLE : page
       },

@@ -23,7 +23,7 @@ import { Overlay, type OverlayOptions } from '../page-store/overlay.ts'
 import type { WebAssemblyModule } from '../module/web-assembly.ts'
 import type { AttachableStore } from '../page-store/page-store-types.ts'
 import type { WasmPageStore } from '../page-store/wasm-page-store.ts'
-import { Runtime } from '../module/runtime.ts'
+import { type PageSource, Runtime } from '../module/runtime.ts'
 
 export interface ReaderEngineOptions extends Omit<EngineOptions, 'memory' | 'localReaders'> {
   /** `Engine.sharing` of the engine that has the stores. */
@@ -118,6 +118,15 @@ class WasmReaderEngine extends WasmEngineBase implements ReaderEngine {
     super(runtime)
     this.#runtime = runtime
     this.#remote = remote
+  }
+
+  override withinBudget<T>(budgetMs: number, pages: PageSource | undefined, run: () => T): T {
+    this.#remote.requestsPages = true
+    try {
+      return super.withinBudget(budgetMs, pages, run)
+    } finally {
+      this.#remote.requestsPages = false
+    }
   }
 
   returnVersion({ pointer }: StoreAddress, { pin, isUsed }: LentVersion): void {
