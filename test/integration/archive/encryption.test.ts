@@ -140,12 +140,18 @@ test(`${ATTACKS} random edits, swaps, cuts and forged names never give another s
     // The first segment can end before the first catalog. No restore reads it then, nor `verify`.
     const isOptional = /^README|\.idle$|\/0{16}\.seg$/.test(key)
     if (i % 8 > 0 || kind === 'forgeName' || isOptional) continue
-    await expect(
-      archive.then((it) => it.verify()),
-      `${kind} ${key}`,
-    ).rejects.toMatchObject({ code: 'ARCHIVE_DAMAGED' })
+    const verdict = await archive.then((it) => it.verify()).catch((error: unknown) => error)
+    expect(verdict, `${kind} ${key}`).toMatchObject({ code: 'ARCHIVE_DAMAGED' })
   }
   expect([...outcomes]).toEqual(expect.arrayContaining(['restored', 'ARCHIVE_DAMAGED']))
+})
+
+test('verify notices a mark that is damaged after its header', async () => {
+  const { world } = await record({ keys })
+  const marks = world.s3.keys(/\/(begun|restorable)$/)
+  for (const key of marks) world.s3.objects.set(key, world.s3.objects.get(key)!.subarray(0, -1))
+  const archive = await world.open(undefined, keys)
+  await expect(archive.verify()).rejects.toMatchObject({ objects: marks })
 })
 
 test('a forged idle mark does not let the last state pass for a later one', async () => {

@@ -111,18 +111,24 @@ export class TimelineReader {
   async checkMarks(): Promise<void> {
     const { store, id } = this.layout
     const keys = this.#idleMarks.map((mark) => this.layout.idleMark(mark))
-    for await (const name of store.list(`${id}/`))
-      if (!name.endsWith('/')) keys.push(`${id}/${name}`)
     await collect(mapAhead(keys, store.concurrency, (key) => this.#isAuthentic(key)))
+    if (!store.authenticate) return
+    // These few are read to their end, because `authenticate` checks only the header.
+    for await (const name of store.list(`${id}/`))
+      if (!name.endsWith('/')) await this.#succeeds(collect(store.read(`${id}/${name}`)))
+  }
+
+  #isAuthentic(key: string): Promise<boolean> {
+    return this.#succeeds(this.layout.objects.authenticate(key))
   }
 
   /**
-   * Authenticates an object, and records it in `damage` if it is forged. A missing object is not
+   * Awaits the check of an object, and records a forged one in `damage`. A missing object is not
    * recorded, because retention may have deleted it since the listing.
    */
-  async #isAuthentic(key: string): Promise<boolean> {
+  async #succeeds(check: Promise<unknown>): Promise<boolean> {
     try {
-      await this.layout.objects.authenticate(key)
+      await check
       return true
     } catch (error) {
       if (!isDamage(error)) throw error
