@@ -1,0 +1,135 @@
+// Watches the primary's process. A heartbeat is an empty frame, and its answer is one byte that says
+// whether the program serves. The primary also sends that byte as soon as it begins to serve.
+
+import { onAbort, sleep, systemClock } from '@quorumlite/runtime'
+import { type Channel, DialError, formatAddress } from '@quorumlite/transport'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { Log } from '../log.ts'
+import type { GateNetwork } from './gate-network.ts'
+import { abort } from './tunnel.ts'
+
+export const HEARTBEAT_PROTOCOL = '/quorumlite/run/heartbeat/1'
+
+/** Silence is counted in beats, so that a pause of this process is not blamed on the primary. */
+const BEAT_MS = 200
+const SILENT_BEATS = 1000 / BEAT_MS
+/** A silent channel is replaced, because TCP can take minutes to recover from a partition. */
+const REDIAL_BEATS = 5000 / BEAT_MS
+const FIRST_WARNING_BEATS = 5000 / BEAT_MS
+const WARNING_INTERVAL_BEATS = 60_000 / BEAT_MS
+/** The first redials are quick, because a dying process may still accept a connection. */
+const REDIAL_MIN_MS = 5
+const REDIAL_MAX_MS = 500
+
+/**
+ * - `answers`: the primary has answered, or was first dialled, within the last second.
+ * - `silent`: it has not. It may be frozen, lost or cut off.
+ * - `gone`: it has answered before, and now its port is closed or belongs to another process.
+ */
+export type Contact = 'answers' | 'silent' | 'gone'
+
+export function answerHeartbeat(channel: Channel, isServing: boolean): void {
+  channel.send(Uint8Array.of(Number(isServing)))
+}
+
+export class Heartbeat {
+  readonly #network: GateNetwork
+  readonly #address: string
+  readonly #log: Log
+  readonly #onChange: () => void
+  readonly #stopped = new AbortController()
+  #state: 'dialling' | 'idle' | 'serving' | 'silent' | 'gone' = 'dialling'
+  #hasAnswered = false
+  #missedBeats = 0
+  #channel: Channel | undefined
+  #dialError: Error | undefined
+
+  constructor(network: GateNetwork, address: string, log: Log, onChange: () => void) {
+    this.#network = network
+    this.#address = address
+    this.#log = log
+    this.#onChange = onChange
+    void this.#stayConnected()
+    void this.#beat()
+  }
+
+  get contact(): Contact {
+    return this.#state === 'silent' || this.#state === 'gone' ? this.#state : 'answers'
+  }
+
+  get isServing(): boolean {
+    return this.#state === 'serving'
+  }
+
+  stop(): void {
+    this.#stopped.abort()
+  }
+
+  async #stayConnected(): Promise<void> {
+    const { signal } = this.#stopped
+    let delayMs = REDIAL_MIN_MS
+    while (!signal.aborted) {
+      try {
+        await this.#listenUntilClosed()
+        delayMs = REDIAL_MIN_MS
+      } catch (error) {
+        this.#dialError = error as Error
+        if (this.#hasAnswered && provesExit(error)) this.#enter('gone')
+        delayMs = Math.min(2 * delayMs, REDIAL_MAX_MS)
+      }
+      await sleep(systemClock, delayMs, signal)
+    }
+  }
+
+  async #listenUntilClosed(): Promise<void> {
+    const { signal } = this.#stopped
+    // Tunnels use other transports, so heartbeats never queue behind a download.
+    const { listener } = this.#network
+    const channel = await listener.open(this.#address, HEARTBEAT_PROTOCOL, { signal })
+    using _ = onAbort(signal, () => abort(channel))
+    await this.#network.authenticate(listener, channel)
+    this.#channel = channel
+    this.#dialError = undefined
+    channel.onFrame(([isServing]) => {
+      this.#hasAnswered = true
+      this.#missedBeats = 0
+      this.#enter(isServing ? 'serving' : 'idle')
+    })
+    channel.send(new Uint8Array())
+    await channel.closed
+    this.#channel = undefined
+  }
+
+  async #beat(): Promise<void> {
+    const { signal } = this.#stopped
+    for (;;) {
+      await sleep(systemClock, BEAT_MS, signal)
+      if (signal.aborted) return
+      const missed = ++this.#missedBeats
+      this.#channel?.send(new Uint8Array())
+      if (missed === SILENT_BEATS && this.#state !== 'gone') this.#enter('silent')
+      if (missed % REDIAL_BEATS === 0 && this.#channel) abort(this.#channel)
+      if (missed % WARNING_INTERVAL_BEATS === FIRST_WARNING_BEATS) this.#warn()
+    }
+  }
+
+  #enter(state: 'idle' | 'serving' | 'silent' | 'gone'): void {
+    if (state === this.#state) return
+    this.#state = state
+    this.#onChange()
+  }
+
+  #warn(): void {
+    const error = this.#dialError
+    const reason = error instanceof DialError ? error.summary : (error?.message ?? 'it is silent')
+    this.#log(
+      'warn',
+      `requests wait, because the primary cannot be reached at ${formatAddress(this.#address)}: ${reason}. Open that port between the machines, or choose another one with --forward-port.`,
+    )
+  }
+}
+
+function provesExit(error: unknown): boolean {
+  if (error instanceof DialError) return error.failure === 'REFUSED'
+  return error instanceof QuorumliteError && error.code === 'WRONG_PEER'
+}

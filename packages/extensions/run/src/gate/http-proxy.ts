@@ -1,0 +1,180 @@
+// Serves HTTP clients on the machine where they arrive. Each request gets one connection to the
+// program, and is sent at most once.
+
+import {
+  Agent,
+  createServer,
+  IncomingMessage,
+  type Server,
+  type ServerResponse,
+  STATUS_CODES,
+} from 'node:http'
+import type { Socket } from 'node:net'
+import { createProxyServer, type ProxyServer } from 'httpxy'
+import {
+  CLIENT_SOCKET_OPTIONS,
+  type Connect,
+  type Connection,
+  type InFlight,
+  reset,
+} from './connection.ts'
+import { connectionOptions, headersForClient, headersForProgram } from './headers.ts'
+
+const HEADERS_TIMEOUT_MS = 60_000
+/** This is longer than the minute for which load balancers keep their idle connections. */
+const KEEP_ALIVE_MS = 125_000
+/** This is more than most programs accept, so that their own limit applies. */
+const HEADER_BYTES_MAX = 64 * 1024
+const PIPELINED_REQUESTS_MAX = 128
+/** The agent provides the connection, so the target only names the host of a request without one. */
+const TARGET = new URL('http://localhost')
+
+const FAILURES = {
+  502: 'The connection to the program ended without a valid answer. The request may or may not have been carried out, and was not sent again.\n',
+  503: 'The program is not available. The request has not reached it, and can be sent again.\n',
+}
+
+export class HttpProxy {
+  readonly server: Server
+  readonly #connect: Connect
+  readonly #clients: InFlight
+  readonly #trustProxy: boolean
+  readonly #pipelined = new WeakMap<Socket, { count: number }>()
+
+  constructor(connect: Connect, clients: InFlight, trustProxy: boolean) {
+    this.#connect = connect
+    this.#clients = clients
+    this.#trustProxy = trustProxy
+    this.server = createServer({
+      ...CLIENT_SOCKET_OPTIONS,
+      IncomingMessage: GateRequest,
+      headersTimeout: HEADERS_TIMEOUT_MS,
+      requestTimeout: 0,
+      keepAliveTimeout: KEEP_ALIVE_MS,
+      maxHeaderSize: HEADER_BYTES_MAX,
+    })
+    // Node silently drops headers beyond its default count, even the length of the body.
+    this.server.maxHeadersCount = 0
+    this.server.on('request', (request, response) => this.#serveInTurn(request, response))
+    this.server.on('upgrade', (request, _, head) => void this.#serveWebSocket(request, head))
+  }
+
+  /** A pipelined request waits for the answer before it, so that it cannot overtake a write. */
+  #serveInTurn(request: IncomingMessage, response: ServerResponse): void {
+    if (response.socket) return void this.#serveRequest(request, response)
+    const pipelined = this.#pipelined.get(request.socket) ?? { count: 0 }
+    this.#pipelined.set(request.socket, pipelined)
+    if (++pipelined.count > PIPELINED_REQUESTS_MAX) request.socket.destroy()
+    response.once('socket', () => {
+      pipelined.count--
+      void this.#serveRequest(request, response)
+    })
+  }
+
+  async #serveRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { socket } = request
+    request.headers = headersForProgram(request, this.#trustProxy)
+    const connection = await this.#connect(response)
+    if (!connection) return refuse(response, 503)
+
+    let answer: IncomingMessage | undefined
+    const proxy = createProxy(connection, { mayReuse: true })
+    proxy.on('proxyReq', (outgoing) => {
+      // The library would put a slash before `*` and before an absolute URL.
+      outgoing.path = request.url ?? '/'
+      outgoing.on('close', () => response.headersSent || refuse(response, 502))
+    })
+    proxy.on('error', () => {
+      if (!response.headersSent) refuse(response, 502)
+      else if (answer && !answer.complete) reset(socket)
+    })
+    proxy.on('proxyRes', (received) => {
+      answer = received
+      // Browsers reconnect to an event stream by themselves, but they do not repeat a POST.
+      const isEventStream = answer.headers['content-type']?.startsWith('text/event-stream')
+      if (isEventStream && request.method === 'GET') {
+        connection.markEndless()
+        this.#clients.markEndless(response)
+      }
+      if (!this.server.listening) response.shouldKeepAlive = false
+      passAnswer(answer, response)
+    })
+    await proxy.web(request, response).catch(() => reset(socket))
+  }
+
+  async #serveWebSocket(request: IncomingMessage, head: Buffer): Promise<void> {
+    const { socket } = request
+    const leave = (): void => void socket.destroy()
+    socket.once('end', leave).once('finish', leave)
+    const headers = headersForProgram(request, this.#trustProxy)
+    request.headers = { ...headers, connection: 'Upgrade', upgrade: 'websocket' }
+    const connection = await this.#connect(socket)
+    if (!connection) return refuseWebSocket(socket, 503)
+
+    const { bytesWritten } = socket
+    const proxy = createProxy(connection, { mayReuse: false })
+    proxy.on('error', () => {
+      if (socket.bytesWritten === bytesWritten) refuseWebSocket(socket, 502)
+      else if (!socket.writableEnded) reset(socket)
+    })
+    proxy.on('open', () => {
+      socket.off('end', leave)
+      connection.markEndless()
+      this.#clients.markEndless(socket)
+    })
+    await proxy.ws(request, socket, {}, head)
+  }
+}
+
+/**
+ * Makes Node serve all upgrades but WebSocket as ordinary requests, as RFC 9110 allows. After an
+ * upgrade to h2c, a client could send headers that the gate does not see. Node 20 lacks the option
+ * `shouldUpgradeCallback`, and reads this property.
+ */
+class GateRequest extends IncomingMessage {
+  get upgrade(): boolean {
+    // Node closes the connection of a CONNECT.
+    if (this.method !== 'GET') return this.method === 'CONNECT'
+    const isWebSocket = this.headers.upgrade?.toLowerCase() === 'websocket'
+    return isWebSocket && connectionOptions(this).includes('upgrade')
+  }
+
+  set upgrade(_: boolean) {}
+}
+
+/** Creates a proxy for one request. Its agent has no pool, because the primary keeps the sockets. */
+function createProxy(connection: Connection, { mayReuse }: { mayReuse: boolean }): ProxyServer {
+  const agent = new Agent({ keepAlive: true })
+  agent.createConnection = () => connection
+  agent.keepSocketAlive = () => {
+    connection.isReusable = mayReuse
+    return false
+  }
+  // The library takes `ssl` as the base of the request's options, also without TLS.
+  const ssl = { maxHeaderSize: HEADER_BYTES_MAX }
+  return createProxyServer({ target: TARGET, agent, ssl, selfHandleResponse: true })
+}
+
+function passAnswer(answer: IncomingMessage, response: ServerResponse): void {
+  try {
+    response.writeHead(answer.statusCode ?? 0, answer.statusMessage, headersForClient(answer))
+  } catch {
+    // Node parses some status lines that it refuses to send.
+    return refuse(response, 502)
+  }
+  // The body of a streamed answer may begin much later.
+  if (answer.headers['content-length'] === undefined) response.flushHeaders()
+  answer.pipe(response)
+}
+
+function refuse(response: ServerResponse, status: 502 | 503): void {
+  response.writeHead(status, STATUS_CODES[status], { 'Content-Type': 'text/plain' })
+  response.end(FAILURES[status])
+  // The rest of an upload is discarded, because many clients read only when they have sent it.
+  response.req.unpipe().resume()
+}
+
+function refuseWebSocket(socket: Socket, status: 502 | 503): void {
+  const headers = 'Content-Type: text/plain\r\nConnection: close'
+  socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n${FAILURES[status]}`)
+}
