@@ -75,3 +75,4 @@ export { markRestoreFinished, readUnfinishedRestore } from './formation/unfinish
 export { loadRecoverySteps, recover, seedDirectory, setDataAside } from './stopped-node.ts'
 export { resolveStopOptions, type StopOptions } from './api/stop-options.ts'
 export { openLocalAccess, openThreadAccess } from './host/local-access.ts'
+export { MetricRegistry } from './monitoring/metric-registry.ts'

@@ -93,7 +93,8 @@ export async function openNode(
   const metrics = createMetricsReader(node, monitor)
   server?.serveMetrics(async () => {
     const all = (await metrics()).metrics
-    return toPrometheusText(options.exposeUsage ? all : withoutUsage(all))
+    const own = options.exposeUsage ? all : withoutUsage(all)
+    return toPrometheusText({ ...own, ...options.extraMetrics?.() })
   })
   const stopNode = node.stop.bind(node)
   const announceStop = node.announceStop.bind(node)

@@ -299,6 +299,10 @@ export const ERROR_CODES = {
   },
 
   // Nodes and their disks.
+  DIRECTORY_REFUSED: {
+    retryable: false,
+    hint: 'Going on could lose files of this directory, so nothing was changed. Remove the cause that the message names, and start again.',
+  },
   DISK_FULL: {
     retryable: false,
     hint: 'Free space on the disk of the data directory, then restart the node.',

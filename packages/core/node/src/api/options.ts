@@ -5,6 +5,7 @@ import {
   checkOption,
   checkOptions,
   MEMBERS_MAX,
+  type Metrics,
   OptionError,
   type OptionRules,
   rule,
@@ -150,6 +151,11 @@ export interface NodeOptions extends AddressOptions {
    * and principals, and that path needs no login. Default: false.
    */
   readonly exposeUsage?: boolean
+  /**
+   * Returns further metrics of this process, by their full names. `/metrics` at the `health` address
+   * calls it for each request, and adds them to those of the node.
+   */
+  readonly extraMetrics?: () => Metrics
 }
 
 /** The options with all defaults, as the workers get them. */
@@ -230,6 +236,7 @@ export const NODE_RULES: OptionRules<NodeOptions> = {
   logger: rule.withMethods(...LOG_LEVELS),
   metrics: rule.boolean,
   exposeUsage: rule.boolean,
+  extraMetrics: rule.callback,
 }
 
 /** Checks the options, and adds the defaults for this machine. @throws OptionError */

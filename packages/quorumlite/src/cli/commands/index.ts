@@ -20,6 +20,18 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly CommandEntry[]>> = {
     ['start', 'runs a node', () => import('./node/start.ts')],
     ['gateway', 'runs an HTTP gateway without a node', () => import('./node/gateway.ts')],
   ],
+  'Run an existing program': [
+    [
+      'run',
+      'lets a program on SQLite survive the loss of its machine',
+      () => import('./program/run.ts'),
+    ],
+    [
+      'program',
+      'shows, moves, exports and restores that program',
+      () => import('./program/program.ts'),
+    ],
+  ],
   'Work with data': [
     ['sql', 'runs SQL, or opens a shell', () => import('./data/sql.ts')],
     [

@@ -1,4 +1,6 @@
+import type { Client } from '@quorumlite/client'
 import { clusterOf, type ClusterStatus } from '@quorumlite/cluster'
+import { type ProgramStatus, readProgramStatus, RUN_DATABASE } from '@quorumlite/run'
 import {
   type NodeStatus,
   type SnapshotProgress,
@@ -10,6 +12,7 @@ import { connectBy, withConnection } from '../../connection-flags.ts'
 import { counted, printable, toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 import { pagesToMib, toMib } from '../../parse-size.ts'
+import { describeProgram } from '../program/describe-program.ts'
 import { describePolicy } from './policy.ts'
 import {
   describeArchive,
@@ -29,11 +32,30 @@ problems, its nodes, and which losses it would survive. The exit code is 1 if it
     .option('-v, --verbose', 'also roles, disk, memory, keys, versions and databases of each node')
     .action(async (options) => {
       await using client = await connectBy(options)
-      const status = await clusterOf(client).status()
+      const status = await withProgram(client, await clusterOf(client).status())
       const describe = options.verbose ? describeStatus : summarizeStatus
       io.out(options.json ? toJson(status) : describe(status))
+      if (status.program && !options.json) io.out(`\n${describeProgram(status.program)}`)
       if (!status.healthy) setExitCode(1)
     })
+}
+
+/** Adds the program of `quorumlite run` and its problems, if the cluster has one. */
+async function withProgram(
+  client: Client,
+  cluster: ClusterStatus,
+): Promise<ClusterStatus & { readonly program?: ProgramStatus }> {
+  const leader = cluster.nodes.find(({ member }) => member.nodeId === cluster.leaderId)
+  if (!leader?.status?.databases.some(({ name }) => name === RUN_DATABASE)) return cluster
+  const adding = (problems: readonly string[]): ClusterStatus => ({
+    ...cluster,
+    healthy: cluster.healthy && problems.length === 0,
+    problems: [...cluster.problems, ...problems],
+  })
+  return readProgramStatus(client, cluster).then(
+    (program) => ({ ...adding(program.problems), program }),
+    (error: Error) => adding([`the state of the program is unknown: ${error.message}`]),
+  )
 }
 
 type Column = readonly [heading: string, value: (status: NodeStatus) => SqlValue | undefined]

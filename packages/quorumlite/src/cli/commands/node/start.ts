@@ -84,7 +84,8 @@ export function optionsOfEnvironment(print: (line: string) => void): StartOption
   return readOptions(command, print)
 }
 
-function readOptions(command: Command, print: (line: string) => void): StartOptions {
+/** `print` gets the lines of the log. @throws a usage error */
+export function readOptions(command: Command, print: (line: string) => void): StartOptions {
   applyEnvironment(command, process.env)
   const options = command.opts() as StartFlags
   const { data: dataDir, peers, advertise = [], listen, size, health, secret, name } = options
@@ -117,6 +118,11 @@ function readOptions(command: Command, print: (line: string) => void): StartOpti
     fleet: toFleetOptions(options),
   })
   return { open: { ...open, logger }, stop: { drainMs, leave: options.leaveOnStop === true } }
+}
+
+/** Adds the flags of a node to another command, which then calls `readOptions`. */
+export function withNodeFlags(command: Command): void {
+  declareOptions(command)
 }
 
 function declareOptions(command: Command) {
@@ -274,7 +280,7 @@ QUORUMLITE_JOIN_TOKEN_FILE. The command line has priority.`)
   return withHttpFlags(declared)
 }
 
-function unlessAborted(cause: unknown): undefined {
+export function unlessAborted(cause: unknown): undefined {
   if (!(cause instanceof QuorumliteError) || cause.code !== 'ABORTED') throw cause
 }
 

@@ -1,0 +1,81 @@
+import { constants } from 'node:fs'
+import { copyFile, mkdir, readdir, rm, statfs, symlink } from 'node:fs/promises'
+import { dirname, join } from 'node:path/posix'
+import { createDirectory, systemClock } from '@quorumlite/runtime'
+import { syncLocation } from './file-system.ts'
+import { BLOCK_BYTES, type Path, toPath } from './records.ts'
+import type { Tree } from './tree.ts'
+
+/** All folders together stay within these limits. The oldest ones make room for a new one. */
+const BYTES_MAX = 1_024 * 1_024 * 1_024
+const FOLDERS_MAX = 20
+/** A folder's name has its number, its time and its size, as in `000007_2027-01-31T12.00.00_81920`. */
+const FOLDER_NAME = /^(\d+)_[^_]+_(\d+)$/
+
+export interface SetAside {
+  readonly folder: string
+  readonly copied: readonly Path[]
+  /** The files that are beyond the limit, or would take more than half of the free space. */
+  readonly skipped: readonly Path[]
+}
+
+/** Copies files that a restore is about to change or remove to a new folder in `parent`. */
+export async function setAside(
+  tree: Tree,
+  differing: readonly Path[],
+  parent: string,
+): Promise<SetAside> {
+  await createDirectory(parent)
+  const { bavail, bsize } = await statfs(parent)
+  const bytesMax = Math.min(BYTES_MAX, (bavail * bsize) / 2)
+  const sizeOf = (path: Path): number => Math.max(BLOCK_BYTES, tree.entries.get(path)?.size ?? 0)
+  const copied: Path[] = []
+  const skipped: Path[] = []
+  let bytes = 0
+  for (const path of withCompanions(tree, differing).toSorted((a, b) => sizeOf(a) - sizeOf(b))) {
+    if (bytes + sizeOf(path) > bytesMax) skipped.push(path)
+    else {
+      copied.push(path)
+      bytes += sizeOf(path)
+    }
+  }
+
+  const number = String((await makeRoom(parent, bytes)) + 1).padStart(6, '0')
+  const time = new Date(systemClock.wallMs()).toISOString().slice(0, 19).replaceAll(':', '.')
+  const folder = join(parent, `${number}_${time}_${bytes}`)
+  const locate = (path: Path): Buffer => Buffer.from(join(toPath(folder), path), 'latin1')
+  for (const path of copied) {
+    await mkdir(locate(dirname(path)), { recursive: true })
+    const target = tree.entries.get(path)?.target
+    if (target) await symlink(Buffer.from(target, 'latin1'), locate(path))
+    else {
+      await copyFile(tree.locate(path), locate(path), constants.COPYFILE_FICLONE)
+      await syncLocation(locate(path))
+    }
+  }
+  return { folder, copied, skipped }
+}
+
+/** Adds the database of each journal, and the reverse, because either is useless alone. */
+function withCompanions(tree: Tree, paths: readonly Path[]): Path[] {
+  const companions = paths
+    .map((path) => path.replace(/-(wal|journal)$/, ''))
+    .flatMap((database) => [database, `${database}-wal`, `${database}-journal`])
+  return [...new Set([...paths, ...companions.filter((path) => tree.entries.get(path)?.file)])]
+}
+
+/** Removes the oldest folders that exceed a limit, and returns the highest number so far. */
+async function makeRoom(parent: string, newBytes: number): Promise<number> {
+  const folders = (await readdir(parent))
+    .toSorted()
+    .toReversed()
+    .map((name) => FOLDER_NAME.exec(name))
+    .filter((match) => match !== null)
+  let totalBytes = newBytes
+  for (const [i, [name, , bytes]] of folders.entries()) {
+    totalBytes += Number(bytes)
+    if (totalBytes > BYTES_MAX || i + 1 >= FOLDERS_MAX)
+      await rm(join(parent, name), { recursive: true })
+  }
+  return Number(folders[0]?.[1] ?? 0)
+}

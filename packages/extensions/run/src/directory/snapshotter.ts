@@ -1,0 +1,72 @@
+import { closeSync, openSync } from 'node:fs'
+import { systemClock } from '@quorumlite/runtime'
+import { ChangeWatcher } from './change-watcher.ts'
+import { type ChangeSink, type Path, ROOT } from './records.ts'
+import { Scan, type ScanOptions } from './scan.ts'
+import type { Tree } from './tree.ts'
+
+/** The processes that write to the directory. */
+export interface Writers {
+  /** Stops them. It is called again, with the paths, for as long as files keep changing. */
+  pause(changing: ReadonlySet<Path>): void
+  resume(): void
+}
+
+/** The writers are paused if files still change after this many scans, or after this time. */
+const UNPAUSED_SCANS_MAX = 2
+const UNPAUSED_MS_MAX = 20
+
+/** Takes snapshots of a directory that a program writes to. The first one lists all of it. */
+export class Snapshotter implements Disposable {
+  readonly tree: Tree
+  readonly #writers: Writers
+  readonly #watcher: ChangeWatcher
+  readonly #options: ScanOptions
+  /** While the directory is open, a new one in its place cannot get the same inode. */
+  readonly #rootFd: number
+
+  constructor(tree: Tree, writers: Writers, options: Omit<ScanOptions, 'watcher'>) {
+    this.tree = tree
+    this.#writers = writers
+    this.#watcher = new ChangeWatcher(tree)
+    this.#options = { ...options, watcher: this.#watcher }
+    this.#rootFd = openSync(tree.directory, 'r')
+    this.#watcher.mark(ROOT)
+  }
+
+  /**
+   * Reports the changes up to one instant during the call, so the result is what a crash could have
+   * left. It reads what has changed until nothing has changed meanwhile. The pause only makes that
+   * end, and safety does not rest on it. Calls must not overlap, and none may follow a failed one.
+   */
+  async take(sink: ChangeSink): Promise<void> {
+    const startMs = systemClock.nowMs()
+    let isPaused = false
+    try {
+      for (let scans = 0; ; scans++) {
+        const changed = await this.#watcher.takeChanged()
+        this.tree.assertVolumes()
+        if (changed.size === 0) break
+        const isSlow = scans > 0 && systemClock.nowMs() - startMs > UNPAUSED_MS_MAX
+        isPaused ||= isSlow || scans >= UNPAUSED_SCANS_MAX
+        if (isPaused) this.#writers.pause(changed)
+        await new Scan(this.tree, sink, this.#options).run(changed)
+      }
+    } finally {
+      if (isPaused) this.#writers.resume()
+    }
+    for (const file of this.tree.dropNameless()) sink.truncate(file.id, 0)
+  }
+
+  /** Lets the next snapshot compare a whole file, or list a directory, without an event. */
+  suspect(path: Path): void {
+    const file = this.tree.entries.get(path)?.file
+    if (file) file.wal = undefined
+    this.#watcher.mark(path)
+  }
+
+  [Symbol.dispose](): void {
+    this.#watcher[Symbol.dispose]()
+    closeSync(this.#rootFd)
+  }
+}

@@ -1,0 +1,63 @@
+import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import type { Database } from '@quorumlite/client'
+import { syncDirectory } from '@quorumlite/runtime'
+import { QuorumliteError, toFileError } from '@quorumlite/wire'
+import { type RestoreOptions, restoreSnapshot } from '../directory/restore.ts'
+import { createTree, type TreeSize } from '../directory/tree.ts'
+import { SnapshotReader, withSnapshot } from '../store/snapshot-reader.ts'
+import { readState, type StoreReader } from '../store/store.ts'
+
+/**
+ * Writes the newest snapshot to a new directory, which appears when all blocks have matched their
+ * hashes and are on disk. The program keeps running.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if the directory has files; NOT_FOUND, STORAGE_DAMAGED
+ */
+export function exportDirectory(
+  db: Database,
+  directory: string,
+  options: RestoreOptions,
+): Promise<TreeSize> {
+  return withSnapshot(db, options.signal, (snapshot) => write(snapshot, directory, options))
+}
+
+/** As `exportDirectory`, from a copy of the database that does not change, as from an archive. */
+export async function exportPastDirectory(
+  past: StoreReader,
+  directory: string,
+  options: RestoreOptions,
+): Promise<TreeSize> {
+  return write(new SnapshotReader(past, await readState(past)), directory, options)
+}
+
+async function write(
+  snapshot: SnapshotReader,
+  given: string,
+  options: RestoreOptions,
+): Promise<TreeSize> {
+  const directory = resolve(given)
+  if (snapshot.state.published === 0) {
+    throw new QuorumliteError('NOT_FOUND', 'the first start had not imported a directory yet', {
+      hint: 'Choose a later time.',
+    })
+  }
+  let temporary: string | undefined
+  try {
+    if (existsSync(directory) && readdirSync(directory).length > 0) {
+      throw new QuorumliteError('INVALID_ARGUMENT', `${directory} is not empty`, {
+        hint: 'Name a directory that does not exist yet.',
+      })
+    }
+    temporary = mkdtempSync(`${directory}.tmp-`)
+    const tree = await createTree(temporary, snapshot.state)
+    await restoreSnapshot(tree, await snapshot.whole(), options)
+    await tree.sync()
+    renameSync(temporary, directory)
+    await syncDirectory(dirname(directory))
+    return tree.size()
+  } catch (error) {
+    if (temporary) rmSync(temporary, { recursive: true, force: true })
+    throw toFileError(directory, error)
+  }
+}

@@ -1,0 +1,116 @@
+// Shows where the program runs, and moves it.
+
+import type { Client } from '@quorumlite/client'
+import { clusterOf, type ClusterStatus, type NodeReference } from '@quorumlite/cluster'
+import { sleep, systemClock } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import { type Activity, type MachineReport, Store } from '../store/store.ts'
+
+export interface MachineStatus {
+  readonly nodeId: number
+  readonly name: string
+  readonly state: MachineReport['state'] | 'unreachable'
+}
+
+export interface ProgramStatus {
+  /** The id of the node on whose machine the program runs, or null if it runs nowhere. */
+  readonly primary: number | null
+  readonly machines: readonly MachineStatus[]
+  readonly activity: Activity | undefined
+  /** Empty if the program serves, and all other machines could take it over. */
+  readonly problems: readonly string[]
+}
+
+const POLL_MS = 100
+
+/**
+ * Joins the supervisors' reports with the answers of their nodes, since a dead one reports nothing.
+ *
+ * @throws QuorumliteError DATABASE_NOT_FOUND if no supervisor has run on this cluster
+ */
+export async function readProgramStatus(
+  client: Client,
+  cluster?: ClusterStatus,
+): Promise<ProgramStatus> {
+  const store = new Store(client)
+  const { nodeId: primary } = await store.read()
+  const { nodes } = cluster ?? (await clusterOf(client).status())
+  const reports = await store.reports()
+  const machines: MachineStatus[] = []
+  const problems: string[] = []
+  for (const { member, status } of nodes) {
+    const { nodeId, name } = member
+    const report = reports.get(nodeId)
+    if (!report) continue
+    const isReplaced = report.state === 'serving' && nodeId !== primary
+    const reported = isReplaced ? 'checking' : report.state
+    const state = status || reported === 'stopped' ? reported : 'unreachable'
+    machines.push({ nodeId, name, state })
+    if (report.problem) problems.push(`node ${nodeId}: ${report.problem}`)
+    else if (nodeId !== primary && state !== 'standby' && !(status && state === 'stopped'))
+      problems.push(`node ${nodeId} cannot take the program over now: it is ${state}`)
+  }
+  if (!machines.some(({ state }) => state === 'serving'))
+    problems.unshift('the program does not serve')
+  return { primary, machines, activity: reports.get(primary ?? 0)?.activity, problems }
+}
+
+/**
+ * Stops the program in order, and resolves when it serves on another machine.
+ *
+ * @param node the id or name of that machine's node; default: any standby
+ * @throws QuorumliteError UNAVAILABLE if that machine does not stand by, or the program fails there
+ */
+export async function moveProgram(
+  client: Client,
+  node: NodeReference | undefined,
+  signal: AbortSignal,
+): Promise<MachineStatus> {
+  const store = new Store(client)
+  const { token } = await store.read()
+  const { machines } = await readProgramStatus(client)
+  const named = machines.filter(({ nodeId, name }) => node === nodeId || node === name)
+  if (node !== undefined && named.length !== 1) {
+    const message = `${named.length === 0 ? 'no' : 'more than one'} machine is called ${node}`
+    throw new QuorumliteError('INVALID_ARGUMENT', message, { hint: SEE_STATUS })
+  }
+  const target = named[0] ?? machines.find(({ state }) => state === 'standby')
+  if (target?.state === 'serving') return target
+  if (target?.state !== 'standby') {
+    const message = target ? `node ${target.nodeId} is ${target.state}` : 'no machine stands by'
+    throw new QuorumliteError('UNAVAILABLE', `${message}, so the program stays`, {
+      hint: SEE_STATUS,
+    })
+  }
+  await store.requestMove(token, target.nodeId)
+  const primary = await waitUntilServing(client, token, signal)
+  if (primary.nodeId === target.nodeId) return primary
+  const message = `the program serves on node ${primary.nodeId}, and not on node ${target.nodeId}`
+  throw new QuorumliteError('UNAVAILABLE', message, { hint: SEE_STATUS })
+}
+
+const SEE_STATUS = "See 'quorumlite program status', and the log of that machine."
+
+/**
+ * Waits for the tenure after that of a token, for as long as the program takes to start.
+ *
+ * @throws QuorumliteError UNAVAILABLE if the program fails; ABORTED
+ */
+export async function waitUntilServing(
+  client: Client,
+  formerToken: string,
+  signal: AbortSignal,
+): Promise<MachineStatus> {
+  const store = new Store(client)
+  for (;;) {
+    const { token, nodeId } = await store.read(signal)
+    const { machines } = await readProgramStatus(client)
+    const primary = machines.find((machine) => token !== formerToken && machine.nodeId === nodeId)
+    if (primary?.state === 'serving') return primary
+    const problem =
+      primary?.state === 'starting' && (await store.reports()).get(primary.nodeId)?.problem
+    if (problem)
+      throw new QuorumliteError('UNAVAILABLE', `node ${nodeId}: ${problem}`, { hint: SEE_STATUS })
+    await sleep(systemClock, POLL_MS, signal)
+  }
+}

@@ -1,0 +1,65 @@
+import { realpathSync, statSync } from 'node:fs'
+import type { Client } from '@quorumlite/client'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { RestoreOptions } from '../directory/restore.ts'
+import { readTree } from '../directory/scan.ts'
+import { createTree, type TreeSize } from '../directory/tree.ts'
+import { assertUnused, importDirectory } from '../store/import-directory.ts'
+import { replacedError } from '../store/snapshot-writer.ts'
+import { RUN_DATABASE, Store } from '../store/store.ts'
+import { checkLinks } from '../supervisor/setup-check.ts'
+import { assertLinux } from '../supervisor/supervisor.ts'
+
+/**
+ * Replaces the cluster's directory by a local one. The files go to a second database while the
+ * program still runs, and one commit puts that in the place of the first. So a restore that is cut
+ * off changes nothing. The commit fences the primary, and each machine sets its differing files aside.
+ *
+ * @returns also the token after which `waitUntilServing` finds the program on the new files
+ * @throws QuorumliteError INVALID_ARGUMENT if the directory has no files; DIRECTORY_REFUSED
+ */
+export async function restoreDirectory(
+  client: Client,
+  given: string,
+  { signal, onProgress }: RestoreOptions,
+): Promise<TreeSize & { readonly token: string }> {
+  assertLinux()
+  const present = await new Store(client).read()
+  if (!statSync(given, { throwIfNoEntry: false })?.isDirectory()) throw withoutFiles(given)
+  const directory = realpathSync(given)
+  assertUnused(directory)
+  const scanned = await readTree(directory, present, signal)
+  const size = scanned.size()
+  if (size.files === 0) throw withoutFiles(given)
+  checkLinks(scanned, () => undefined)
+
+  // The name is unique, so that this restore never copies the unfinished database of another one.
+  const prefix = `${RUN_DATABASE}-restore-`
+  for (const { name } of await client.databases()) {
+    if (name.startsWith(prefix)) await client.dropDatabase(name, { ifExists: true })
+  }
+  const staging = new Store(client, prefix + crypto.randomUUID().slice(0, 8))
+  try {
+    await staging.create()
+    const claimed = await staging.claim(await staging.read(), { nodeId: 0 })
+    if (!claimed) throw replacedError()
+    const tree = await createTree(directory, { seed: claimed.seed, excludes: present.excludes })
+    let bytes = 0
+    await importDirectory(staging, claimed, tree, {
+      signal,
+      onCompared: (_path, _compared, changed) =>
+        onProgress?.(Math.min((bytes += changed), size.bytes), size.bytes),
+    })
+    await client.importDatabase(RUN_DATABASE, () => staging.db.export(), { signal })
+    return { ...size, token: claimed.token }
+  } finally {
+    // If this fails, the next restore drops the database.
+    await client.dropDatabase(staging.db.name).catch(() => undefined)
+  }
+}
+
+function withoutFiles(directory: string): QuorumliteError {
+  return new QuorumliteError('INVALID_ARGUMENT', `${directory} is no directory with files`, {
+    hint: "Nothing was changed. Name a copy of the program's directory, as 'quorumlite program export' writes it.",
+  })
+}

@@ -1,0 +1,57 @@
+import { systemClock } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { Cluster } from '@quorumlite/cluster'
+import type { Gate } from '../gate/gate.ts'
+import type { Log } from '../log.ts'
+import type { Account } from '../program/account.ts'
+import type { Launcher } from '../program/launcher.ts'
+import type { Store } from '../store/store.ts'
+import type { Monitor } from './monitor.ts'
+
+/** What the parts of a supervisor share, once its node is running. */
+export interface Context {
+  /** The program's directory, without links. */
+  readonly directory: string
+  /** The supervisor's own folder in the node's data directory. */
+  readonly ownFolder: string
+  readonly excludes: readonly string[]
+  readonly appPort: number
+  readonly drainMs: number
+  readonly account: Account | undefined
+  readonly nodeId: number
+  readonly cluster: Cluster
+  readonly store: Store
+  readonly gate: Gate
+  readonly launcher: Launcher
+  readonly monitor: Monitor
+  readonly log: Log
+  /** Aborts when the supervisor is asked to stop. */
+  readonly signal: AbortSignal
+}
+
+/** How often a supervisor reads the state, which is a local read under the read lease. */
+export const POLL_MS = 50
+
+const PROGRESS_MS = 5_000
+
+/** Returns a function that logs the progress of long work, at most every few seconds. */
+export function createProgressLog(log: Log): (message: string) => void {
+  let loggedMs = systemClock.nowMs()
+  return (message) => {
+    if (systemClock.nowMs() - loggedMs < PROGRESS_MS) return
+    loggedMs = systemClock.nowMs()
+    log('info', message)
+  }
+}
+
+export function describeError(error: unknown): string {
+  const { message } = error as Error
+  // The hint of a retryable error is for the callers of the driver, and the supervisor retries itself.
+  return error instanceof QuorumliteError && !error.retryable
+    ? `${message}. ${error.hint}`
+    : message
+}
+
+export function toMib(bytes: number): string {
+  return `${(bytes / 1_024 / 1_024).toFixed(1)} MiB`
+}

@@ -1,0 +1,190 @@
+import { chownSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { createDirectory } from '@quorumlite/runtime'
+import { createPrivateFile, replacePrivateFile } from '@quorumlite/transport'
+import { QuorumliteError } from '@quorumlite/wire'
+import { describePaths, type Path } from '../directory/records.ts'
+import {
+  findDiffering,
+  restoreChanges,
+  type RestoreOptions,
+  restoreSnapshot,
+} from '../directory/restore.ts'
+import { readTree } from '../directory/scan.ts'
+import { setAside } from '../directory/set-aside.ts'
+import type { Tree, TreeRules } from '../directory/tree.ts'
+import { type SnapshotReader, withSnapshot } from '../store/snapshot-reader.ts'
+import type { SnapshotPosition } from '../store/store.ts'
+import { type Context, createProgressLog, toMib } from './context.ts'
+
+/** A tree whose files are exactly those of a snapshot. */
+export interface CurrentTree {
+  readonly tree: Tree
+  readonly position: SnapshotPosition
+}
+
+/**
+ * Says that a directory is this node's copy, so that its files may be replaced. The note is kept in
+ * the node's directory, where the program's own backups and restores do not touch it.
+ */
+interface Note {
+  readonly directory: string
+  /** What the directory held at an orderly stop. Absent while a supervisor runs, and after a crash. */
+  readonly stop?: { digest: string; rules: TreeRules; position: SnapshotPosition }
+}
+
+const NOTE_FILE = 'directory.json'
+const SET_ASIDE_FOLDER = 'set-aside'
+
+/** Keeps this machine's directory equal to the cluster's while the program runs elsewhere. */
+export class LocalCopy {
+  readonly #context: Context
+  readonly #noteFile: string
+  /** Undefined while the files are unknown. All of them are then verified before they are used. */
+  #current: CurrentTree | undefined
+
+  constructor(context: Context) {
+    this.#context = context
+    this.#noteFile = join(context.ownFolder, NOTE_FILE)
+  }
+
+  get isVerified(): boolean {
+    return this.#current !== undefined
+  }
+
+  isAt({ token, published }: SnapshotPosition): boolean {
+    const position = this.#current?.position
+    return position?.token === token && position.published === published
+  }
+
+  /**
+   * Brings the directory to the newest snapshot.
+   *
+   * @throws QuorumliteError DIRECTORY_REFUSED if it has files that the cluster must not replace
+   */
+  async update(signal: AbortSignal): Promise<void> {
+    const { store, log } = this.#context
+    const progress = createProgressLog(log)
+    const options: RestoreOptions = {
+      signal,
+      onProgress: (bytes, total) => progress(`restoring files: ${toMib(bytes)} of ${toMib(total)}`),
+    }
+    await withSnapshot(store.db, signal, async (snapshot) => {
+      const { state } = snapshot
+      // A store without a snapshot does not mean that all files were deleted.
+      if (state.published === 0) {
+        throw new QuorumliteError('DIRECTORY_REFUSED', 'the cluster no longer has a directory', {
+          hint: 'Its database was replaced by an empty one. Start again to import the files of this machine.',
+        })
+      }
+      const tree =
+        (await this.#follow(snapshot, options)) ?? (await this.#verify(snapshot, options))
+      this.#current = { tree, position: { token: state.token, published: state.published } }
+    })
+  }
+
+  /** Hands the files to the program. They count as unknown unless they are given back. */
+  take(): CurrentTree | undefined {
+    const current = this.#current
+    this.#current = undefined
+    return current
+  }
+
+  giveBack(current: CurrentTree): void {
+    this.#current = current
+  }
+
+  /** Notes what the directory holds, so that the next start can tell whether it was changed. */
+  async noteOrderlyStop(): Promise<void> {
+    if (!this.#current) return
+    const { tree, position } = this.#current
+    // Without the sync, a power loss after the stop would look like such a change.
+    await tree.sync()
+    const stop = { digest: tree.digest(), rules: tree.rules, position }
+    await this.#writeNote({ directory: tree.directory, stop })
+  }
+
+  /** Applies only the newest changes. Returns undefined if that is not possible. */
+  async #follow(snapshot: SnapshotReader, options: RestoreOptions): Promise<Tree | undefined> {
+    if (!this.#current) return undefined
+    const { tree, position } = this.#current
+    const changes = hasRules(tree, snapshot.state) && (await snapshot.changesSince(position))
+    this.#current = undefined
+    if (!changes) return undefined
+    await restoreChanges(tree, changes, options)
+    return tree
+  }
+
+  /** Compares every block with the cluster's, and replaces what differs. */
+  async #verify(snapshot: SnapshotReader, options: RestoreOptions): Promise<Tree> {
+    const { directory, account, log } = this.#context
+    const { state } = snapshot
+    log('info', `comparing ${directory} with the cluster`)
+    mkdirSync(directory, { recursive: true })
+    const tree = await readTree(directory, state, options.signal)
+    const whole = await snapshot.whole()
+    const differing = findDiffering(tree, whole)
+    if (differing.length > 0) await this.#protect(tree, differing, snapshot, options.signal)
+    await this.#writeNote({ directory })
+    if (account) chownSync(directory, account.uid, account.gid)
+    await restoreSnapshot(tree, whole, options)
+    return tree
+  }
+
+  /** Decides about files that a restore would replace: it refuses, sets them aside, or lets them go. */
+  async #protect(
+    tree: Tree,
+    differing: readonly Path[],
+    snapshot: SnapshotReader,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { directory, ownFolder, log } = this.#context
+    const note = this.#readNote()
+    if (note?.stop) {
+      const { digest, rules, position } = note.stop
+      const stopped = hasRules(tree, rules) ? tree : await readTree(directory, rules, signal)
+      if (stopped.digest() !== digest)
+        throw refusal(`${directory} has changed since its orderly stop`, differing)
+      // The files are those of a snapshot that the program has changed since.
+      if (stopped === tree && (await snapshot.descendsFrom(position))) return
+    } else if (note?.directory !== directory && tree.digest() !== snapshot.state.imported)
+      throw refusal(`${directory} has files that the cluster has not imported`, differing)
+
+    const aside = await setAside(tree, differing, join(ownFolder, SET_ASIDE_FOLDER))
+    if (aside.copied.length > 0) {
+      const message = `these files differ from the cluster's, as is usual after a crash or a restore, and were copied to ${aside.folder}`
+      log('warn', `${message}: ${describePaths(aside.copied)}`)
+    }
+    if (aside.skipped.length > 0) {
+      const message = "these files are replaced by the cluster's, and are too large to be set aside"
+      log('warn', `${message}: ${describePaths(aside.skipped)}`)
+    }
+  }
+
+  #readNote(): Note | undefined {
+    if (!existsSync(this.#noteFile)) return undefined
+    try {
+      return JSON.parse(readFileSync(this.#noteFile, 'utf8')) as Note
+    } catch {
+      // Without a note, no file is replaced that the cluster does not know.
+      return undefined
+    }
+  }
+
+  async #writeNote(note: Note): Promise<void> {
+    await createDirectory(this.#context.ownFolder)
+    const write = existsSync(this.#noteFile) ? replacePrivateFile : createPrivateFile
+    await write(this.#noteFile, Buffer.from(JSON.stringify(note)))
+  }
+}
+
+function hasRules(tree: Tree, { seed, excludes }: TreeRules): boolean {
+  return tree.seed === seed && tree.exclusions.equals(excludes)
+}
+
+function refusal(problem: string, differing: readonly Path[]): QuorumliteError {
+  const message = `${problem}. These differ from the cluster's: ${describePaths(differing)}`
+  return new QuorumliteError('DIRECTORY_REFUSED', message, {
+    hint: "Nothing was changed. Move the files to another directory, and start again to get the cluster's. If they are the right ones, then give that directory to 'quorumlite program restore'.",
+  })
+}

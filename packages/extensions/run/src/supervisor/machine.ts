@@ -1,0 +1,220 @@
+import { AbortScope, backoffMs, settlesWithin, sleep, systemClock } from '@quorumlite/runtime'
+import type { Channel } from '@quorumlite/transport'
+import { type ErrorCode, QuorumliteError } from '@quorumlite/wire'
+import type { StoreState } from '../store/store.ts'
+import { type Context, describeError, POLL_MS } from './context.ts'
+import { ensureImported } from './first-import.ts'
+import { LocalCopy } from './local-copy.ts'
+import { STOP_GRACE_MS } from './program-run.ts'
+import { sendSideMessage } from './side-commands.ts'
+import { Succession } from './succession.ts'
+import { Tenure } from './tenure.ts'
+
+/** These need an operator. After any other error the supervisor stays, since its node has a vote. */
+const FATAL_CODES: ReadonlySet<ErrorCode> = new Set([
+  'DIRECTORY_REFUSED',
+  'INVALID_ARGUMENT',
+  'LISTEN_FAILED',
+  'FORMAT_VERSION',
+  'DATABASE_NOT_FOUND',
+] as const)
+const RETRY_BACKOFF = { firstMs: 100, maxMs: 10_000 }
+/** A standby applies new snapshots this often. More often would only cost more. */
+const FOLLOW_MS = 250
+/** A read of the state that takes this long has waited for an election. */
+const OUTAGE_MS = 500
+/** Machines that are told to stop within this time of each other count as stopping together. */
+const TOGETHER_MS = 300
+/** A stop waits this long for a write that the other machines can do without. */
+const FAREWELL_MS = 1_000
+
+export interface Membership {
+  /** Where the other machines reach this one's gate. */
+  readonly address: string
+  readonly machineCount: number
+  readonly isLeader: () => boolean
+}
+
+/** The life of one machine: it stands by, is the primary for a tenure, and stands by again. */
+export class Machine {
+  readonly #context: Context
+  readonly #membership: Membership
+  readonly #copy: LocalCopy
+  readonly #succession: Succession
+  #isImported = false
+  #tenure: Tenure | undefined
+  /** The token of this process's last claim. */
+  #ownToken: string | undefined
+  #followedMs = -Infinity
+  /** The newest state that was read. */
+  #state: StoreState | undefined
+
+  constructor(context: Context, membership: Membership) {
+    this.#context = context
+    this.#membership = membership
+    this.#copy = new LocalCopy(context)
+    this.#succession = new Succession(context.nodeId)
+  }
+
+  /** Resolves after an orderly stop. @throws an error that needs an operator */
+  async run(): Promise<void> {
+    const { gate, store, monitor, nodeId, drainMs } = this.#context
+    using reporting = new AbortScope()
+    void this.#keepReporting(reporting.signal)
+    try {
+      await this.#keepStepping()
+      await Promise.all([this.#copy.noteOrderlyStop(), this.#waitForStoppingPrimary()])
+    } catch (error) {
+      monitor.problem = describeError(error)
+      throw error
+    } finally {
+      monitor.state = 'stopped'
+      await settlesWithin(systemClock, FAREWELL_MS, store.report(nodeId, monitor.report()))
+      // The requests that wait at this gate can still go to the next primary.
+      await gate.close(drainMs)
+    }
+  }
+
+  signal(name: NodeJS.Signals): void {
+    this.#tenure?.signal(name)
+  }
+
+  acceptSideCommand(channel: Channel): void {
+    if (this.#tenure?.addSideCommand(channel)) return
+    const primary = this.#tenure ? null : (this.#state?.nodeId ?? null)
+    sendSideMessage(channel, { kind: 'refused', primary })
+    void channel.close()
+  }
+
+  async #keepStepping(): Promise<void> {
+    const { monitor, log, signal } = this.#context
+    for (let failures = 0; !signal.aborted;) {
+      try {
+        await this.#step()
+        if (failures > 0) monitor.problem = undefined
+        failures = 0
+      } catch (error) {
+        if (error instanceof QuorumliteError && FATAL_CODES.has(error.code)) throw error
+        if (error instanceof UncleanStop) throw error.cause
+        if (signal.aborted) return
+        const problem = describeError(error)
+        if (problem !== monitor.problem) log('warn', `${problem} (this machine tries again)`)
+        monitor.problem = problem
+        if (!this.#copy.isVerified) monitor.state = 'checking'
+        // A call that has failed for lack of a majority has waited already.
+        failures = error instanceof QuorumliteError && error.retryable ? 1 : failures + 1
+        this.#succession.reset()
+      }
+      await sleep(systemClock, Math.max(POLL_MS, backoffMs(failures, RETRY_BACKOFF)), signal)
+    }
+  }
+
+  async #step(): Promise<void> {
+    const { store, gate, monitor, nodeId, log, signal } = this.#context
+    const { address, machineCount, isLeader } = this.#membership
+    if (!this.#isImported) {
+      await store.create()
+      await ensureImported(this.#context, machineCount)
+      this.#isImported = true
+    }
+    const startMs = systemClock.nowMs()
+    const state = await this.#readState(signal)
+    const nowMs = systemClock.nowMs()
+    if (nowMs - startMs > OUTAGE_MS) this.#succession.reset()
+    // The claim is from an earlier process of this node, or from a tenure that has failed.
+    if (state.nodeId === nodeId) return store.release(state.token)
+
+    const hasGivenUp = state.token === this.#ownToken
+    const situation = {
+      state,
+      contact: gate.primaryContact,
+      isLeader: isLeader(),
+      hasGivenUp,
+      nowMs,
+    }
+    const step = this.#succession.next(situation)
+    if (step.kind === 'challenge') await store.challenge(state.token)
+    if (step.kind === 'claim' && this.#copy.isVerified) {
+      const claimed = await store.claim(state, { nodeId, address, challenge: step.challenge })
+      if (!claimed) return
+      log('info', `this machine takes the program over, because ${step.reason}`)
+      return this.#serve(claimed)
+    }
+    const isDue = !this.#copy.isAt(state) && nowMs - this.#followedMs >= FOLLOW_MS
+    if (isDue || !this.#copy.isVerified) {
+      // A stop lets a short update end, which would otherwise leave the files unknown.
+      await this.#copy.update(this.#copy.isVerified ? NEVER : signal)
+      this.#followedMs = systemClock.nowMs()
+    }
+    if (monitor.state !== 'standby') log('info', 'this machine stands by')
+    monitor.state = 'standby'
+  }
+
+  async #serve(claimed: StoreState): Promise<void> {
+    const { store, cluster, monitor, nodeId, log, signal } = this.#context
+    this.#ownToken = claimed.token
+    this.#tenure = new Tenure(this.#context, claimed, this.#copy)
+    monitor.state = 'starting'
+    // Commits are faster on the leader. Nothing depends on that, so one attempt is enough.
+    if (!this.#membership.isLeader()) cluster.transferLeadership(nodeId).catch(() => undefined)
+    try {
+      await this.#tenure.run()
+      monitor.problem = undefined
+      log('info', 'the program has ended here, and its last snapshot is committed')
+    } catch (error) {
+      log('error', 'this machine gives the program up. Only changes without an answer can be lost')
+      throw signal.aborted ? new UncleanStop('', { cause: error }) : error
+    } finally {
+      this.#tenure = undefined
+      monitor.state = 'checking'
+      await settlesWithin(systemClock, FAREWELL_MS, store.release(claimed.token))
+    }
+  }
+
+  /** Reads the state, and lets the gate forward to the primary that it names. */
+  async #readState(signal: AbortSignal): Promise<StoreState> {
+    const { store, gate, nodeId } = this.#context
+    const state = await store.read(signal)
+    gate.forwardTo(state.nodeId === nodeId ? undefined : (state.address ?? undefined))
+    this.#state = state
+    return state
+  }
+
+  /** Keeps the route and this machine's report current, also while its files are being restored. */
+  async #keepReporting(signal: AbortSignal): Promise<void> {
+    const { store, monitor, nodeId } = this.#context
+    let reported = ''
+    while (!signal.aborted) {
+      try {
+        // A restore replaces the reports, and is always followed by a new token.
+        const { token } = await this.#readState(signal)
+        const report = monitor.report()
+        const text = token + JSON.stringify(report)
+        if (text !== reported) await store.report(nodeId, report)
+        reported = text
+      } catch {
+        // The steps meet the same error, and log it.
+      }
+      await sleep(systemClock, 2 * POLL_MS, signal)
+    }
+  }
+
+  /** If all machines stop at once, the primary needs this node's vote for its last snapshot. */
+  async #waitForStoppingPrimary(): Promise<void> {
+    const { store, gate, drainMs } = this.#context
+    using limit = new AbortScope().abortAfter(systemClock, drainMs + STOP_GRACE_MS + FAREWELL_MS)
+    const isPrimaryStopping = async (): Promise<boolean> => {
+      const primary = this.#state?.nodeId
+      if (!primary || gate.primaryContact !== 'answers') return false
+      const reports = await store.reports().catch(() => undefined)
+      return reports?.get(primary)?.state === 'stopping'
+    }
+    await sleep(systemClock, TOGETHER_MS)
+    while (!limit.signal.aborted && (await isPrimaryStopping())) await sleep(systemClock, POLL_MS)
+  }
+}
+
+const NEVER = new AbortController().signal
+
+/** The last snapshot of a stopping primary has failed, which the exit code has to show. */
+class UncleanStop extends Error {}

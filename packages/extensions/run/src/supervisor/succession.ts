@@ -1,0 +1,66 @@
+import type { Gate } from '../gate/gate.ts'
+import type { StoreState } from '../store/store.ts'
+
+/** A primary that reaches a majority answers a challenge within this time. */
+const CHALLENGE_MS = 1_500
+/** The leader's machine gets this head start, because its commits are faster. */
+const LEADER_START_MS = 100
+/** A machine waits this long if the program is meant to go to another one. */
+const YIELD_MS = 3_000
+
+export interface Situation {
+  readonly state: StoreState
+  readonly contact: Gate['primaryContact']
+  readonly isLeader: boolean
+  /** Whether this machine has made the last claim, and has given the program up since. */
+  readonly hasGivenUp: boolean
+  readonly nowMs: number
+}
+
+export type Step =
+  | { readonly kind: 'wait' | 'challenge' }
+  | { readonly kind: 'claim'; readonly reason: string; readonly challenge?: string }
+
+/**
+ * Decides when a standby claims the program. The times only decide about speed and needless
+ * restarts, because a claim is safe at any moment.
+ *
+ * A lease, as in `runExclusively`, would have to outlast an election, and so would delay each
+ * failover. Here a dead process is replaced at once. A silent one is first challenged through the
+ * database, so a primary stays as long as it reaches a majority, and an idle one writes nothing.
+ */
+export class Succession {
+  readonly #nodeId: number
+  #condition = ''
+  #sinceMs = 0
+
+  constructor(nodeId: number) {
+    this.#nodeId = nodeId
+  }
+
+  next({ state, contact, isLeader, hasGivenUp, nowMs }: Situation): Step {
+    const { token, nodeId, successor, challenge } = state
+    const condition = JSON.stringify([token, nodeId, challenge, nodeId !== null && contact])
+    if (condition !== this.#condition) this.#sinceMs = nowMs
+    this.#condition = condition
+    const isPreferred = successor === null ? isLeader : successor === this.#nodeId
+    const lastedMs = nowMs - this.#sinceMs - (isPreferred ? 0 : LEADER_START_MS)
+    const after = (durationMs: number, step: Step): Step =>
+      lastedMs >= durationMs ? step : { kind: 'wait' }
+
+    if (nodeId === null) {
+      const yields = hasGivenUp || (successor !== null && !isPreferred)
+      return after(yields ? YIELD_MS : 0, { kind: 'claim', reason: 'no machine runs it' })
+    }
+    if (contact === 'answers') return { kind: 'wait' }
+    if (contact === 'gone') return after(0, { kind: 'claim', reason: `node ${nodeId} has ended` })
+    if (challenge === null) return { kind: 'challenge' }
+    const reason = `node ${nodeId} does not answer`
+    return after(CHALLENGE_MS, { kind: 'claim', reason, challenge })
+  }
+
+  /** Begins all waits anew. A primary cannot answer a challenge during an outage. */
+  reset(): void {
+    this.#condition = ''
+  }
+}

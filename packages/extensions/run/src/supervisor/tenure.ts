@@ -1,0 +1,182 @@
+import { AbortScope, backoffMs, sleep, systemClock } from '@quorumlite/runtime'
+import type { Channel } from '@quorumlite/transport'
+import { Exclusions } from '../directory/exclusions.ts'
+import { describePaths, DiscardingSink, type Path, ROOT } from '../directory/records.ts'
+import { Snapshotter, type Writers } from '../directory/snapshotter.ts'
+import type { Tree } from '../directory/tree.ts'
+import { replacedError, SnapshotWriter } from '../store/snapshot-writer.ts'
+import type { StoreState } from '../store/store.ts'
+import { type Context, POLL_MS } from './context.ts'
+import type { LocalCopy } from './local-copy.ts'
+import { ProgramRun } from './program-run.ts'
+import { Replication } from './replication.ts'
+import { SideCommands } from './side-commands.ts'
+
+/** After this many short runs in a row, the program is tried on another machine. */
+const CRASHES_MAX = 3
+const SHORT_RUN_MS = 60_000
+const RESTART_BACKOFF = { firstMs: 500, maxMs: 5_000 }
+const LONG_PAUSE_MS = 5_000
+
+/** The time in which one machine is the primary: from its claim until it releases or loses it. */
+export class Tenure implements Writers {
+  readonly #context: Context
+  readonly #claimed: StoreState
+  readonly #copy: LocalCopy
+  readonly #sideCommands = new SideCommands()
+  /** Aborts, with the cause, when this machine can no longer commit. */
+  readonly #failure = new AbortController()
+  /** Aborts when the supervisor stops, or an operator moves the program. */
+  readonly #stopping: AbortScope
+  /** Present while the directory's changes are being replicated. */
+  #replication: Replication | undefined
+  #run: ProgramRun | undefined
+  #pause: { readonly sinceMs: number; isReported: boolean } | undefined
+
+  constructor(context: Context, claimed: StoreState, copy: LocalCopy) {
+    this.#context = context
+    this.#claimed = claimed
+    this.#copy = copy
+    this.#stopping = new AbortScope(context.signal, this.#failure.signal)
+  }
+
+  /**
+   * Runs the program. Resolves when it has ended and its last snapshot is committed. If it rejects,
+   * the program is dead as well, but the directory may have changes that the cluster lacks.
+   */
+  async run(): Promise<void> {
+    const { signal } = this.#failure
+    this.#failOn(this.#watchState(), signal)
+    try {
+      // A successor first claims, and then reads, so it has all that its predecessor has committed.
+      if (!this.#copy.isAt(this.#claimed)) await this.#copy.update(signal)
+      const current = this.#copy.isAt(this.#claimed) && this.#copy.take()
+      if (!current) throw replacedError()
+      const writer = await SnapshotWriter.open(this.#context.store.db, this.#claimed)
+      await this.#replicate(current.tree, writer)
+      this.#copy.giveBack({ tree: current.tree, position: writer.position })
+    } finally {
+      this.#failure.abort()
+    }
+  }
+
+  /** Returns false if no command can run now. */
+  addSideCommand(channel: Channel): boolean {
+    const replication = this.#replication
+    if (!replication) return false
+    this.#sideCommands.add(channel, this.#context.account, () => replication.confirm())
+    return true
+  }
+
+  signal(name: NodeJS.Signals): void {
+    this.#run?.program?.signal(name)
+  }
+
+  pause(changing: ReadonlySet<Path>): void {
+    this.#run?.program?.pause()
+    this.#sideCommands.tell('pause')
+    this.#pause ??= { sinceMs: systemClock.nowMs(), isReported: false }
+    if (this.#pause.isReported || systemClock.nowMs() - this.#pause.sinceMs < LONG_PAUSE_MS) return
+    this.#pause.isReported = true
+    this.#context.log(
+      'warn',
+      `the program is paused until these files stop changing: ${describePaths([...changing])}. If another process writes to them, run it with 'quorumlite program exec', or use --exclude`,
+    )
+  }
+
+  resume(): void {
+    this.#run?.program?.resume()
+    this.#sideCommands.tell('resume')
+    if (this.#pause)
+      this.#context.monitor.timings.onPause(systemClock.nowMs() - this.#pause.sinceMs)
+    this.#pause = undefined
+  }
+
+  async #replicate(tree: Tree, writer: SnapshotWriter): Promise<void> {
+    const { monitor } = this.#context
+    const onCompared = (path: Path, comparedBytes: number, changedBytes: number): void => {
+      monitor.recordCompared(path, comparedBytes, changedBytes)
+      if (changedBytes > 0) this.#run?.setup.onChanged(path)
+    }
+    using snapshotter = new Snapshotter(tree, this, { signal: this.#failure.signal, onCompared })
+    // What has happened to the files while this machine stood by was not the program's doing.
+    const strayChanges = new DiscardingSink()
+    await snapshotter.take(strayChanges)
+    if (strayChanges.hasChanges)
+      throw new Error(`${tree.directory} was changed while the program did not run here`)
+
+    const replication = new Replication(this.#context, snapshotter, writer)
+    await this.#applyExcludes(snapshotter, replication)
+    using background = new AbortScope(this.#failure.signal)
+    const tasks = replication.startTasks(background.signal)
+    for (const task of tasks) this.#failOn(task, background.signal)
+    this.#replication = replication
+    try {
+      await this.#keepRunning(snapshotter, replication)
+    } catch (error) {
+      this.#failure.abort(error)
+    }
+    this.#replication = undefined
+    await this.#sideCommands.end()
+    background.abort()
+    await Promise.allSettled(tasks)
+    this.#failure.signal.throwIfAborted()
+    snapshotter.suspect(ROOT)
+    await replication.confirm()
+  }
+
+  /** The patterns of the primary hold for all machines, so a standby never lacks a stored file. */
+  async #applyExcludes(snapshotter: Snapshotter, replication: Replication): Promise<void> {
+    const { excludes, log } = this.#context
+    const { tree } = snapshotter
+    if (tree.exclusions.equals(excludes)) return
+    const [before, after] = [tree.exclusions.patterns, excludes].map((it) => it.join(' ') || 'none')
+    log('warn', `the patterns of --exclude change from ${before} to this machine's: ${after}`)
+    tree.exclusions = new Exclusions(excludes)
+    snapshotter.suspect(ROOT)
+    await replication.confirm()
+  }
+
+  async #keepRunning(snapshotter: Snapshotter, replication: Replication): Promise<void> {
+    const { monitor, log } = this.#context
+    const { signal } = this.#stopping
+    for (let crashes = 0; !signal.aborted;) {
+      const startMs = systemClock.nowMs()
+      this.#run = new ProgramRun(this.#context, snapshotter, replication)
+      const ending = await this.#run.run(signal, this.#failure.signal)
+      if (ending === undefined) return
+      crashes = systemClock.nowMs() - startMs < SHORT_RUN_MS ? crashes + 1 : 1
+      monitor.problem = `the program has ended with ${ending}`
+      // A command beside the program may be repairing it.
+      if (crashes >= CRASHES_MAX && this.#sideCommands.isEmpty)
+        return log(
+          'error',
+          `${monitor.problem}, ${crashes} times in a row. Another machine tries it`,
+        )
+      const pauseMs = backoffMs(crashes, RESTART_BACKOFF)
+      log('warn', `${monitor.problem}. It starts again in ${pauseMs} ms`)
+      await sleep(systemClock, pauseMs, signal)
+    }
+  }
+
+  /** Each read waits through an election, and fails if there is no majority for its time limit. */
+  async #watchState(): Promise<void> {
+    const { store } = this.#context
+    const { token } = this.#claimed
+    const { signal } = this.#failure
+    while (!signal.aborted) {
+      const state = await store.read()
+      if (state.token !== token) throw replacedError()
+      if (state.challenge !== null) await store.answerChallenge(token)
+      if (state.successor !== null) this.#stopping.abort()
+      await sleep(systemClock, 2 * POLL_MS, signal)
+    }
+  }
+
+  /** Lets the error of a task end the tenure, unless the task was told to end. */
+  #failOn(task: Promise<void>, ended: AbortSignal): void {
+    task.catch((error: unknown) => {
+      if (!ended.aborted) this.#failure.abort(error)
+    })
+  }
+}

@@ -1,0 +1,25 @@
+import type { ProgramStatus } from '@quorumlite/run'
+import { printable } from '../../output.ts'
+import { toMib } from '../../parse-size.ts'
+import { table } from '../../shell/rendering/table-layout.ts'
+
+/** Says where the program runs, how long its answers wait, and which files cause the most work. */
+export function describeProgram({ machines, activity }: ProgramStatus): string {
+  const rows = machines.map(({ nodeId, name, state }) => [nodeId, name, state])
+  const parts = [table(['node', 'name', 'program'], rows)]
+  if (activity?.waits.count) {
+    const { medianMs, p99Ms } = activity.waits
+    parts.push(
+      `Recent answers waited ${medianMs.toFixed(1)} ms for their snapshots (median), and ${p99Ms.toFixed(1)} ms (p99).`,
+    )
+  }
+  if (activity?.busiestFiles.length) {
+    const files = activity.busiestFiles.map(({ path, changedBytes, comparedBytes }) => [
+      printable(path),
+      toMib(changedBytes),
+      toMib(comparedBytes),
+    ])
+    parts.push(table(['busiest files', 'MiB changed', 'MiB compared'], files))
+  }
+  return parts.join('\n\n')
+}

@@ -1,0 +1,172 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Command } from '@commander-js/extra-typings'
+import type { Client } from '@quorumlite/client'
+import {
+  exportDirectory,
+  exportPastDirectory,
+  moveProgram,
+  readProgramStatus,
+  restoreDirectory,
+  RUN_DATABASE,
+  runBeside,
+  waitUntilServing,
+} from '@quorumlite/run'
+import { QuorumliteError } from '@quorumlite/wire'
+import { openArchive } from '../../../archive/lazy-exports.ts'
+import {
+  keyFile,
+  KEYS_HELP,
+  type PointFlags,
+  showProgress,
+  withPointFlags,
+} from '../../archive-flags.ts'
+import { type CommandIo, type DefineCommand, usage } from '../../command-types.ts'
+import { connectBy, type ConnectFlags, withConnection } from '../../connection-flags.ts'
+import { nodeReference } from '../../option-parsers.ts'
+import { counted, printable, toJson } from '../../output.ts'
+import { describeProgress, toMib } from '../../parse-size.ts'
+import { describeProgram } from './describe-program.ts'
+
+type PastFlags = PointFlags & { archive?: string; archiveKeys?: { readonly file: string } }
+
+export const define: DefineCommand = (command, io, setExitCode) => {
+  const parent = withConnection(command).description(
+    "Operates the program of 'quorumlite run'. See docs/guides/existing-application.md.",
+  )
+  const print = (result: unknown, text: string): void =>
+    io.out(parent.opts().json ? toJson(result) : text)
+
+  parent
+    .command('status')
+    .alias('list')
+    .description(
+      'shows where it runs, how long answers wait, and the busiest files (the default); the exit code is 1 if there is a problem',
+    )
+    .action(async () => {
+      await using client = await connectToProgram(parent.opts())
+      const status = await readProgramStatus(client)
+      const problems = status.problems.map((problem) => `! ${printable(problem)}\n`)
+      print(status, problems.join('') + describeProgram(status))
+      if (problems.length > 0) setExitCode(1)
+    })
+
+  parent
+    .command('move')
+    .description('stops it in order, and waits until it serves on another machine')
+    .argument('[NODE]', 'the id or name of a node (default: any that stands by)', nodeReference)
+    .action(async (node) => {
+      await using client = await connectToProgram(parent.opts())
+      io.progress('waiting for the program to stop, and to start again')
+      const primary = await moveProgram(client, node, io.signal)
+      print(primary, `the program serves on node ${primary.nodeId} (${printable(primary.name)})`)
+    })
+
+  parent
+    .command('exec')
+    .usage('--data DIR -- COMMAND...')
+    .description(
+      'runs a command beside it, on its machine, and ends with the exit code of that when its changes are committed',
+    )
+    .argument('<COMMAND...>')
+    .option('-d, --data <DIR>', "the node's directory (default: $QUORUMLITE_DATA)")
+    .action(async (sideCommand, { data = process.env['QUORUMLITE_DATA'] }) => {
+      if (!data) throw usage('--data DIR is missing')
+      setExitCode(await runBeside(data, sideCommand, io.signal))
+    })
+
+  withPastFlags(parent.command('export'))
+    .description('writes its directory as of one instant: now, or any second in an archive')
+    .argument('<DIR>', 'a new directory; only its owner may read it')
+    .action(async (directory, flags) => {
+      const url = archiveOf(flags)
+      await using client = url === undefined ? await connectToProgram(parent.opts()) : undefined
+      const size = client
+        ? await exportDirectory(client.database(RUN_DATABASE), directory, progressOf(io, 'writing'))
+        : await exportPast(flags, directory, io)
+      print({ directory, ...size }, `${directory} has ${describeSize(size)}`)
+    })
+
+  withPastFlags(parent.command('restore'))
+    .description(
+      'replaces its directory on all machines, by DIR or by a state in an archive, and restarts it; later writes are lost',
+    )
+    .argument('[DIR]', 'a directory that no program uses')
+    .action(async (given, flags) => {
+      if ((given === undefined) === (archiveOf(flags) === undefined))
+        throw usage('give either DIR or --archive URL')
+      await using client = await connectToProgram(parent.opts())
+      const restore = (directory: string) =>
+        restoreDirectory(client, directory, progressOf(io, 'storing'))
+      const { token, ...size } = await (given === undefined
+        ? withPastDirectory(flags, io, restore)
+        : restore(given))
+      io.err(`the cluster now has ${describeSize(size)}. Waiting for the program to start`)
+      const { nodeId } = await waitUntilServing(client, token, io.signal)
+      print({ ...size, primary: nodeId }, `the program serves the restored files on node ${nodeId}`)
+    })
+}
+
+async function connectToProgram(flags: ConnectFlags): Promise<Client> {
+  const client = await connectBy(flags)
+  try {
+    if ((await client.databases()).some(({ name }) => name === RUN_DATABASE)) return client
+    throw new QuorumliteError('NOT_FOUND', 'no program runs on this cluster', {
+      hint: `Start one with 'quorumlite run'. A token needs a role for the database ${RUN_DATABASE}.`,
+    })
+  } catch (error) {
+    await client.close()
+    throw error
+  }
+}
+
+function withPastFlags(command: Command): Command<[], PastFlags> {
+  return withPointFlags(
+    command
+      .option('--archive <URL>', "takes the directory from the cluster's archive")
+      .option('--archive-keys <FILE>', KEYS_HELP, keyFile),
+  )
+}
+
+function archiveOf({ archive, ...others }: PastFlags): string | undefined {
+  if (archive !== undefined || Object.keys(others).length === 0) return archive
+  throw usage('a state of the past needs --archive URL')
+}
+
+async function exportPast(
+  { archive: url = '', archiveKeys: keys, ...point }: PastFlags,
+  directory: string,
+  io: CommandIo,
+) {
+  const { describeMoment } = await import('@quorumlite/archive')
+  const archive = await openArchive(url, { keys })
+  const options = { ...point, ...showProgress(io), integers: 'mixed' } as const
+  using past = await archive.open(RUN_DATABASE, options)
+  io.err(`reading the directory as of ${describeMoment(past.state)}`)
+  return await exportPastDirectory(past, directory, progressOf(io, 'writing'))
+}
+
+async function withPastDirectory<Result>(
+  flags: PastFlags,
+  io: CommandIo,
+  use: (directory: string) => Promise<Result>,
+): Promise<Result> {
+  const scratch = await mkdtemp(join(tmpdir(), 'quorumlite-past-'))
+  try {
+    await exportPast(flags, join(scratch, 'files'), io)
+    return await use(join(scratch, 'files'))
+  } finally {
+    await rm(scratch, { recursive: true, force: true })
+  }
+}
+
+function progressOf({ progress, signal }: CommandIo, phase: string) {
+  const onProgress = (bytes: number, total: number): void =>
+    progress(describeProgress(phase, bytes, total))
+  return { signal, onProgress }
+}
+
+function describeSize({ files, bytes }: { files: number; bytes: number }): string {
+  return `${counted(files, 'file')} with ${bytes < 1 << 20 ? counted(bytes, 'byte') : `${toMib(bytes)} MiB`}`
+}
