@@ -23,6 +23,8 @@ export interface Mutant {
   /** The layer of the simulator, or the test, that has to find it. */
   readonly finder: LayerName | NamedTest
   readonly edits: readonly Edit[]
+  /** Its test starts processes from `dist`, so the bug has to be compiled. */
+  readonly isInProcesses?: boolean
 }
 
 /** `file` begins with the name of its package. If it is C, it is in `wasm/src`. */
@@ -46,6 +48,11 @@ export function mutantsOf(finder: Mutant['finder'], mutants: Bugs): Mutant[] {
 /** Bugs by the names of the tests in `file` that have to find them. */
 export function mutantsOfTests(file: string, tests: Readonly<Record<string, Bugs>>): Mutant[] {
   return Object.entries(tests).flatMap(([name, bugs]) => mutantsOf({ file, name }, bugs))
+}
+
+/** As `mutantsOfTests`, for tests that start the command line from `dist`. */
+export function mutantsOfProcessTests(...tests: Parameters<typeof mutantsOfTests>): Mutant[] {
+  return mutantsOfTests(...tests).map((mutant) => ({ ...mutant, isInProcesses: true }))
 }
 
 function folderOf(file: string): string {

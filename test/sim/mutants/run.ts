@@ -18,6 +18,7 @@ import { PAGE_MEMORY_MUTANTS } from './page-memory.ts'
 import { PAGE_TABLE_MUTANTS } from './page-table.ts'
 import { RARE } from './rare.ts'
 import { RECOVERY_MUTANTS } from './recovery.ts'
+import { RUN_COMMAND_MUTANTS } from './run-command.ts'
 import { SUCCESSION_MUTANTS } from './succession.ts'
 import { SYNC_MUTANTS } from './sync.ts'
 import { TAKEOVER_MUTANTS } from './takeover.ts'
@@ -41,6 +42,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FLEET_MUTANTS,
   ...SUCCESSION_MUTANTS,
   ...SYNC_MUTANTS,
+  ...RUN_COMMAND_MUTANTS,
   ...TAKEOVER_MUTANTS,
 ]
 

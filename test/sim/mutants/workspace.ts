@@ -96,8 +96,8 @@ export class MutantWorkspace implements Disposable {
 
   async try(mutant: Mutant, trial: Trial): Promise<Verdict> {
     const { finder } = mutant
-    if (typeof finder !== 'string') return this.#test(mutant, finder)
     try {
+      if (typeof finder !== 'string') return this.#test(mutant, finder)
       using _planted = this.#plant(mutant)
       const compiled = this.#compile(mutant)
       if (compiled !== '') return { mutant, outcome: 'does not compile', reason: compiled }
@@ -108,7 +108,7 @@ export class MutantWorkspace implements Disposable {
     }
   }
 
-  /** Tests run from the sources. One that fails anyway would seem to find every bug. */
+  /** A test that fails anyway would seem to find every bug. */
   #test(mutant: Mutant, test: NamedTest): Verdict {
     this.#add(isC(test.file) ? FOR_NATIVE_TESTS : FOR_VITEST)
     const key = `${test.file} ${test.name}`
@@ -117,6 +117,8 @@ export class MutantWorkspace implements Disposable {
     if (baseline.outcome !== 'passed')
       return { mutant, outcome: 'its test does not pass without it', reason: baseline.reason }
     using _planted = this.#plant(mutant)
+    const compiled = this.#compile(mutant)
+    if (compiled !== '') return { mutant, outcome: 'does not compile', reason: compiled }
     const { outcome, reason } = runTest(this.#copy, test)
     if (outcome === 'passed') return { mutant, outcome: 'survived', reason: '' }
     return { mutant, outcome: outcome === 'failed' ? 'killed' : 'does not compile', reason }
@@ -138,10 +140,13 @@ export class MutantWorkspace implements Disposable {
   }
 
   /** Returns the errors of the compiler, or an empty text. */
-  #compile({ edits }: Mutant): string {
+  #compile({ edits, finder, isInProcesses }: Mutant): string {
+    // Other tests run from the sources.
+    if (typeof finder !== 'string' && !isInProcesses) return ''
+    const flags = isInProcesses ? ['--noCheck'] : []
     const folders = new Set(edits.map(({ file }) => file.slice(0, file.indexOf('/src/'))))
     const compiler = join(this.#root, 'node_modules/.bin/tsc')
-    const { status, stdout } = spawnSync(compiler, ['-b', ...folders], {
+    const { status, stdout } = spawnSync(compiler, ['-b', ...folders, ...flags], {
       cwd: this.#copy,
       encoding: 'utf8',
     })
