@@ -2,7 +2,7 @@ import ignore, { type Ignore } from 'ignore'
 import { type Path, toText } from './records.ts'
 
 /** The endings of the files that belong to a database: https://sqlite.org/tempfiles.html */
-const JOURNAL_ENDING = /(?<=[^/])-(wal|journal|mj[\dA-F]{9})$/
+const JOURNAL_ENDING = /(?<=[^/])(-(wal|shm|journal|mj[\dA-F]{9}))+$/
 /** The root of a volume has this directory, which belongs to its file system. */
 const LOST_AND_FOUND = 'lost+found'
 /** The library keeps the result for each path, so it is replaced after this many. */

@@ -2,6 +2,7 @@
 // all files are compared with the cluster before they are used.
 
 import assert from 'node:assert'
+import { randomUUID } from 'node:crypto'
 import * as fs from 'node:fs'
 import { dirname } from 'node:path/posix'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -16,9 +17,11 @@ import {
   ROOT,
   type StoredBlock,
   type StoredChanges,
+  toPath,
   toText,
 } from './records.ts'
 import { type Tree, TreeFile } from './tree.ts'
+import { isWalIndex, walIndexOf } from './wal-index.ts'
 
 export interface RestoreOptions {
   readonly signal: AbortSignal
@@ -160,16 +163,35 @@ class Restore {
     if (isSameKind && record.target === target && (!file || record.fileId === file.id)) return
     this.#enter(tree.isDirectory(path) ? path : dirname(path))
     this.#touch(file)
+    if (file) this.#removeWalIndex(path)
     if (file?.id && file.paths.size === 1 && keptIds.has(file.id)) {
-      const parked = tree.locate(`.quorumlite-renaming-${file.id}`)
+      // The name is random, so that no stored record can put a link in its place.
+      const parked = tree.locate(`.quorumlite-renaming-${randomUUID()}`)
       move(tree.locate(path), parked)
       this.#parked.set(file, parked)
-    } else if (kindOf(mode) === 'directory') fs.rmSync(tree.locate(path), { recursive: true })
+    } else if (kindOf(mode) === 'directory') this.#removeDirectory(path)
     else fs.unlinkSync(tree.locate(path))
     for (const removed of tree.remove(path)) this.#entered.delete(removed)
-    // The index of a WAL is in no snapshot, and would be left over from an earlier run of the program.
-    const index = path.replace(/-wal$/, '-shm')
-    if (index !== path && !tree.entries.has(index)) fs.rmSync(tree.locate(index), { force: true })
+  }
+
+  /** The index of a WAL is in no snapshot, and would be left over from an earlier run of the program. */
+  #removeWalIndex(path: Path): void {
+    const tree = this.#tree
+    const index = walIndexOf(path)
+    if (index === undefined || tree.entries.has(index)) return
+    const stats = statOf(tree.locate(index))
+    if (stats && isWalIndex(toPath(`${tree.directory}/`) + index, stats))
+      fs.unlinkSync(tree.locate(index))
+  }
+
+  /** What snapshots leave out goes with its directory, as it has on the primary. */
+  #removeDirectory(path: Path): void {
+    const tree = this.#tree
+    const children = tree.list(path)
+    const stray = children.find((child) => !tree.entries.has(child) && tree.statIfKept(child))
+    if (stray !== undefined) throw changedLocally(stray)
+    if (children.length === 0) fs.rmdirSync(tree.locate(path))
+    else fs.rmSync(tree.locate(path), { recursive: true })
   }
 
   /** Each of these calls fails if the path exists, so none follows a link. */
@@ -210,6 +232,8 @@ class Restore {
   #resize(file: TreeFile, missing: MissingBlock[]): void {
     const { path, size, mode } = this.#firstEntryOf(file)
     const location = this.#tree.locate(path)
+    // A further name may be a backup. The restore of a whole snapshot replaces such a file.
+    if (fs.lstatSync(location).nlink !== file.paths.size) throw changedLocally(path)
     fs.chmodSync(location, (mode & PERMISSION_BITS) | 0o600)
     const blockCount = blockCountOf(size)
     const blocks = this.#changes.blocks.get(file.id)

@@ -24,6 +24,7 @@ import {
 } from './records.ts'
 import { createTree, type Entry, type Tree, TreeFile, type TreeRules } from './tree.ts'
 import { WalCursor } from './wal-cursor.ts'
+import { walIndexOf } from './wal-index.ts'
 
 export interface ScanOptions {
   readonly signal: AbortSignal
@@ -71,7 +72,12 @@ export class Scan {
 
   /** Named files are always compared. Those below a named directory are if their stamp calls for it. */
   async run(named: ReadonlySet<Path>): Promise<void> {
-    for (const path of named) this.#pending.add(path)
+    // A directory precedes its files, so that they are not read through a link that has replaced it.
+    for (const path of [...named].toSorted()) {
+      this.#pending.add(path)
+      // Whether a `-shm` file is left out depends on its neighbours, so it can change without an event.
+      this.#pending.add(walIndexOf(path) ?? path)
+    }
     for (const path of this.#pending) {
       this.#pending.delete(path)
       try {
@@ -131,7 +137,10 @@ export class Scan {
       file.stamp = stampOf(stats)
       file.isStampReliable = nowMs - Number(stats.ctimeMs) > STAMP_TICK_MS
       // A long truncation shows its effect well before its event is queued.
-      if (stampOf(fstatSync(fd, { bigint: true })) !== file.stamp) watcher?.mark(path)
+      if (stampOf(fstatSync(fd, { bigint: true })) !== file.stamp) {
+        watcher?.mark(path)
+        file.wal?.retreat()
+      }
     } finally {
       closeSync(fd)
     }

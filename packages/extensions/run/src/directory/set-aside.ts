@@ -1,7 +1,7 @@
 import { constants } from 'node:fs'
 import { copyFile, mkdir, readdir, rm, statfs, symlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path/posix'
-import { createDirectory, systemClock } from '@quorumlite/runtime'
+import { createDirectory, syncDirectory, systemClock } from '@quorumlite/runtime'
 import { syncLocation } from './file-system.ts'
 import { BLOCK_BYTES, type Path, toPath } from './records.ts'
 import type { Tree } from './tree.ts'
@@ -44,8 +44,11 @@ export async function setAside(
   const time = new Date(systemClock.wallMs()).toISOString().slice(0, 19).replaceAll(':', '.')
   const folder = join(parent, `${number}_${time}_${bytes}`)
   const locate = (path: Path): Buffer => Buffer.from(join(toPath(folder), path), 'latin1')
+  const directories = new Set<Path>()
   for (const path of copied) {
-    await mkdir(locate(dirname(path)), { recursive: true })
+    // The files may have been protected only by the modes of their directories.
+    await mkdir(locate(dirname(path)), { recursive: true, mode: 0o700 })
+    for (let it = dirname(path); !directories.has(it); it = dirname(it)) directories.add(it)
     const target = tree.entries.get(path)?.target
     if (target) await symlink(Buffer.from(target, 'latin1'), locate(path))
     else {
@@ -53,6 +56,8 @@ export async function setAside(
       await syncLocation(locate(path))
     }
   }
+  for (const directory of directories) await syncLocation(locate(directory))
+  await syncDirectory(parent)
   return { folder, copied, skipped }
 }
 

@@ -2,11 +2,11 @@ import { createHash } from 'node:crypto'
 import { type BigIntStats, readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path/posix'
 import loadXxhash from 'xxhash-wasm'
-import { isDatabaseFile } from '../program/inspection.ts'
 import { Exclusions } from './exclusions.ts'
 import { inodeOf, statOf, syncLocation } from './file-system.ts'
 import { type Attributes, kindOf, type Path, ROOT, toPath } from './records.ts'
 import type { WalCursor } from './wal-cursor.ts'
+import { isWalIndex } from './wal-index.ts'
 
 /** The content of a regular file, which all its hard links share. */
 export class TreeFile {
@@ -101,7 +101,7 @@ export class Tree {
     const stats = statOf(this.locate(path))
     if (!stats || kindOf(Number(stats.mode)) === 'other') return undefined
     if (this.exclusions.has(path, stats.isDirectory())) return undefined
-    return this.#isWalIndex(path, stats) ? undefined : stats
+    return isWalIndex(this.#prefix + path, stats) ? undefined : stats
   }
 
   isDirectory(path: Path): boolean {
@@ -207,15 +207,5 @@ export class Tree {
     const file = this.#entries.get(path)?.file
     file?.paths.delete(path)
     if (file?.paths.size === 0) this.#nameless.add(file)
-  }
-
-  /** SQLite rebuilds its `-shm` file. The name alone does not tell, since an upload can have any name. */
-  #isWalIndex(path: Path, stats: BigIntStats): boolean {
-    if (!path.endsWith('-shm') || !stats.isFile()) return false
-    // SQLite cuts a new index to 3 bytes, and then extends it page by page.
-    if (stats.size !== 3n && stats.size % 4_096n !== 0n) return false
-    const database = path.slice(0, -'-shm'.length)
-    const hasWal = statOf(this.locate(`${database}-wal`)) !== undefined
-    return hasWal || isDatabaseFile(this.locate(database))
   }
 }

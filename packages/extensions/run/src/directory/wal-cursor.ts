@@ -28,6 +28,9 @@ export class WalCursor {
    * process dies before the commit is in the WAL index.
    */
   #settled: Mark | undefined
+  #formerSettled: Mark | undefined
+  /** How far the file has been written under this header. An older copy has other frames up to there. */
+  #reach = 0
 
   /** Returns the bytes that may have changed since the last call. The caller has to compare them. */
   async advance(fd: number, size: number, slices: TimeSlices): Promise<[from: number, to: number]> {
@@ -35,18 +38,20 @@ export class WalCursor {
     const pageBytes = header.readUInt32BE(8)
     const isWal =
       header.readUInt32BE(0) === MAGIC && pageBytes % 512 === 0 && pageBytes <= PAGE_BYTES_MAX
-    const start = this.#settled
+    const settled = this.#settled
     // The mark is compared as well, since the program may have put an older copy of its WAL back.
     const isContinued =
-      start !== undefined &&
+      settled !== undefined &&
       this.#header?.equals(header) === true &&
-      start.end <= size &&
-      start.header.equals(read(fd, start.headerOffset, start.header.length))
+      settled.end <= size &&
+      settled.header.equals(read(fd, settled.headerOffset, settled.header.length))
     if (!isContinued) {
       this.#header = header
       this.#settled = isWal ? { end: HEADER_BYTES, headerOffset: 0, header } : undefined
-      return [0, size]
+      this.#reach = 0
     }
+    const start = (this.#formerSettled = this.#settled)
+    if (!start) return [0, size]
 
     const frame = frameBuffer.subarray(0, FRAME_HEADER_BYTES + pageBytes)
     const salt = header.readBigUInt64BE(16)
@@ -67,7 +72,13 @@ export class WalCursor {
       this.#settled = lastCommit
       lastCommit = { end: offset + frame.length, headerOffset: offset, header: frameHeader }
     }
-    return [start.end, Math.min(size, offset + frame.length)]
+    this.#reach = Math.max(this.#reach, offset + frame.length)
+    return isContinued ? [start.end, Math.min(size, this.#reach)] : [0, size]
+  }
+
+  /** Undoes the last advance, because the caller may have read other frames than the cursor has. */
+  retreat(): void {
+    this.#settled = this.#formerSettled
   }
 }
 

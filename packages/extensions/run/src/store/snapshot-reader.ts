@@ -45,7 +45,7 @@ export class SnapshotReader {
 
   /** Returns undefined if the changes since that snapshot are not known, or no longer. */
   async changesSince(position: SnapshotPosition): Promise<StoredChanges | undefined> {
-    if (position.published < this.state.published - REMOVAL_KEPT_IDS) return undefined
+    if (position.published < this.state.collected - REMOVAL_KEPT_IDS) return undefined
     return (await this.descendsFrom(position)) ? this.#readAfter(position.published) : undefined
   }
 

@@ -179,8 +179,9 @@ export class SnapshotWriter implements ChangeSink {
 
   /** A restore to an earlier moment of this tenure keeps the token, but sets the ids back. */
   #isPrimary(): { sql: string; params: SqlValue[] } {
-    const sql = 'token = ? and node_id is not null and written >= ? and published >= ?'
-    return { sql, params: [this.#token, this.#written, this.#published] }
+    const sql =
+      'token = ? and node_id is not null and written >= ? and published >= ? and collected >= ?'
+    return { sql, params: [this.#token, this.#written, this.#published, this.#collected] }
   }
 }
 

@@ -8,7 +8,7 @@ import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 
 /** The name of the database in which `quorumlite run` keeps the directory. */
 export const RUN_DATABASE = 'quorumlite-run'
-/** The record of a removed path is kept until this many later ids are published. */
+/** The record of a removed path is kept until this many later ids are collected. */
 export const REMOVAL_KEPT_IDS = 100_000
 
 const FORMAT = 1
