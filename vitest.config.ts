@@ -78,6 +78,7 @@ const NIGHTLY_TESTS = [
   'test/integration/read-replica/random.test.ts',
   'test/integration/reads/random-schemas.test.ts',
   'test/integration/recovery/recover-command.test.ts',
+  'test/integration/run/snapshots/random.test.ts',
   'test/integration/server/leaks.test.ts',
   // .ci/run runs the simulator itself, with more seeds.
   'test/integration/simulator/{regressions,seeds}.test.ts',

@@ -1,6 +1,72 @@
 // Planted bugs in `quorumlite run`. `npm run sim -- --mutants --only /run/` tries them all.
 // A test that starts supervisors as processes needs `mutantsOfProcessTests`.
 
-import type { Mutant } from './mutant.ts'
+import { type Mutant, mutantsOfTests } from './mutant.ts'
 
-export const RUN_COMMAND_MUTANTS: readonly Mutant[] = []
+const WATCHER = 'run/src/directory/change-watcher.ts'
+const WAL_CURSOR = 'run/src/directory/wal-cursor.ts'
+const WRITER = 'run/src/store/snapshot-writer.ts'
+
+export const RUN_COMMAND_MUTANTS: readonly Mutant[] = [
+  ...mutantsOfTests('test/integration/run/snapshots/store.test.ts', {
+    'commits and confirms nothing after another claim': {
+      'the commit of a snapshot is not fenced': [WRITER, '[fence, ...statements]', 'statements'],
+      'a snapshot without changes does not confirm the primary': [
+        WRITER,
+        'await this.#assertPrimary()',
+        '',
+      ],
+    },
+    'shows nothing of what was sent ahead': {
+      'blocks that are sent ahead are published': [
+        WRITER,
+        'this.#send(this.#published,',
+        'this.#send(this.#lastId,',
+      ],
+      'a successor keeps unpublished blocks': [WRITER, 'await writer.#dropUnpublished()', ''],
+      'unpublished blocks supersede published ones': [
+        WRITER,
+        'Math.min(this.#published,',
+        'Math.min(this.#written,',
+      ],
+    },
+  }),
+  ...mutantsOfTests('test/integration/run/snapshots/changes.test.ts', {
+    'is one instant, although the pause has no effect': {
+      'a snapshot trusts the pause': [
+        'run/src/directory/snapshotter.ts',
+        'changed.size === 0',
+        'changed.size === 0 || isPaused',
+      ],
+    },
+    'has a change whose event is still queued': {
+      'a snapshot does not wait for queued events': [
+        WATCHER,
+        'await nextTurn(systemClock)\n    await',
+        'await',
+      ],
+    },
+    'a WAL': {
+      'the last commit of a WAL counts as settled': [
+        WAL_CURSOR,
+        'lastCommit = { end',
+        'this.#settled = lastCommit = { end',
+      ],
+      'stale frames of a WAL count as commits': [
+        WAL_CURSOR,
+        'checksum && continues(checksum, frame)',
+        'checksum',
+      ],
+    },
+    'has the changes that an overflow of inotify has hidden': {
+      'an overflow of inotify goes unnoticed': [WATCHER, 'this.#eventCount++', ''],
+    },
+    'finds a write through a hard link outside': {
+      'the scrubber does not mend what it finds': [
+        'run/src/directory/scrub.ts',
+        '}\n  snapshotter.suspect(path)',
+        '}',
+      ],
+    },
+  }),
+]

@@ -1,0 +1,241 @@
+import { execFileSync, spawnSync } from 'node:child_process'
+import * as fs from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test, vi } from 'vitest'
+import { scrub } from '../../../../packages/extensions/run/src/directory/scrub.ts'
+import { createFolder, isLinux, type Primary, useMachines, writeAt } from './machines.ts'
+import { FRAME_BYTES, walOf } from './wal-file.ts'
+
+const start = useMachines()
+
+describe.runIf(isLinux)('a snapshot', () => {
+  test('is one instant, although the pause has no effect', async () => {
+    const writers = { pause: vi.fn(), resume: vi.fn() }
+    const { primary, expectReplicated } = await start({ writers })
+    let version = 0
+    const writeBoth = (): void => {
+      version++
+      for (const path of ['a', 'b']) primary.write(path, String(version))
+    }
+    writeBoth()
+    primary.onCompared = (path) => path === 'a' && version < 10 && writeBoth()
+    await expectReplicated()
+    expect(writers.pause).toHaveBeenCalled()
+    expect(writers.resume).toHaveBeenCalledOnce()
+  })
+
+  test('has a change whose event is still queued', async () => {
+    const { primary, expectReplicated } = await start()
+    // The test continues in the poll phase, so the next immediate precedes the next poll.
+    await fs.promises.stat(primary.directory)
+    primary.write('a')
+    await expectReplicated()
+  })
+
+  test('has the changes that an overflow of inotify has hidden', async () => {
+    const { primary, expectReplicated } = await start()
+    for (const path of ['0', '1', 'deep/changed', 'deep/removed']) primary.write(path)
+    await expectReplicated()
+    const queueLength = Number(fs.readFileSync('/proc/sys/fs/inotify/max_queued_events', 'utf8'))
+    // The kernel merges equal events in a row, so two files take turns.
+    for (let i = 0; i <= queueLength; i++) fs.chmodSync(primary.at(String(i % 2)), 0o600)
+    writeAt(primary.at('deep/changed'), 0, Buffer.from('X'))
+    fs.unlinkSync(primary.at('deep/removed'))
+    primary.write('new/file')
+    await expectReplicated()
+  })
+
+  test('sends no content for a rename', async () => {
+    const { primary, standby, expectReplicated } = await start()
+    primary.write('incoming/upload', Buffer.alloc(100_000, 'x'))
+    await expectReplicated()
+    const { ino, birthtimeMs } = fs.statSync(standby.at('incoming/upload'))
+    for (const [from, to] of Object.entries({ incoming: 'done', 'done/upload': 'photo' })) {
+      fs.renameSync(primary.at(from), primary.at(to))
+      await expectReplicated()
+      expect(primary.bytes.changed).toBe(0)
+    }
+    expect(fs.statSync(standby.at('photo'))).toMatchObject({ ino, birthtimeMs })
+  })
+
+  test('reads nothing through a link that has replaced a directory', async () => {
+    const { primary, expectReplicated } = await start()
+    primary.write('uploads/a')
+    await expectReplicated()
+    const outside = createFolder()
+    fs.writeFileSync(join(outside, 'a'), 'secret')
+    fs.rmSync(primary.at('uploads'), { recursive: true })
+    fs.symlinkSync(outside, primary.at('uploads'))
+    await expectReplicated()
+    expect(primary.bytes.compared).toBe(0)
+  })
+
+  test.each(['gone', 'empty'])('fails if the volume is %s', async (state) => {
+    const { primary, standby } = await start()
+    primary.write('a')
+    await primary.commit()
+    fs.rmSync(primary.directory, { recursive: true })
+    if (state === 'empty') fs.mkdirSync(primary.directory)
+    await expect(primary.commit()).rejects.toThrow('removed, replaced or unmounted')
+    await standby.update()
+    expect(standby.paths()).toEqual(['a'])
+  })
+})
+
+describe.runIf(isLinux)('the scrubber', () => {
+  const hasPython = spawnSync('python3', ['-V']).status === 0
+
+  async function findMissed(primary: Primary): Promise<string[]> {
+    const missed: string[] = []
+    await scrub(primary.snapshotter, {
+      settle: async () => void (await primary.commit()),
+      pace: async () => undefined,
+      onMissed: (path) => missed.push(path),
+    })
+    return missed
+  }
+
+  test.runIf(hasPython)('reports and mends a write through mmap', async () => {
+    const { primary, expectReplicated } = await start()
+    primary.write('deep/mapped')
+    await primary.commit()
+    const script = "import mmap, os; mmap.mmap(os.open('deep/mapped', os.O_RDWR), 0)[0] = 1"
+    execFileSync('python3', ['-c', script], { cwd: primary.directory })
+    expect(await findMissed(primary)).toEqual(['deep/mapped'])
+    await expectReplicated()
+  })
+
+  test('finds a write through a hard link outside, which is watched from then on', async () => {
+    const { primary, expectReplicated } = await start()
+    primary.write('a', '1')
+    await primary.commit()
+    const outside = join(createFolder(), 'link')
+    fs.linkSync(primary.at('a'), outside)
+    fs.writeFileSync(outside, '2')
+    expect(await findMissed(primary)).toEqual(['a'])
+    await expectReplicated()
+    fs.writeFileSync(outside, '3')
+    await expectReplicated()
+  })
+
+  test('does not report a change that has an event', async () => {
+    const { primary } = await start()
+    primary.write('a', '1')
+    await primary.commit()
+    primary.write('a', '2')
+    expect(await findMissed(primary)).toEqual([])
+  })
+})
+
+describe.runIf(isLinux)('a WAL', () => {
+  /** Writes each version over the start of the file, and expects it at the standby. */
+  async function overwrite(...versions: Buffer[]) {
+    const machines = await start()
+    machines.primary.write('db-wal', '')
+    for (const version of versions) {
+      writeAt(machines.primary.at('db-wal'), 0, version)
+      await machines.expectReplicated()
+    }
+    return machines
+  }
+  const earlier = walOf('X'.repeat(40), 7)
+
+  test('is compared only around its last commits', async () => {
+    const versions = ['', 'A', 'AB'].map((end) => walOf('aB'.repeat(10) + end))
+    const { primary } = await overwrite(earlier, ...versions)
+    expect(primary.bytes.compared).toBeLessThan(5 * FRAME_BYTES)
+  })
+
+  test('may have its last commit overwritten', async () => {
+    await overwrite(walOf('A'), walOf('ABcdeF'), walOf('ABG'))
+  })
+
+  test('may have stale commits behind its end', async () => {
+    const stale = walOf('ABcdefGHI')
+    walOf('ABJ').copy(stale)
+    await overwrite(walOf('A'), stale, walOf('ABJK'))
+  })
+
+  test('may have frames without a salt', async () => {
+    const spilled = walOf('Abcdef')
+    for (let at = 32 + FRAME_BYTES; at < spilled.length; at += FRAME_BYTES)
+      spilled.fill(0, at + 8, at + 24)
+    await overwrite(earlier, walOf('A'), spilled, walOf('AbcdeF'))
+  })
+
+  test('may begin again under a new header', async () => {
+    await overwrite(walOf('A'), walOf('ABCDE'), walOf('F', 2))
+  })
+
+  test.each(['A', 'ABC', 'AXYZW'])('may be replaced by its copy with the frames %s', async (it) => {
+    const copy = Buffer.from(earlier)
+    walOf(it).copy(copy)
+    await overwrite(earlier, walOf('A'), walOf('ABCdefghI'), copy)
+    await overwrite(earlier, walOf('ABCdefghI'), copy)
+  })
+
+  test('may be copied over while it is compared', async () => {
+    const { primary, expectReplicated } = await overwrite(walOf('A'))
+    const wal = walOf('AB'.repeat(50))
+    primary.write('db-wal', wal)
+    const steps = [Buffer.alloc(0), wal]
+    primary.onCompared = () => {
+      const content = steps.shift()
+      if (content) primary.write('db-wal', content)
+    }
+    await expectReplicated()
+  })
+})
+
+describe.runIf(isLinux)('what is left out', () => {
+  const database = 'SQLite format 3\0'
+  const index = Buffer.alloc(32_768)
+  index.writeUInt32LE(3_007_000)
+
+  test.each([
+    ['db', ['*-wal', '*-journal', '*-mj*'], true],
+    ['db', ['*', '!db'], true],
+    ['db', ['db'], false],
+    ['my-journal', ['my-journal'], true],
+  ])('%s stays with its journals under the patterns %j', async (name, excludes, isKept) => {
+    const { primary, standby, replicate } = await start({ excludes })
+    for (const ending of ['', '-wal', '-journal', '-mj12AB349CD']) primary.write(name + ending)
+    await replicate()
+    expect(standby.paths()).toEqual(isKept ? primary.paths() : [])
+  })
+
+  test('an excluded file or a FIFO makes no commit', async () => {
+    const { primary } = await start({ excludes: ['*.log', 'cache/'] })
+    primary.write('access.log')
+    primary.write('cache/a')
+    execFileSync('mkfifo', [primary.at('fifo')])
+    expect(await primary.commit()).toBe(false)
+  })
+
+  test('an upload is kept although its name ends in -shm', async () => {
+    const { primary, expectReplicated } = await start()
+    primary.write('x-shm', Buffer.alloc(32_768))
+    primary.write('y-wal')
+    primary.write('y-shm', Buffer.alloc(32_768, 'y'))
+    await expectReplicated()
+  })
+
+  test.each(['db', 'db-wal'])('an index that precedes %s blocks no failover', async (path) => {
+    const { primary, standby, replicate } = await start()
+    primary.write('db-shm', index)
+    await replicate()
+    primary.write(path, database)
+    await replicate()
+    await standby.takeOver()
+    expect(standby.paths()).toEqual([path])
+  })
+
+  test('an index is stored once it has no database', async () => {
+    const { primary, replicate, expectReplicated } = await start()
+    primary.write('db', database)
+    primary.write('db-shm', index)
+    await replicate()
+    fs.unlinkSync(primary.at('db'))
+    await expectReplicated()
+  })
+})

@@ -1,0 +1,160 @@
+import * as fs from 'node:fs'
+import { basename, join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import type { EntryRecord } from '../../../../packages/extensions/run/src/directory/records.ts'
+import { findDiffering } from '../../../../packages/extensions/run/src/directory/restore.ts'
+import { readTree } from '../../../../packages/extensions/run/src/directory/scan.ts'
+import { setAside } from '../../../../packages/extensions/run/src/directory/set-aside.ts'
+import { withSnapshot } from '../../../../packages/extensions/run/src/store/snapshot-reader.ts'
+import {
+  createFolder,
+  describeFiles,
+  isLinux,
+  listPaths,
+  signal,
+  Standby,
+  useMachines,
+} from './machines.ts'
+
+const DAMAGED = { code: 'STORAGE_DAMAGED' }
+const FILE: EntryRecord = { mode: 0o100644, size: 0, mtimeMs: 0, target: '', fileId: 1_000 }
+const DIRECTORY: EntryRecord = { ...FILE, mode: 0o40755, fileId: 0 }
+const linkTo = (target: string): EntryRecord => ({ ...DIRECTORY, mode: 0o120777, target })
+
+const start = useMachines()
+
+describe.runIf(isLinux)('hostile records', () => {
+  async function startHostile() {
+    const { primary, standby } = await start()
+    const outside = createFolder()
+    const victim = join(outside, 'victim')
+    fs.writeFileSync(victim, 'precious')
+    const before = describeFiles(outside)
+    const apply = async (records: Record<string, EntryRecord | undefined>): Promise<void> => {
+      for (const [path, record] of Object.entries(records)) primary.writer.setEntry(path, record)
+      await primary.writer.publish([])
+      await standby.update().finally(() => expect(describeFiles(outside)).toEqual(before))
+    }
+    return { standby, outside, victim, apply }
+  }
+
+  test.each(['../OUT/victim', 'a/../../OUT/new', '/a', 'a/', '.', '', 'a\0b', 'missing/a'])(
+    'cannot have the path %j',
+    async (path) => {
+      const { outside, apply } = await startHostile()
+      const records = { a: DIRECTORY, [path.replace('OUT', basename(outside))]: FILE }
+      await expect(apply(records)).rejects.toMatchObject(DAMAGED)
+    },
+  )
+
+  test('neither write nor remove through a link', async () => {
+    const { outside, victim, apply } = await startHostile()
+    await apply({ a: DIRECTORY, 'a/victim': FILE, b: linkTo(victim) })
+    await apply({ a: linkTo(outside), b: { ...FILE, fileId: 1_001 } })
+    await apply({ 'a/victim': undefined })
+    await expect(apply({ 'a/new': FILE })).rejects.toMatchObject(DAMAGED)
+  })
+
+  test('cannot put a link in the place of a file that is being renamed', async () => {
+    const { victim, apply } = await startHostile()
+    const temporary = `.quorumlite-renaming-${FILE.fileId}`
+    await apply({ a: FILE, [temporary]: linkTo('a') })
+    await apply({ a: undefined, b: FILE, [temporary]: linkTo(victim) })
+  })
+
+  test('make no setuid file and no device', async () => {
+    const { standby, apply } = await startHostile()
+    await apply({ a: { ...FILE, mode: 0o106755 } })
+    expect(fs.statSync(standby.at('a')).mode).toBe(0o100755)
+    await expect(apply({ b: { ...DIRECTORY, mode: 0o60666 } })).rejects.toMatchObject(DAMAGED)
+  })
+
+  test.each(["update block set data = x'01'", 'delete from block'])(
+    'are noticed after %s',
+    async (sql) => {
+      const { store, primary, standby } = await start()
+      primary.write('a')
+      await primary.commit()
+      await store.db.execute(sql)
+      await expect(standby.update()).rejects.toMatchObject(DAMAGED)
+    },
+  )
+})
+
+describe.runIf(isLinux)('a standby', () => {
+  test.each(['changed', 'new', 'removed/old', 'removed/new'])(
+    'does not destroy what was written to its file %s',
+    async (path) => {
+      const { primary, standby, replicate } = await start()
+      for (const it of ['changed', 'removed/old']) primary.write(it)
+      await replicate()
+      standby.write(path, 'local')
+      for (const it of ['changed', 'new']) primary.write(it, 'later')
+      fs.rmSync(primary.at('removed'), { recursive: true })
+      await expect(replicate()).rejects.toThrow(`${path} was changed on this machine`)
+      expect(fs.readFileSync(standby.at(path), 'utf8')).toBe('local')
+    },
+  )
+
+  test('does not write to a backup that is a hard link', async () => {
+    const { primary, standby, expectReplicated } = await start()
+    const backup = join(createFolder(), 'a')
+    standby.write('a', 'old')
+    fs.linkSync(standby.at('a'), backup)
+    primary.write('a', 'new')
+    await expectReplicated()
+    expect(fs.readFileSync(backup, 'utf8')).toBe('old')
+  })
+
+  test('does not write to such a backup from its time as the primary', async () => {
+    const { store, primary, expectReplicated, standby } = await start()
+    const backup = join(createFolder(), 'a')
+    primary.write('a', 'old')
+    fs.linkSync(primary.at('a'), backup)
+    await expectReplicated()
+    const former = new Standby(store, primary.directory)
+    former.current = { tree: primary.snapshotter.tree, position: primary.writer.position }
+    const successor = await standby.takeOver()
+    successor.write('a', 'new')
+    await successor.commit()
+    await expect(former.update()).rejects.toThrow('changed on this machine')
+    await former.update()
+    expect([backup, former.at('a')].map((it) => fs.readFileSync(it, 'utf8'))).toEqual([
+      'old',
+      'new',
+    ])
+  })
+})
+
+describe.runIf(isLinux)('files that are set aside', () => {
+  test('are those that differ and their databases, in a private folder', async () => {
+    const { store, primary, standby, replicate } = await start()
+    for (const path of ['db', 'db-wal', 'same']) primary.write(path)
+    await replicate()
+    standby.write('db-wal', 'DB-WAL')
+    standby.write('deep/new')
+    fs.symlinkSync('same', standby.at('link'))
+    const tree = await readTree(standby.directory, await store.read(), signal)
+    const whole = await withSnapshot(store.db, signal, (it) => it.whole())
+    const { folder } = await setAside(tree, findDiffering(tree, whole), createFolder())
+    expect(listPaths(folder)).toEqual(['db', 'db-wal', 'deep', 'deep/new', 'link'])
+    expect(fs.readFileSync(join(folder, 'db-wal'), 'utf8')).toBe('DB-WAL')
+    expect(fs.statSync(folder).mode & 0o777).toBe(0o700)
+  })
+
+  test('stay within 20 folders and 1 GiB', async () => {
+    const { primary } = await start()
+    primary.write('a')
+    await primary.commit()
+    const { tree } = primary.snapshotter
+    tree.set('huge', { ...FILE, size: 2 ** 30, file: undefined })
+    const parent = createFolder()
+    const numbers = (): number[] => fs.readdirSync(parent).map((it) => Number.parseInt(it))
+    fs.mkdirSync(join(parent, `000001_earlier_${2 ** 30}`))
+    const result = await setAside(tree, ['huge', 'a'], parent)
+    expect(result).toMatchObject({ copied: ['a'], skipped: ['huge'] })
+    expect(numbers()).toEqual([2])
+    for (let i = 0; i < 20; i++) await setAside(tree, ['a'], parent)
+    expect(numbers()).toEqual(Array.from({ length: 20 }, (_, i) => 3 + i))
+  })
+})

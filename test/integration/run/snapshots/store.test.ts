@@ -1,0 +1,162 @@
+import * as fs from 'node:fs'
+import { buffer } from 'node:stream/consumers'
+import type { SqlStatement } from '@quorumlite/client'
+import { describe, expect, test, vi } from 'vitest'
+import { withSnapshot } from '../../../../packages/extensions/run/src/store/snapshot-reader.ts'
+import {
+  REMOVAL_KEPT_IDS,
+  type SnapshotPosition,
+} from '../../../../packages/extensions/run/src/store/store.ts'
+import { claim, isLinux, type Machines, signal, Standby, useMachines } from './machines.ts'
+
+const LEASE_LOST = { code: 'LEASE_LOST' }
+const LARGE = Buffer.alloc(1_500_000, 'large')
+
+const start = useMachines()
+
+/** Returns a function that restores the database as it is now. */
+async function backUp({ client, store }: Machines): Promise<() => Promise<unknown>> {
+  const file = await buffer(store.db.export())
+  return () => client.importDatabase(store.db.name, file)
+}
+
+describe.runIf(isLinux)('a primary', () => {
+  test('commits and confirms nothing after another claim', async () => {
+    const { store, primary, standby } = await start()
+    await claim(store)
+    await expect(primary.commit()).rejects.toMatchObject(LEASE_LOST)
+    await expect(primary.collectAllGarbage()).rejects.toMatchObject(LEASE_LOST)
+    primary.write('late')
+    await expect(primary.commit()).rejects.toMatchObject(LEASE_LOST)
+    await standby.update()
+    expect(standby.paths()).toEqual([])
+  })
+
+  test('is the first of two machines that claim', async () => {
+    const { store } = await start()
+    const seen = await store.read()
+    expect(await store.claim(seen, { nodeId: 2 })).toMatchObject({ nodeId: 2 })
+    expect(await store.claim(seen, { nodeId: 3 })).toBeUndefined()
+  })
+
+  test.each(['commit', 'take', 'collectAllGarbage'] as const)(
+    'is fenced by a restore that undoes its %s',
+    async (step) => {
+      const machines = await start()
+      const { primary } = machines
+      const restore = await backUp(machines)
+      primary.write('a', LARGE)
+      await primary[step]()
+      await restore()
+      await expect(primary.commit()).rejects.toMatchObject(LEASE_LOST)
+    },
+  )
+})
+
+describe.runIf(isLinux)('a stored snapshot', () => {
+  test('descends only from those that a restore has not undone', async () => {
+    const machines = await start()
+    const { store, primary, standby } = machines
+    const descendsFrom = (position: SnapshotPosition) =>
+      withSnapshot(store.db, signal, (it) => it.descendsFrom(position))
+    const kept = primary.writer.position
+    const restore = await backUp(machines)
+    primary.write('undone')
+    await machines.replicate()
+    const undone = primary.writer.position
+    await restore()
+    expect([await descendsFrom(kept), await descendsFrom(undone)]).toEqual([true, false])
+
+    const successor = await new Standby(store).takeOver()
+    for (const path of ['a', 'b']) successor.write(path)
+    await successor.commit()
+    expect([await descendsFrom(kept), await descendsFrom(undone)]).toEqual([true, false])
+    await standby.update()
+    expect(standby.paths()).toEqual(['a', 'b'])
+  })
+
+  test('shows nothing of what was sent ahead, also after a failover', async () => {
+    const { store, primary, standby } = await start()
+    primary.write('a', 'committed')
+    await primary.commit()
+    primary.write('a', LARGE)
+    await primary.take()
+    await primary.collectAllGarbage()
+    expect((await store.db.query('select id from block')).length).toBeGreaterThan(200)
+    await standby.update()
+    expect(fs.readFileSync(standby.at('a'), 'utf8')).toBe('committed')
+
+    const successor = await standby.takeOver()
+    successor.write('b')
+    await successor.commit()
+    await new Standby(store, primary.directory).update()
+    expect(fs.readFileSync(primary.at('a'), 'utf8')).toBe('committed')
+  })
+
+  test('stays readable while its blocks are collected', async () => {
+    const { store, primary } = await start()
+    primary.write('a', 'old')
+    await primary.commit()
+    await withSnapshot(store.db, signal, async (snapshot) => {
+      primary.write('a', 'new')
+      await primary.commit()
+      await primary.collectAllGarbage()
+      const whole = await snapshot.whole()
+      const ids = [...whole.blocks.values()].map((blocks) => blocks.get(0)?.id ?? 0)
+      expect(Buffer.concat([...(await whole.readBlocks(ids)).values()]).toString()).toBe('old')
+    })
+  })
+
+  test('is followed for as long as the removals are known', async () => {
+    const { store, primary, standby, replicate } = await start()
+    const lagging = new Standby(store)
+    primary.write('a')
+    await replicate()
+    await lagging.update()
+    const tree = standby.current?.tree
+    fs.unlinkSync(primary.at('a'))
+    await primary.take()
+    // A file of 400 MB takes this many ids.
+    for (let i = 0; i < REMOVAL_KEPT_IDS; i++) primary.writer.newFileId()
+    await primary.commit()
+    expect((await standby.update()) === tree, 'the files are not read again').toBe(true)
+    await primary.collectAllGarbage()
+    expect(await store.db.query('select * from entry')).toEqual([])
+    await lagging.update()
+    expect(lagging.paths()).toEqual([])
+  })
+})
+
+describe.runIf(isLinux)('the garbage collection', () => {
+  test('leaves no block of a removed file', async () => {
+    const { store, primary } = await start()
+    primary.write('a', Buffer.alloc(1_200 * 4_096))
+    await primary.commit()
+    fs.unlinkSync(primary.at('a'))
+    await primary.commit()
+    await primary.collectAllGarbage()
+    expect(await store.db.query('select count(*) as n from block')).toEqual([{ n: 0 }])
+  })
+
+  test('reads no table from its start', async () => {
+    const { store, primary } = await start()
+    const batch = vi.spyOn(store.db, 'batch')
+    await primary.collectAllGarbage()
+    const steps = new Set<string>()
+    for (const { sql, params } of batch.mock.calls.flatMap(([it]) => it as SqlStatement[])) {
+      const plan = await store.db.query<{ detail: string }>(`explain query plan ${sql}`, params)
+      for (const { detail } of plan) steps.add(detail)
+    }
+    expect([...steps].filter((it) => / (block|entry|old)\b/.test(it))).toMatchInlineSnapshot(`
+      [
+        "SEARCH block USING INTEGER PRIMARY KEY (rowid=?)",
+        "SEARCH block USING INTEGER PRIMARY KEY (rowid>? AND rowid<?)",
+        "SEARCH old USING COVERING INDEX block_by_file (file_id=? AND number>? AND number<?)",
+        "SEARCH entry USING INTEGER PRIMARY KEY (rowid=?)",
+        "SEARCH entry USING INTEGER PRIMARY KEY (rowid>? AND rowid<?)",
+        "SEARCH old USING COVERING INDEX entry_by_path (path=? AND rowid<?)",
+        "SEARCH entry USING INDEX removal (id<?)",
+      ]
+    `)
+  })
+})
