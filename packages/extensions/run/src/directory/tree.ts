@@ -196,7 +196,7 @@ export class Tree {
   }
 
   /** Makes all files and directories durable. */
-  async sync(): Promise<void> {
+  async makeDurable(): Promise<void> {
     await syncLocation(this.locate(ROOT))
     for (const [path, { mode }] of this.#entries) {
       if (kindOf(mode) !== 'link') await syncLocation(this.locate(path))

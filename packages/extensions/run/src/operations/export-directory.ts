@@ -52,7 +52,7 @@ async function write(
     temporary = mkdtempSync(`${directory}.tmp-`)
     const tree = await createTree(temporary, snapshot.state)
     await restoreSnapshot(tree, await snapshot.whole(), options)
-    await tree.sync()
+    await tree.makeDurable()
     renameSync(temporary, directory)
     await syncDirectory(dirname(directory))
     return tree.size()

@@ -99,7 +99,7 @@ export class LocalCopy {
     if (!this.#current) return
     const { tree, position } = this.#current
     // Without the sync, a power loss after the stop would look like such a change.
-    await tree.sync()
+    await tree.makeDurable()
     const stop = { digest: tree.digest(), rules: tree.rules, position }
     await this.#writeNote({ directory: tree.directory, stop })
   }
