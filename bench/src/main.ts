@@ -41,6 +41,7 @@ import { rejoin } from './suites/rejoin.ts'
 import { replace } from './suites/replace.ts'
 import { restart } from './suites/restart.ts'
 import { rolling } from './suites/rolling.ts'
+import { runSuite } from './suites/run.ts'
 import { space } from './suites/space.ts'
 import { sqlite } from './suites/sqlite.ts'
 import { sync } from './suites/sync.ts'
@@ -78,6 +79,7 @@ const SUITES: readonly Suite[] = [
   rejoin,
   access,
   http,
+  runSuite,
   feed,
   fleet,
   sync,
