@@ -3,7 +3,7 @@
 import type { Client, Transaction } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import type { QuorumliteError } from '@quorumlite/wire'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { NUMBERS } from '../../support/statistics.ts'
 import { codeOf, counted, type LocalCluster, valuesOf, withLocalCluster } from './local-cluster.ts'
 
@@ -123,6 +123,29 @@ test('each call that leaves the thread is counted once, with its reason', () =>
     for (const [path, call] of Object.entries(calls))
       expect(await slowPathsOf(context, () => codeOf(call()))).toEqual({ [path]: 1 })
   }))
+
+test('a slow query ends a shared snapshot only for the transactions that have it open', () =>
+  withLocalCluster(
+    `create table t as ${NUMBERS} select zeroblob(3000) from n, n m limit 2000`,
+    async (context) => {
+      const { db, cluster } = context
+      const work = async (): Promise<void> => {
+        await using slow = await db.begin({ readOnly: true })
+        await using sharing = await db.begin({ readOnly: true })
+        await sharing.query('select 1')
+        // The time runs out while SQLite reads a page, which makes it end the transaction.
+        let nowMs = cluster.clock.nowMs()
+        const hurried = vi.spyOn(cluster.clock, 'nowMs').mockImplementation(() => (nowMs += 0.6))
+        const counting = valuesOf(slow, 'select count(*) from t')
+        for (let turn = 0; turn < 10; turn++) await Promise.resolve()
+        hurried.mockRestore()
+        expect(await counting).toEqual([2000])
+        await db.transaction((later) => later.query('select 2'), { readOnly: true })
+        await sharing.query('select 3')
+      }
+      expect(await slowPathsOf(context, work)).toEqual({ 'transaction slow_statement': 2 })
+    },
+  ))
 
 test('the status names the reason and its remedy while most calls take a slow path', () =>
   withLocalCluster(SCHEMA, async ({ db, remote, pause }) => {

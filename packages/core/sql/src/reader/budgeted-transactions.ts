@@ -58,6 +58,8 @@ interface OpenVersion {
   /** Keeps the version for a worker, even if a statement has cost the connection. */
   readonly pin: Disposable
   users: number
+  /** Why the connection has lost its transaction, which SQLite ends if a page cannot be read in time. */
+  lostBy?: SlowPath
 }
 
 /** The connections for the transactions on one database. */
@@ -126,15 +128,15 @@ export class BudgetedTransactions {
   /** Begins to read a version with at least this log index, which has to be published. */
   beginReading(minimum: number): LocalSnapshot | SlowPath {
     const newest = this.#open.at(-1)
-    const isRecent = newest && newest.pinned.index >= minimum && !newest.connection.closed
-    const version = isRecent ? newest : this.#openVersion()
+    const isUsable = newest && !newest.lostBy && !newest.connection.closed
+    const version = isUsable && newest.pinned.index >= minimum ? newest : this.#openVersion()
     if (isSlowPath(version)) return version
     version.users++
-    const { connection, runner, pinned } = version
+    const { pinned } = version
     const settings: Statement[] = []
     const run = (statement: Statement): LocalOutcome | SlowPath => {
       const kind = this.#lookUp(statement.sql)?.kind
-      if (kind === 'data' || statement.describe) return this.#run(connection, runner, statement)
+      if (kind === 'data' || statement.describe) return this.#read(version, statement)
       // No setting changes the result of a query, so the shared connection can keep its own.
       if (kind !== 'settings' || statement.parameters.cells.length > 0)
         return kind ? 'unsuitable_sql' : 'large_request'
@@ -142,6 +144,14 @@ export class BudgetedTransactions {
       return { statement, result: EMPTY_RESULT, encoded: encodeStatementResult(EMPTY_RESULT) }
     }
     return { pinned, settings, run, release: () => this.#leave(version) }
+  }
+
+  #read(version: OpenVersion, statement: Statement): LocalOutcome | SlowPath {
+    const { connection, runner, lostBy } = version
+    const outcome = lostBy ?? this.#run(connection, runner, statement)
+    if (isSlowPath(outcome) && (connection.closed || connection.autocommit))
+      version.lostBy = outcome
+    return outcome
   }
 
   #openVersion(): OpenVersion | SlowPath {
