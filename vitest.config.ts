@@ -17,6 +17,7 @@ const SLOW_UNIT_TESTS = [
   'test/unit/pages/model.test.ts',
   'test/unit/quorumlite/table.test.ts',
   'test/unit/raft/untrusted-messages.test.ts',
+  'test/unit/run/gate/*.test.ts',
   'test/unit/sql/capture/{capture,random}.test.ts',
   'test/unit/sql/databases/page-memory.test.ts',
   'test/unit/sql/reader/{database-exports,reader-threads,replica-reader}.test.ts',

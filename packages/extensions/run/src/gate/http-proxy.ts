@@ -162,8 +162,9 @@ function passAnswer(answer: IncomingMessage, response: ServerResponse): void {
     // Node parses some status lines that it refuses to send.
     return refuse(response, 502)
   }
-  // The body of a streamed answer may begin much later.
-  if (answer.headers['content-length'] === undefined) response.flushHeaders()
+  // The body of a streamed answer may begin much later, so an empty write sends the headers.
+  // `flushHeaders` would change their bytes that are not ASCII.
+  if (answer.headers['content-length'] === undefined) response.write(Buffer.alloc(0))
   answer.pipe(response)
 }
 
