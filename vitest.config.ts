@@ -18,6 +18,7 @@ const SLOW_UNIT_TESTS = [
   'test/unit/quorumlite/table.test.ts',
   'test/unit/raft/untrusted-messages.test.ts',
   'test/unit/run/gate/*.test.ts',
+  'test/unit/run/launcher.test.ts',
   'test/unit/sql/capture/{capture,random}.test.ts',
   'test/unit/sql/databases/page-memory.test.ts',
   'test/unit/sql/reader/{database-exports,reader-threads,replica-reader}.test.ts',

@@ -49,7 +49,10 @@ export function findDatabaseWriter(directory: string): { pid: number; path: stri
   return undefined
 }
 
-/** Returns an address other than loopback on which the TCP port listens, such as `0.0.0.0`. */
+/**
+ * Returns an address other than loopback on which the TCP port listens, such as `0.0.0.0`. It takes
+ * some milliseconds, because Linux goes through its whole table of connections.
+ */
 export function exposedAddress(port: number): string | undefined {
   for (const line of (readText('/proc/net/tcp') + readText('/proc/net/tcp6')).split('\n')) {
     const [, local = '', , state] = line.trim().split(' ', 4)

@@ -14,7 +14,7 @@ import { withResolvers } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Account } from './account.ts'
 import type { LauncherReport, StartRequest } from './launcher-messages.ts'
-import { createMarkKiB, MarkedProcesses, patternOf } from './marked-processes.ts'
+import { createMarkKiB, MARK_VARIABLE, MarkedProcesses, patternOf } from './marked-processes.ts'
 import { type Exit, Program } from './program.ts'
 
 export interface LauncherOptions {
@@ -34,9 +34,12 @@ trap : HUP INT QUIT PIPE TERM USR1 USR2
 (ulimit -S -m "$MARK_KIB" && exec "$RUNTIME" "$ENTRY")
 PATH=/usr/bin:/bin:$PATH
 previous=
-while found=$(grep -ls "$MARK_PATTERN" /proc/[0-9]*/limits); [ "$found" != "$previous" ]; do
+while
+  found=$(grep -Els "$MARK_PATTERN" /proc/[0-9]*/limits /proc/[0-9]*/environ)
+  [ "$found" != "$previous" ]
+do
   for path in $found; do
-    path=\${path%/limits}
+    path=\${path%/*}
     kill -9 "\${path#/proc/}" 2>/dev/null
   done
   previous=$found
@@ -68,7 +71,8 @@ export async function startLauncher(options: LauncherOptions): Promise<Launcher>
       cause,
     })
   }
-  return new Launcher(guard, pattern, toRequest(options))
+  const environment = { ...options.environment, [MARK_VARIABLE]: String(markKiB) }
+  return new Launcher(guard, pattern, toRequest({ ...options, environment }))
 }
 
 export class Launcher {

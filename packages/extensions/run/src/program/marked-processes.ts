@@ -3,12 +3,15 @@
 // A daemon leaves its parent, its process group and its session, and may overwrite its environment.
 // But it keeps its resource limits, which every user can read. So the launcher runs with a random
 // RLIMIT_RSS of about a petabyte, the mark. Linux does not enforce that limit: see getrlimit(2).
+// `su` and `runuser` reset the limits but keep the environment, so a variable has the mark too.
 
 import { randomInteger, sleep, systemClock, systemRandom } from '@quorumlite/runtime'
 import { listPids, readText } from './proc.ts'
 
 /** Linux reports the end of a process only to its parent, so others look for it at this interval. */
 export const POLL_MS = 5
+
+export const MARK_VARIABLE = 'SUPERVISED_PROGRAM'
 
 export interface RunningProcess {
   readonly pid: number
@@ -22,18 +25,20 @@ export function createMarkKiB(): number {
   return 2 ** 40 + randomInteger(systemRandom, 1, 2 ** 32)
 }
 
-/** The regular expression, for JavaScript and grep, that finds the mark in /proc/PID/limits. */
+/** The regular expression, for JavaScript and `grep -E`, that finds either form of the mark. */
 export function patternOf(markKiB: number): string {
-  return `Max resident set  *${markKiB * 1024} `
+  // The brackets keep the expression from matching itself in the environment of the guard.
+  return `Max resident set +${markKiB * 1024} |${MARK_VARIABLE}[=]${markKiB}`
 }
 
 export function hasMark(pid: number, pattern: string): boolean {
-  return new RegExp(pattern).test(readText(`/proc/${pid}/limits`))
+  const mark = new RegExp(pattern)
+  return ['limits', 'environ'].some((file) => mark.test(readText(`/proc/${pid}/${file}`)))
 }
 
 /**
  * The processes with the mark, except for the launcher. Their descendants count even without it,
- * because `su` can reset the limits.
+ * because `sudo` and `su -` remove both of its forms.
  */
 export class MarkedProcesses {
   readonly #pattern: string
@@ -82,9 +87,11 @@ export class MarkedProcesses {
     } while (this.list().length > 0)
   }
 
-  #isMember({ pid, group, startTime }: RunningProcess): boolean {
+  #isMember({ pid, parent, group, startTime }: RunningProcess): boolean {
     if (group === this.#launcherGroup) return false
-    return this.#members.get(pid)?.startTime === startTime || hasMark(pid, this.#pattern)
+    if (this.#members.get(pid)?.startTime === startTime) return true
+    // A command that has lost the mark is still a child of the launcher.
+    return hasMark(pid, this.#pattern) || hasMark(parent, this.#pattern)
   }
 }
 
