@@ -12,15 +12,8 @@ const THREADS = {
   quorumlite: {
     'service-thread-entry': './dist/process/service-thread-entry.js',
     'transaction-thread-entry': './dist/transaction-thread/transaction-thread-entry.js',
-    'node-thread-entry': './dist/register/node-thread-entry.js',
   },
 }
-
-/**
- * `quorumlite/register` gets a copy of this module. As a dependency, its package would bring version
- * ranges for Kysely and Drizzle into every project.
- */
-const INLINED = '@quorumlite/orms/internal'
 
 for (const manifest of globSync('{quorumlite,core/*}/package.json', {
   cwd: PACKAGES,
@@ -36,8 +29,7 @@ for (const manifest of globSync('{quorumlite,core/*}/package.json', {
   await writeBundle(join(folder, 'lib'), {
     input: Object.fromEntries(all.map(([entry, file]) => [entry, resolve(folder, file)])),
     // The second pattern is the import by which installed-files.ts stops the bundlers of users.
-    external: (id) =>
-      (!/^\.|^\/|^[a-z]:\\/i.test(id) && id !== INLINED) || id.includes('cannot be bundled'),
+    external: (id) => !/^\.|^\/|^[a-z]:\\/i.test(id) || id.includes('cannot be bundled'),
     makeAbsoluteExternalsRelative: false,
     treeshake: false,
     minify: false,

@@ -1,3 +1,4 @@
+import { buffer } from 'node:stream/consumers'
 import { QuorumliteError } from '@quorumlite/wire'
 import { sql, type Client } from '@quorumlite/client'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -180,6 +181,16 @@ describe('transactions', () => {
 })
 
 describe('databases', () => {
+  test('are replaced by an import with ifEmpty only while they have no table', async () => {
+    const image = await run(buffer(client.export()))
+    const load = () => client.importDatabase('imported', image, { ifEmpty: true })
+    await run(load())
+    await run(client.database('imported').execute('create table later (id)'))
+    expect(await codeOf(load())).toBe('DATABASE_EXISTS')
+    expect(await run(client.database('imported').query('select * from later'))).toHaveLength(0)
+    await run(client.dropDatabase('imported'))
+  })
+
   test('are created, listed, independent, and dropped', async () => {
     await run(client.createDatabase('other'))
     expect(await codeOf(client.createDatabase('other'))).toBe('DATABASE_EXISTS')

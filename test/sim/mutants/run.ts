@@ -21,7 +21,6 @@ import { RECOVERY_MUTANTS } from './recovery.ts'
 import { RUN_COMMAND_MUTANTS } from './run-command.ts'
 import { SUCCESSION_MUTANTS } from './succession.ts'
 import { SYNC_MUTANTS } from './sync.ts'
-import { TAKEOVER_MUTANTS } from './takeover.ts'
 import { MutantWorkspace, type Verdict } from './workspace.ts'
 
 export const MUTANTS: readonly Mutant[] = [
@@ -43,7 +42,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...SUCCESSION_MUTANTS,
   ...SYNC_MUTANTS,
   ...RUN_COMMAND_MUTANTS,
-  ...TAKEOVER_MUTANTS,
 ]
 
 export interface MutantOptions {

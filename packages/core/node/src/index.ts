@@ -18,7 +18,6 @@ export type {
   FoundingContext,
   FoundingDecision,
   LocalAccess,
-  LocalAccessKey,
   ThreadAccessKey,
   LocalDatabases,
   LocalDatabasesOptions,
@@ -74,5 +73,5 @@ export type { Seed } from './recovery/seed-directory.ts'
 export { markRestoreFinished, readUnfinishedRestore } from './formation/unfinished-restore.ts'
 export { loadRecoverySteps, recover, seedDirectory, setDataAside } from './stopped-node.ts'
 export { resolveStopOptions, type StopOptions } from './api/stop-options.ts'
-export { openLocalAccess, openThreadAccess } from './host/local-access.ts'
+export { openThreadAccess } from './host/local-access.ts'
 export { MetricRegistry } from './monitoring/metric-registry.ts'

@@ -38,18 +38,12 @@ export interface Target extends AdapterSettings {
    */
   readonly allowsOverlap?: boolean
   /**
-   * Set if a program takes the connections for those of this driver. They then have its defaults, and
+   * Set if a program takes the connections for those of node-sqlite3. They then have its defaults, and
    * DROP TABLE acts on child rows as in SQLite.
    */
-  readonly emulates?: 'sqlite3' | 'better-sqlite3'
+  readonly emulatesSqlite3?: boolean
   /** Whether writes are refused. Each transaction is then a read-only one. */
   readonly isReadOnly?: boolean
-  /** Returns options that replace some of `options` for now. */
-  readonly overrides?: () => AdapterOptions | undefined
-  /** Changes the text of each read, write and script. */
-  readonly rewrite?: (sql: string) => string
-  /** Is told of each statement. Without a connection, it is a step of a migration. */
-  readonly observe?: (outcome: Promise<unknown>, parsed?: ParsedSql, on?: Connection) => void
 }
 
 const FOREIGN_KEYS_OFF = [{ name: 'foreign_keys', on: false }]
@@ -89,7 +83,7 @@ export class Connection {
 
   constructor(target: Target, settings: readonly SettingChange[] = []) {
     this.#target = target
-    this.#session = this.#createSession(target.emulates === 'sqlite3' ? FOREIGN_KEYS_OFF : settings)
+    this.#session = this.#createSession(target.emulatesSqlite3 ? FOREIGN_KEYS_OFF : settings)
   }
 
   get settings(): readonly SettingChange[] {
@@ -103,9 +97,7 @@ export class Connection {
   /** Runs a statement or a script after the earlier ones. */
   run(parsed: ParsedSql, params: SqlParameters = []): Promise<RunResult<object>> {
     if (parsed.kind === 'commit' || parsed.kind === 'rollback') this.#releaseGuard()
-    const outcome = this.#run(this.#translate(parsed), params)
-    this.#target.observe?.(outcome, parsed, this)
-    return outcome
+    return this.#run(this.#translate(parsed), params)
   }
 
   /**
@@ -131,7 +123,6 @@ export class Connection {
     if (MigrationScope.current(this.#target.database)) return
     if (parsed.kind !== 'read' && parsed.kind !== 'write') return
     const described = this.#turn.then(() => this.#session.describe(this.#translate(parsed)))
-    this.#target.observe?.(described)
     this.#turn = described.catch(() => undefined)
     await described
   }
@@ -151,13 +142,12 @@ export class Connection {
 
   async #run(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
     if (this.#isClosed) throw new QuorumliteError('CLOSED', 'the connection is closed')
-    const { database, isReadOnly, overrides } = this.#target
+    const { database, isReadOnly, roundsIntegers } = this.#target
     if (hasNoEffect(parsed)) return { ...NO_RESULT, rows: [] }
     if (isReadOnly && mayWrite(parsed)) {
       const details = { sqliteCode: SQLITE_READONLY }
       throw new QuorumliteError('SQL_ERROR', 'attempt to write a readonly database', { details })
     }
-    const roundsIntegers = this.#target.roundsIntegers && !overrides?.()?.integers
     const scope = MigrationScope.current(database)
     if (scope) return scope.execute(this, parsed.sql, params, roundsIntegers)
     const result = await this.#enqueue(parsed, params)
@@ -167,17 +157,16 @@ export class Connection {
   }
 
   #translate(parsed: ParsedSql): ParsedSql {
-    const { emulates, isReadOnly, rewrite } = this.#target
+    const { emulatesSqlite3, isReadOnly } = this.#target
     const { sql, kind, verb } = parsed
     if (isReadOnly && kind === 'begin') return BEGIN_READ_ONLY
-    if (emulates === 'sqlite3' && kind === 'script') {
+    if (!emulatesSqlite3) return parsed
+    if (kind === 'script') {
       const texts = parseScript(sql).map((each) => this.#translate(each).sql)
       return { kind, sql: texts.join(sql.includes('--') ? '\n;' : ';') }
     }
-    if (verb === 'pragma' || (kind !== 'read' && kind !== 'write' && kind !== 'script'))
-      return parsed
-    if (emulates === 'sqlite3') return { ...parsed, sql: allowingQuotedStrings(sql) }
-    return rewrite ? { ...parsed, sql: rewrite(sql) } : parsed
+    if (verb === 'pragma' || (kind !== 'read' && kind !== 'write')) return parsed
+    return { ...parsed, sql: allowingQuotedStrings(sql) }
   }
 
   #enqueue(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
@@ -209,7 +198,7 @@ export class Connection {
       /^(begin|savepoint|release|rollbackTo)$/.test(step.kind) ||
       step.verb === 'vacuum' ||
       this.#editsSchema(step)
-    const isStepped = this.#target.emulates === 'sqlite3' && steps.some(needsSteps)
+    const isStepped = this.#target.emulatesSqlite3 && steps.some(needsSteps)
     if (endsOwnTransactions(steps) && !isStepped) return this.#runInSession(parsed, params)
     let result: RunResult<object> = NO_RESULT
     for (const step of steps) result = await this.#runInSession(step, [])
@@ -232,29 +221,21 @@ export class Connection {
   }
 
   readonly #editsSchema = ({ kind, sql }: ParsedSql): boolean =>
-    kind === 'write' && this.#target.emulates === 'sqlite3' && editsSchema(sql)
+    kind === 'write' && this.#target.emulatesSqlite3 === true && editsSchema(sql)
 
   #createSession(settings: readonly SettingChange[]): SqlSession<object> {
-    const { database, options, overrides, emulates } = this.#target
-    const current = (): AdapterOptions => {
-      const changed = overrides?.()
-      return changed ? { ...options, ...changed } : options
-    }
+    const { database, options, emulatesSqlite3 = false } = this.#target
     return new SqlSession({
       database: () => database,
-      get statementOptions() {
-        return current()
-      },
-      get beginOptions() {
-        return current()
-      },
+      statementOptions: options,
+      beginOptions: options,
       settings,
       // Knex and Sequelize rebuild a table while foreign keys are on, which would empty its children.
-      keepsChildRows: !emulates,
-      yieldsWhileReading: emulates !== undefined,
+      keepsChildRows: !emulatesSqlite3,
+      yieldsWhileReading: emulatesSqlite3,
       // The caller's last write may have used another connection. With these unknown values,
       // last_insert_rowid() is refused instead of being 0.
-      ...(emulates !== 'sqlite3' && {
+      ...(!emulatesSqlite3 && {
         memory: { counters: undefined, isAfterFailedCommit: false },
       }),
     })

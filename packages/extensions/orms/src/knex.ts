@@ -49,20 +49,16 @@ export function knexOptions(
         connection = connectionOf(handle)
         return tx.trxClient.query(handle, tx.readOnly ? 'BEGIN READ ONLY;' : 'BEGIN;')
       }
+      reportFailedCommit(tx)
       return tx
     }
   }
-  reportFailedCommits(QuorumliteClient.prototype as never, () => true)
   return {
     client: QuorumliteClient as never,
     connection: { filename: 'quorumlite' },
     pool: { min: 0, max: CONNECTIONS_MAX },
     useNullAsDefault: true,
   }
-}
-
-export interface KnexTransactions<Client> {
-  transaction: (this: Client, ...args: unknown[]) => KnexTransaction
 }
 
 type Work = (trx: unknown) => unknown
@@ -84,28 +80,19 @@ interface KnexTransaction {
  * Makes `await trx.commit()` throw if the COMMIT has failed. Knex reports that only through
  * `trx.executionPromise`, which few programs read, so they would acknowledge a write that is lost.
  */
-export function reportFailedCommits<Client>(
-  prototype: KnexTransactions<Client>,
-  applies: (client: Client) => boolean,
-): void {
-  const { transaction } = prototype
-  prototype.transaction = function (...args) {
-    const tx = transaction.apply(this, args)
-    const { commit } = tx
-    tx.commit = (...commitArgs) => {
-      if (!applies(this)) return commit.apply(tx, commitArgs)
-      const outcome = new Promise((resolve, reject) => {
-        const { _rejecter } = tx
-        tx._rejecter = (error) => {
-          reject(error)
-          _rejecter(error)
-        }
-        commit.apply(tx, commitArgs).then(resolve, reject)
-      })
-      // A program that does not await its commit must not end with an unhandled rejection.
-      outcome.catch(() => undefined)
-      return outcome
-    }
-    return tx
+function reportFailedCommit(tx: KnexTransaction): void {
+  const { commit } = tx
+  tx.commit = (...args) => {
+    const outcome = new Promise((resolve, reject) => {
+      const { _rejecter } = tx
+      tx._rejecter = (error) => {
+        reject(error)
+        _rejecter(error)
+      }
+      commit.apply(tx, args).then(resolve, reject)
+    })
+    // A program that does not await its commit must not end with an unhandled rejection.
+    outcome.catch(() => undefined)
+    return outcome
   }
 }

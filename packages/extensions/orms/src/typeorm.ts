@@ -5,8 +5,8 @@
 import type { Database } from '@quorumlite/client'
 import { parseSql, type SettingChange } from '@quorumlite/client/internal'
 import { QuorumliteError, quoteName } from '@quorumlite/wire'
-import { type FinishedStatement, finishStatement } from './better-sqlite3-handle.ts'
 import { Connection, guardTransactions, type Target, toTarget } from './connection.ts'
+import { type FinishedStatement, finishStatement } from './finished-statement.ts'
 import { inMigration } from './in-migration.ts'
 import { MigrationScope } from './shared/migration-scope.ts'
 import type { AdapterOptions } from './shared/run-statement.ts'
@@ -42,16 +42,12 @@ export function createDataSource<Source extends object, Options>(
 }
 
 /** Makes a data source for better-sqlite3 use `target`, before it is initialized. */
-export function adaptDataSource(dataSource: object, target: Target): void {
+function adaptDataSource(dataSource: object, target: Target): void {
   const internals = dataSource as DataSourceInternals
   replaceConnections(internals.driver, target)
   for (const name of ['runMigrations', 'undoLastMigration', 'synchronize'] as const) {
     const method = internals[name].bind(internals)
-    internals[name] = (argument) => {
-      const outcome = inMigration(target.database, () => method(argument))
-      target.observe?.(outcome)
-      return outcome
-    }
+    internals[name] = (argument) => inMigration(target.database, () => method(argument))
   }
 }
 
@@ -76,7 +72,6 @@ interface Driver {
 }
 
 interface QueryRunner {
-  readonly isTransactionActive: boolean
   query(sql: string, parameters?: unknown[], isStructured?: boolean): Promise<unknown>
   release(): Promise<void>
 }
@@ -103,7 +98,7 @@ function replaceConnections(driver: Driver, target: Target): void {
   class QuorumliteQueryRunner extends Base {
     /** This is no private field, because objects that `query` derives from a runner need it too. */
     quorumliteConnection = new Connection(target, settings)
-    /** The errors, mostly of ROLLBACK, that `release` has yet to throw. */
+    /** The errors of ROLLBACK that `release` has yet to throw. */
     readonly quorumliteLosses: Error[] = []
 
     /**
@@ -126,11 +121,6 @@ function replaceConnections(driver: Driver, target: Target): void {
       const released = this.quorumliteConnection
       this.quorumliteConnection = new Connection(target, settings)
       inTransaction.delete(released)
-      if (released.isInTransaction && !this.isTransactionActive && target.emulates) {
-        const message =
-          'BEGIN has no effect on later queries of the data source. Use transaction(), or one query runner'
-        this.quorumliteLosses.push(new QuorumliteError('STATEMENT_REFUSED', message))
-      }
       await released.close()
       await super.release()
       const [loss] = this.quorumliteLosses.splice(0)

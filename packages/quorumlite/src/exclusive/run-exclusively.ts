@@ -173,6 +173,6 @@ async function keepRenewing(
 }
 
 /** Whether the same call may succeed later, for a caller whose writes can be repeated safely. */
-export function isTransient(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return error instanceof QuorumliteError && (error.retryable || error.code === 'OUTCOME_UNKNOWN')
 }

@@ -6,7 +6,6 @@ import type { Client } from '@quorumlite/client'
 import {
   HealthMonitor,
   type LocalAccess,
-  type LocalAccessKey,
   type NodeHealth,
   type NodeInfo,
   NodeLog,
@@ -31,9 +30,6 @@ const BUSY_PAUSE_MS = 500
 /** A guest that lacks options of the former owner, such as `archive`, lets the others go first for this long. */
 const INCOMPLETE_DELAY_MS = 3_000
 
-/** Passes the right to read the node's memory on to another thread, once this process runs the node. */
-type ShareLocalAccess = (key: LocalAccessKey) => void
-
 export class MachineNode implements LocalNode {
   readonly #failure = withResolvers<Error>()
   readonly failed: Promise<Error> = this.#failure.promise
@@ -41,7 +37,6 @@ export class MachineNode implements LocalNode {
   readonly monitor: HealthMonitor
   readonly transactionThread: WriterClient
   readonly #options: OpenOptions
-  readonly #share: ShareLocalAccess | undefined
   readonly #opened = withResolvers<void>()
   /** Ends the wait for the owner, and a start of the node that is not complete. */
   readonly #seeking: AbortScope
@@ -56,8 +51,7 @@ export class MachineNode implements LocalNode {
   #local = noLocalAccess(guestRefusal)
   #stopObserving: (() => void) | undefined
 
-  private constructor(options: OpenOptions, share?: ShareLocalAccess) {
-    this.#share = share
+  private constructor(options: OpenOptions) {
     const { logger, onWaiting, signal } = options
     this.#options = options
     this.#seeking = new AbortScope(signal)
@@ -72,12 +66,8 @@ export class MachineNode implements LocalNode {
   }
 
   /** Resolves when the node is ready, in this process or in another one. @throws as `open` */
-  static async open(
-    options: OpenOptions,
-    fleet: FleetNode | undefined,
-    share?: ShareLocalAccess,
-  ): Promise<MachineNode> {
-    const node = new MachineNode(options, share)
+  static async open(options: OpenOptions, fleet: FleetNode | undefined): Promise<MachineNode> {
+    const node = new MachineNode(options)
     node.#seek = node.#seekOwnership(fleet).catch((cause: Error) => {
       node.monitor.end(cause)
       node.#opened.reject(cause)
@@ -239,12 +229,10 @@ export class MachineNode implements LocalNode {
 
   async #attach({ node }: NodeProcess): Promise<void> {
     // If the node cannot share its memory, it works without local reads, and each throws the reason.
-    if (this.#share) this.#share(node.shareLocalAccess!())
-    else
-      this.#local = await node.openLocalDatabases(this.#options.local).catch((cause: unknown) => {
-        if (!(cause instanceof QuorumliteError) || cause.code !== 'UNAVAILABLE') throw cause
-        return noLocalAccess(() => cause)
-      })
+    this.#local = await node.openLocalDatabases(this.#options.local).catch((cause: unknown) => {
+      if (!(cause instanceof QuorumliteError) || cause.code !== 'UNAVAILABLE') throw cause
+      return noLocalAccess(() => cause)
+    })
     this.#stopObserving = await observeNodeMetrics(node)
     void node.failed.then((cause) => {
       // Local reads end, because this copy gets no more commits, and would silently become stale.

@@ -45,11 +45,6 @@ export interface Node extends AsyncDisposable {
    */
   openLocalDatabases(options?: LocalDatabasesOptions): Promise<LocalAccess>
   /**
-   * In place of `openLocalDatabases`, lets another thread read: it passes the result to
-   * `openLocalAccess`. Absent if the node has no worker threads.
-   */
-  shareLocalAccess?(): LocalAccessKey
-  /**
    * Lets a further thread run the statements of loans: it passes the result to `openThreadAccess`.
    * Absent if the node has no worker threads.
    */
@@ -195,12 +190,10 @@ export interface LocalAccess {
   readonly reader: LocalReader
 }
 
-/** What a thread needs to read the memory of a node. It can be posted, with its ports transferred. */
+/** What a thread needs to read the memory of a node. */
 export interface LocalAccessKey {
   /** Leads to the SQL worker. */
   readonly port: MessagePort
-  /** Takes the counts of queries. Undefined if the node has no metrics. */
-  readonly tallyPort?: MessagePort | undefined
   readonly timelineMemory: SharedArrayBuffer
   readonly publicationsMemory: SharedArrayBuffer
   readonly leaseMemory: SharedArrayBuffer
@@ -208,9 +201,11 @@ export interface LocalAccessKey {
   readonly functions: FunctionModule | undefined
 }
 
-/** The key of a worker that also reads pages from disk. */
+/** The key of a further thread. It can be posted, with its ports transferred. */
 export interface ThreadAccessKey extends LocalAccessKey {
   readonly blocksLocation: string
+  /** Takes the counts of queries. Undefined if the node has no metrics. */
+  readonly tallyPort?: MessagePort | undefined
 }
 
 /** Answers short queries, and runs short transactions, in the calling thread. */

@@ -1,5 +1,4 @@
-// Opens the databases of a node for one thread of the application. That is usually the thread that
-// has started the node, but it can be another one.
+// Opens the databases of a node for the thread that has started it, or for a further one.
 
 import { openBlocks } from '@quorumlite/pages'
 import type { Clock } from '@quorumlite/runtime'
@@ -27,7 +26,7 @@ interface OwnParts extends LocalDatabasesOptions {
 export async function openLocalAccess(
   key: LocalAccessKey,
   clock: Clock,
-  { pages, tally, ...options }: OwnParts = {},
+  { pages, tally, ...options }: OwnParts,
 ): Promise<LocalAccess> {
   const { connectionMemoryBytes } = key
   const databases = await openSharedMemoryDatabases(
@@ -42,7 +41,7 @@ export async function openLocalAccess(
     new SharedTimeline(key.timelineMemory),
     new SharedLease(key.leaseMemory),
     clock,
-    tallyOf(key, clock) ?? tally,
+    tally,
   )
   return { databases, reader }
 }
@@ -69,6 +68,6 @@ export async function openThreadAccess(key: ThreadAccessKey, clock: Clock): Prom
   }
 }
 
-function tallyOf({ tallyPort }: LocalAccessKey, clock: Clock): QueryTally | undefined {
+function tallyOf({ tallyPort }: ThreadAccessKey, clock: Clock): QueryTally | undefined {
   return tallyPort && new QueryTally(clock, (queries) => tallyPort.postMessage(queries))
 }

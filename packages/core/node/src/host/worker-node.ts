@@ -148,13 +148,6 @@ class WorkerNode implements Node {
     return openLocalAccess(this.#accessKey, systemClock, { ...options, pages, tally: this.#tally })
   }
 
-  shareLocalAccess(): LocalAccessKey {
-    if (!this.#tally) return this.#accessKey
-    const { port1, port2: tallyPort } = new MessageChannel()
-    port1.on('message', this.#countQueries).unref()
-    return { ...this.#accessKey, tallyPort }
-  }
-
   createThreadAccess(): ThreadAccessKey {
     const blocksLocation = this.#blocksLocation
     assert(blocksLocation, 'a node that has started has opened its blocks')
@@ -162,7 +155,11 @@ class WorkerNode implements Node {
     const publicationsMemory = new Publications().memory
     const added: AddedHostThread = { localPort, publicationsMemory }
     this.#sqlWorker.postMessage(added, [localPort])
-    return { ...this.shareLocalAccess(), port, publicationsMemory, blocksLocation }
+    const key = { ...this.#accessKey, port, publicationsMemory, blocksLocation }
+    if (!this.#tally) return key
+    const { port1, port2: tallyPort } = new MessageChannel()
+    port1.on('message', this.#countQueries).unref()
+    return { ...key, tallyPort }
   }
 
   collectMetrics(): Promise<NodeMetrics> {

@@ -1,5 +1,4 @@
-// The classes of node-sqlite3's native addon. An instance is either emulated, or the native one.
-// Both kinds have one prototype, because applications and the library itself add methods to it.
+// The classes of node-sqlite3's native addon. Their instances pass each call on to an emulation.
 
 import { EventEmitter } from 'node:events'
 import type { Target } from '../connection.ts'
@@ -12,14 +11,13 @@ import {
 
 type Class = new (...args: unknown[]) => EventEmitter
 
-export interface Binding {
+interface Binding {
   readonly Database: Class
   readonly Statement: Class
-  readonly Backup: Class
 }
 
-/** Returns what the connections to a file use; undefined if the native addon opens that file. */
-export type FindTarget = (filename: string) => Target | Promise<Target> | undefined
+/** Returns what the connections to a file use. */
+export type FindTarget = (filename: string) => Target | Promise<Target>
 
 const OPEN_READONLY = 1
 /** OPEN_READWRITE, OPEN_CREATE and OPEN_FULLMUTEX. */
@@ -27,18 +25,16 @@ const DEFAULT_MODE = 0x1_0006
 const EMULATED = Symbol('emulated')
 
 interface Owner extends EventEmitter {
-  [EMULATED]?: object
+  [EMULATED]: object
 }
 
-export function createBinding(findTarget: FindTarget, native?: Binding): Binding {
+export function createBinding(findTarget: FindTarget): Binding {
   const Database = defineClass(
     'Database',
     'close exec wait loadExtension serialize parallelize configure interrupt',
-    native?.Database,
     (owner, filename, ...rest) => {
       if (typeof filename !== 'string') throw new TypeError('String expected')
       const found = findTarget(filename)
-      if (!found) return undefined
       const mode = typeof rest[0] === 'number' ? rest[0] : DEFAULT_MODE
       const isReadOnly = (mode & 3) === OPEN_READONLY
       const target = Promise.resolve(found).then((it) => (isReadOnly ? { ...it, isReadOnly } : it))
@@ -51,42 +47,34 @@ export function createBinding(findTarget: FindTarget, native?: Binding): Binding
   const Statement = defineClass(
     'Statement',
     'bind get run all each reset finalize',
-    native?.Statement,
     (owner, database, sql, onError) => {
       const emulated = (database as Owner | undefined)?.[EMULATED] as EmulatedDatabase | undefined
-      if (!emulated) return undefined
+      if (!emulated) throw new TypeError('Database object expected')
       if (typeof sql !== 'string') throw new TypeError('SQL query expected')
       Object.defineProperty(owner, 'sql', { value: sql })
       return new EmulatedStatement(owner, emulated, sql, onError as Callback | undefined)
     },
   )
-  const Backup = defineClass('Backup', '', native?.Backup, (_, database) => {
-    if (!(database as Owner | undefined)?.[EMULATED]) return undefined
-    throw new Error("a replicated database has no backup(). Run 'quorumlite export FILE' instead")
-  })
-  return { Database, Statement, Backup }
+  return { Database, Statement }
 }
 
-/** `emulate` returns the object that gets the calls of `methods`, or undefined to use `Native`. */
+/** `emulate` returns the object that gets the calls of `methods`. */
 function defineClass(
   name: string,
   methods: string,
-  Native: Class | undefined,
-  emulate: (owner: Owner, ...args: unknown[]) => object | undefined,
+  emulate: (owner: Owner, ...args: unknown[]) => object,
 ): Class {
   function Defined(this: Owner, ...args: unknown[]): unknown {
     if (!new.target) throw new TypeError("Class constructors cannot be invoked without 'new'")
     const emulated = emulate(this, ...args)
-    if (!emulated) return Reflect.construct(Native!, args, new.target)
     return Object.defineProperty(this, EMULATED, { value: emulated })
   }
-  const inherited = (Native ?? EventEmitter).prototype as object
-  const prototype = Object.setPrototypeOf(Defined.prototype, inherited) as object
+  const prototype = Object.setPrototypeOf(Defined.prototype, EventEmitter.prototype) as object
   for (const method of methods.match(/\w+/g) ?? []) {
     function value(this: Owner, ...args: unknown[]): unknown {
       const emulated = this[EMULATED]
-      const found = Reflect.get(emulated ?? inherited, method) as () => unknown
-      return Reflect.apply(found, emulated ?? this, args)
+      const found = Reflect.get(emulated, method) as () => unknown
+      return Reflect.apply(found, emulated, args)
     }
     Object.defineProperty(prototype, method, { value, writable: true, configurable: true })
   }

@@ -13,9 +13,6 @@ import { type Bound, toBound, toPositional } from './parameters.ts'
 
 export type Callback = (this: unknown, error: Error | null, result?: unknown) => void
 
-/** An option of `configure` for an open connection: see `Target.allowsOverlap`. */
-export const ALLOW_OVERLAP = 'quorumlite:overlap'
-
 const SQLITE_ERROR = 1
 const SQLITE_BUSY = 5
 const SQLITE_MISUSE = 21
@@ -37,7 +34,7 @@ export class EmulatedDatabase {
   readonly #connection: Promise<Connection>
   /** Settles when the last callback is scheduled. Callbacks run in the order of their calls. */
   #delivered: Promise<unknown>
-  /** A copy for this connection. Undefined until it is open. */
+  /** Undefined until the connection is open. */
   #target: Target | undefined
   #lastID: number | bigint = 0
   #pendingCount = 0
@@ -48,8 +45,8 @@ export class EmulatedDatabase {
   constructor(owner: EventEmitter, target: Promise<Target>, onOpen: Callback | undefined) {
     this.owner = owner
     this.#connection = target.then((it) => {
-      this.#target = { ...it }
-      const connection = new Connection(this.#target)
+      this.#target = it
+      const connection = new Connection(it)
       CONNECTIONS.set(owner, connection)
       return connection
     })
@@ -92,8 +89,7 @@ export class EmulatedDatabase {
 
   /** node-sqlite3 calls this when the listeners of `trace` and `profile` change. */
   configure(option: string, value: unknown): object {
-    if (option === ALLOW_OVERLAP) Object.assign(this.#target!, { allowsOverlap: true })
-    else if (value === false) this.#mutedEvents.add(option)
+    if (value === false) this.#mutedEvents.add(option)
     else this.#mutedEvents.delete(option)
     return this.owner
   }
@@ -141,7 +137,7 @@ export class EmulatedDatabase {
   /** The result has the rowid of the connection's last insert, also if this statement made none. */
   run(parsed: ParsedSql, bound: Bound, isPrepared = false): Promise<RunResult<object>> {
     return this.#use(async (connection) => {
-      const isCut = isPrepared && this.#target!.emulates && parsed.kind === 'script'
+      const isCut = isPrepared && this.#target?.emulatesSqlite3 && parsed.kind === 'script'
       const statement = isCut ? parseScript(parsed.sql)[0]! : parsed
       const { sql, kind } = statement
       const params: SqlParameters = kind === 'script' && !isPrepared ? [] : toPositional(sql, bound)

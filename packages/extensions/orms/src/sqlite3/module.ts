@@ -6,7 +6,7 @@ import type { Database } from '@quorumlite/client'
 import { type Target, toTarget } from '../connection.ts'
 import { sqlite3Error } from '../native-errors.ts'
 import type { AdapterOptions } from '../shared/run-statement.ts'
-import { createBinding } from './binding.ts'
+import { createBinding, type FindTarget } from './binding.ts'
 import { type Callback, takeCallback } from './emulated-database.ts'
 import type { Sqlite3Database, Sqlite3Module, Sqlite3Statement } from './types.ts'
 
@@ -45,7 +45,7 @@ const IN_MEMORY = /^(file:)?(:memory:|$)|^file:.*[?&]mode=memory/
  */
 export function createSqlite3(database: Database, given: Sqlite3Options = {}): Sqlite3Module {
   const { file, ...options } = given
-  const target: Target = { ...toTarget(database, options, false), emulates: 'sqlite3' }
+  const target: Target = { ...toTarget(database, options, false), emulatesSqlite3: true }
   let path = file && resolve(file)
   return createModule((filename) => {
     if (!IN_MEMORY.test(filename) && resolve(filename) === (path ??= resolve(filename)))
@@ -56,9 +56,7 @@ export function createSqlite3(database: Database, given: Sqlite3Options = {}): S
 }
 
 /** Adds to the classes of the addon what lib/sqlite3.js of node-sqlite3 does. */
-export function createModule(
-  findTarget: (filename: string) => Target | Promise<Target>,
-): Sqlite3Module {
+export function createModule(findTarget: FindTarget): Sqlite3Module {
   const { Database, Statement } = createBinding(findTarget)
   const methods = Database.prototype as Record<string, unknown>
   function prepare(this: object, sql: string, args: unknown[]): Sqlite3Statement {

@@ -1,4 +1,4 @@
-import { Command } from '@commander-js/extra-typings'
+import type { Command } from '@commander-js/extra-typings'
 import {
   LOG_LEVELS,
   resolveStopOptions,
@@ -71,17 +71,6 @@ export const define: DefineCommand = (command, io) => {
 export interface StartOptions {
   readonly open: OpenOptions & { readonly logger: Logger }
   readonly stop: { readonly drainMs: number; readonly leave: boolean }
-}
-
-/**
- * Returns the options that the environment alone gives. `print` gets the lines of the log.
- *
- * @throws a usage error
- */
-export function optionsOfEnvironment(print: (line: string) => void): StartOptions {
-  const command = new Command()
-  declareOptions(command)
-  return readOptions(command, print)
 }
 
 /** `print` gets the lines of the log. @throws a usage error */
