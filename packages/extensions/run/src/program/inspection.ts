@@ -38,6 +38,16 @@ export function inspectFiles(pids: readonly number[]): OpenFiles {
   }
 }
 
+/** Whether this process lacks the right to see the open files of another one. */
+export function isHidden(pid: number): boolean {
+  try {
+    readlinkSync(`/proc/${pid}/cwd`)
+    return false
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EACCES'
+  }
+}
+
 /** Finds another process that has an SQLite file below the directory open for writing. */
 export function findDatabaseWriter(directory: string): { pid: number; path: string } | undefined {
   const prefix = ifReadable(() => join(realpathSync(directory), '/'))

@@ -8,7 +8,7 @@ import { isWithin, statOf } from '../directory/file-system.ts'
 import { describePaths, type Path, toPath, toText } from '../directory/records.ts'
 import type { Tree } from '../directory/tree.ts'
 import type { Log } from '../log.ts'
-import { exposedAddress, inspectFiles, isDatabaseFile } from '../program/inspection.ts'
+import { exposedAddress, inspectFiles, isDatabaseFile, isHidden } from '../program/inspection.ts'
 import { toMib } from './context.ts'
 
 /** From this size on, comparing a database takes longer than replicating a commit. */
@@ -69,6 +69,11 @@ export class SetupCheck {
    */
   checkOpenFiles(pids: readonly number[]): Path[] {
     const { directory } = this.#tree
+    if (pids.length > 0 && pids.every(isHidden)) {
+      this.#warnOnce(
+        `the program's open files cannot be seen, so a database outside ${directory} would not be noticed. Give the supervisor the capability SYS_PTRACE`,
+      )
+    }
     const { databases, mapped } = inspectFiles(pids)
     const elsewhere = databases.filter((location) => this.#pathOf(location) === undefined)
     this.#usesDirectory ||= elsewhere.length < databases.length
