@@ -1,64 +1,84 @@
-// Installs other people's programs from npm into the user's cache, with the version of Node that they need.
-// test/applications and examples/existing-application use it.
+// Installs other people's programs into the user's cache, for test/applications and
+// examples/existing-application. Each function returns the folders that belong on the program's PATH.
 
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
-import { delimiter, dirname, join } from 'node:path'
+import { basename, delimiter, dirname, join } from 'node:path'
 
-export const ROOT = join(import.meta.dirname, '..')
-export const CACHE = join(
+const CACHE = join(
   process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'),
   'quorumlite/applications',
 )
-const NODE_PACKAGE = `node-${process.platform}-${process.arch}`.replace(
-  'darwin-arm',
-  'bin-darwin-arm',
-)
+/** The addons that the programs need. A low level of optimisation saves minutes of compiling. */
+const ADDON_FLAGS = { 'better-sqlite3': '-O1', sqlite3: '-O1', 'isolated-vm': '-O0' }
 
-/** Returns the path of Node. Its package also has the headers with which addons are compiled. */
-export function installNode(version = 24) {
-  const directory = install(`node-${version}`, [`${NODE_PACKAGE}@${version}`], process.env)
-  return join(directory, 'node_modules', NODE_PACKAGE, 'bin/node')
-}
+/** Also installs the version of Node that the program needs, with the headers for its addons. */
+export function installFromNpm(release, nodeVersion) {
+  const nodePackage = `node-linux-${process.arch}`
+  const nodeRelease = `${nodePackage}@${nodeVersion}`
+  const nodeProject = installOnce(nodeRelease, (directory) => npmInstall(directory, nodeRelease))
+  const nodeBin = join(nodeProject, 'node_modules', nodePackage, 'bin')
+  const env = { PATH: nodeBin + delimiter + process.env.PATH, npm_config_nodedir: dirname(nodeBin) }
 
-/** Returns a directory whose `node_modules` has the packages, and this checkout as `quorumlite`. */
-export function installPackages({ name, packages }, node) {
-  const bin = dirname(node)
-  const PATH = `${bin}${delimiter}${process.env.PATH}`
-  const directory = install(name, packages, {
-    ...process.env,
-    PATH,
-    npm_config_nodedir: dirname(bin),
+  const project = installOnce(release, (directory) => {
+    npmInstall(directory, release, env)
+    for (const [addon, flags] of Object.entries(ADDON_FLAGS))
+      if (existsSync(join(directory, 'node_modules', addon)))
+        run(['npm', 'rebuild', addon], { ...env, CFLAGS: flags, CXXFLAGS: flags }, directory)
   })
-  const link = join(directory, 'node_modules/quorumlite')
-  rmSync(link, { force: true })
-  symlinkSync(join(ROOT, 'packages/quorumlite'), link)
-  return directory
+  return [join(project, 'node_modules/.bin'), nodeBin]
 }
 
-function install(name, packages, env) {
-  const directory = join(CACHE, name)
+export function installFromPypi(...releases) {
+  const prefix = installOnce(releases.join(' '), (directory) => {
+    run(['python3', '-m', 'venv', directory])
+    run([join(directory, 'bin/pip'), 'install', ...releases])
+  })
+  return [join(prefix, 'bin')]
+}
+
+export function installFromConda(release) {
+  const prefix = installOnce(release, (directory) =>
+    run(['micromamba', 'create', '-y', '-p', directory, '-c', 'conda-forge', release]),
+  )
+  return [join(prefix, 'bin')]
+}
+
+/** Builds the Go package at `path` as the program `name`. */
+export function installFromGo(name, path, version) {
+  const bin = installOnce(`${name}@${version}`, (directory) => {
+    run(['go', 'install', `${path}@${version}`], { GOBIN: directory, CGO_ENABLED: '0' })
+    renameSync(join(directory, basename(path)), join(directory, name))
+  })
+  return [bin]
+}
+
+function installOnce(release, install) {
+  const directory = join(CACHE, release.match(/[\w.]+/g).join('-'))
   const done = join(directory, 'installed')
   if (existsSync(done)) return directory
-  console.log(`Installing ${packages.join(' ')}, which can take some minutes`)
-  mkdirSync(directory, { recursive: true })
-  writeFileSync(join(directory, 'package.json'), '{ "private": true }')
-  const run = (cwd, ...args) =>
-    execFileSync(args[0], args.slice(1), { cwd, env, stdio: 'pipe', maxBuffer: 1 << 26 })
-  // No script of these packages runs, because some report their installation.
-  run(
-    directory,
-    'npm',
-    'install',
-    '--ignore-scripts',
-    '--save-exact',
-    '--loglevel=error',
-    ...packages,
-  )
-  for (const addon of ['sqlite3', 'isolated-vm'].map((it) => join(directory, 'node_modules', it)))
-    if (existsSync(addon) && !existsSync(join(addon, 'prebuilds')))
-      run(addon, 'npx', '--no-install', 'node-gyp', 'rebuild', '--silent', '--jobs=max')
+  console.log(`Installing ${release} into ${directory}`)
+  rmSync(directory, { recursive: true, force: true })
+  mkdirSync(CACHE, { recursive: true })
+  install(directory)
   writeFileSync(done, '')
   return directory
+}
+
+function npmInstall(directory, release, env) {
+  mkdirSync(directory)
+  writeFileSync(join(directory, 'package.json'), '{ "private": true }')
+  // The scripts of the packages do not run, because some report their installation.
+  run(['npm', 'install', '--ignore-scripts', '--no-audit', '--save-exact', release], env, directory)
+}
+
+function run([program, ...args], env = {}, cwd = CACHE) {
+  execFileSync(program, args, {
+    cwd,
+    env: { ...process.env, ...env },
+    stdio: 'pipe',
+    encoding: 'utf8',
+    maxBuffer: 1 << 26,
+  })
 }

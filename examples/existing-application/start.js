@@ -1,126 +1,138 @@
-// Runs Directus, unchanged, as three processes, and kills the leader while a user edits an article.
-// With --keep, the processes go on running afterwards, for your browser.
+// Runs the server of Actual Budget, unchanged, under three supervisors. While a user uploads files,
+// the machine that runs the server is killed, and its disk is deleted.
+// With --keep, the machines go on running afterwards, for your browser.
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, openSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, dirname, join } from 'node:path'
+import { delimiter, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { freeAddresses, generateSecret } from 'quorumlite'
-import { installNode, installPackages } from '../../scripts/install-application.mjs'
+import { installFromNpm } from '../../scripts/install-application.mjs'
 
-const node = installNode(22)
-const installed = installPackages({ name: 'directus-12.4.0', packages: ['directus@12.4.0'] }, node)
-const scratch = mkdtempSync(join(tmpdir(), 'quorumlite-directus-'))
+const CLI = join(import.meta.dirname, '../../packages/quorumlite/bin/quorumlite.js')
+const UPLOADS_PER_ROUND = 20
+
+assert(process.platform === 'linux', '`quorumlite run` needs Linux')
+const installed = installFromNpm('@actual-app/sync-server@26.9.0', 22)
+const scratch = mkdtempSync(join(tmpdir(), 'quorumlite-demo-'))
 writeFileSync(join(scratch, 'cluster.secret'), generateSecret(), { mode: 0o600 })
-const addresses = await freeAddresses(9)
-const [peers, healths, sites] = [0, 3, 6].map((from) => addresses.slice(from, from + 3))
-const password = generateSecret().slice(-12)
-const children = []
+const addresses = await freeAddresses(12)
+const machines = ['a', 'b', 'c'].map((name) => {
+  const [peer, gate, app, health] = addresses.splice(0, 4)
+  return { name, peer, gate, app, health, disk: join(scratch, name), child: undefined }
+})
 
-function start(i) {
-  const cwd = join(scratch, `instance-${i}`)
-  if (mkdirSync(join(cwd, 'uploads'), { recursive: true }))
-    symlinkSync(join(installed, 'node_modules'), join(cwd, 'node_modules'))
+async function start(machine) {
+  const { name, peer, gate, app, health, disk } = machine
+  const args = [
+    ['run', '--dir', 'actual', '--port', gate, '--app-port', app.split(':')[1]],
+    ['--data', 'node', '--secret', '../cluster.secret'],
+    ['--peers', machines.map((it) => it.peer).join(',')],
+    // Three real machines would need none of these flags.
+    ['--name', name, '--listen', peer, '--forward-port', '0', '--health', health],
+    ['--', 'actual-server'],
+  ]
+  // The settings of Actual are those that it would have on a single machine.
   const env = {
-    PATH: [dirname(node), join(cwd, 'node_modules/.bin'), process.env.PATH].join(delimiter),
-    // The configuration of Directus is the one that it would have on a single machine.
-    DB_CLIENT: 'sqlite3',
-    DB_FILENAME: './data.db',
-    HOST: '127.0.0.1',
-    PORT: sites[i].split(':')[1],
-    SECRET: password.repeat(3),
-    ADMIN_EMAIL: 'admin@example.com',
-    ADMIN_PASSWORD: password,
-    ADMIN_TOKEN: password,
-    TELEMETRY: 'false',
-    PRESSURE_LIMITER_ENABLED: 'false',
-    // Its cache of the schema is in memory, and would not notice a change by another instance.
-    CACHE_SCHEMA: 'false',
-    // These variables replicate its file.
-    NODE_OPTIONS: '--import quorumlite/register',
-    QUORUMLITE_FILE: './data.db',
-    QUORUMLITE_DATA: './cluster',
-    QUORUMLITE_PEERS: peers.join(','),
-    QUORUMLITE_SECRET_FILE: '../cluster.secret',
-    // On three machines, the first of these would not be needed. The second says who leads.
-    QUORUMLITE_LISTEN: peers[i],
-    QUORUMLITE_HEALTH: healths[i],
+    PATH: [...installed, process.env.PATH].join(delimiter),
+    ACTUAL_DATA_DIR: join(disk, 'actual'),
+    ACTUAL_HOSTNAME: '127.0.0.1',
   }
-  const log = openSync(`${cwd}.log`, 'a')
-  const options = { cwd, env, stdio: ['ignore', log, log], detached: true }
-  children[i] = spawn('sh', ['-c', 'directus bootstrap && exec directus start'], options)
-  return whenUp(i)
+  mkdirSync(env.ACTUAL_DATA_DIR, { recursive: true })
+  const log = openSync(`${disk}.log`, 'a')
+  const options = { cwd: disk, env, stdio: ['ignore', log, log], detached: true }
+  machine.child = spawn(process.execPath, [CLI, ...args.flat()], options)
+  while (!(await isOk(`http://${health}/ready`)) || !(await isOk(`http://${gate}/health`))) {
+    assert(isRunning(machine), `machine ${name} has ended: see ${disk}.log`)
+    await pause(200)
+  }
+  console.log(`Machine ${name} answers at http://${gate}`)
 }
 
-const isOk = (url) =>
-  fetch(url).then(
-    ({ ok }) => ok,
-    () => false,
-  )
-const isRunning = (child) => child.exitCode === null && child.signalCode === null
-
-async function whenUp(i) {
-  while (!(await isOk(`http://${sites[i]}/server/ping`))) {
-    assert(isRunning(children[i]), `instance ${i} has ended: see ${scratch}/instance-${i}.log`)
-    await pause(500)
-  }
-  console.log(`Instance ${i} serves at http://${sites[i]}`)
+function isRunning({ child }) {
+  return child?.exitCode === null && child.signalCode === null
 }
 
-async function call(i, method, path, body) {
-  const headers = { authorization: `Bearer ${password}`, 'content-type': 'application/json' }
-  const response = await fetch(`http://${sites[i]}${path}`, {
-    method,
-    headers,
-    ...(body && { body: JSON.stringify(body) }),
+async function isOk(url) {
+  const response = await fetch(url).catch(() => undefined)
+  return response?.ok === true
+}
+
+async function findPrimary() {
+  for (const machine of machines.filter(isRunning)) {
+    const metrics = await (await fetch(`http://${machine.health}/metrics`)).text()
+    if (/^quorumlite_run_serving\S* 1$/m.test(metrics)) return machine
+  }
+  throw new Error(`no machine runs the program: see the logs in ${scratch}`)
+}
+
+async function call({ gate }, path, headers, body) {
+  const response = await fetch(`http://${gate}${path}`, {
+    headers: { 'content-type': 'application/json', ...headers },
+    ...(body && { method: 'POST', body }),
   })
-  const { data, errors } = await response.json()
-  assert(response.ok, errors?.[0].message)
-  return data
+  assert(response.ok, `${path} has failed with ${response.status}: see the logs in ${scratch}`)
+  return response
 }
 
 process.on('exit', (code) => {
-  for (const child of children.filter(isRunning)) process.kill(-child.pid, 'SIGKILL')
+  for (const { child } of machines.filter(isRunning)) child.kill('SIGKILL')
   if (code === 0) rmSync(scratch, { recursive: true, maxRetries: 5 })
 })
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(0))
 
-console.log('Starting three instances at once. One migrates, while the others wait for it.')
-await Promise.all([0, 1, 2].map(start))
-const fields = [
-  { field: 'id', type: 'integer', schema: { is_primary_key: true, has_auto_increment: true } },
-  { field: 'text', type: 'text', meta: { interface: 'input-multiline' } },
-]
-await call(0, 'POST', '/collections', { collection: 'article', schema: {}, meta: {}, fields })
-await call(0, 'POST', '/items/article', { text: '' })
+await Promise.all(machines.map(start))
+const lost = await findPrimary()
+const entrance = machines.find((machine) => machine !== lost)
+console.log(`Actual runs on ${lost.name}. A user sets it up and logs in, through ${entrance.name}.`)
+const password = randomBytes(6).toString('hex')
+const setup = await call(entrance, '/account/bootstrap', {}, JSON.stringify({ password }))
+const login = { 'x-actual-token': (await setup.json()).data.token }
 
-const leader = (await Promise.all(healths.map((it) => isOk(`http://${it}/leader`)))).indexOf(true)
-const editor = (leader + 1) % 3
-console.log(
-  `Instance ${leader} leads. A user edits an article at instance ${editor}, word by word.`,
-)
-let [text, longestMs] = ['', 0]
-for (let word = 1; word <= 40; word++) {
-  const startMs = performance.now()
-  const saving = call(editor, 'PATCH', '/items/article/1', { text: (text += ` ${word}`) })
-  if (word === 20) {
-    console.log(`Killing instance ${leader} with SIGKILL, during edit ${word}.`)
-    process.kill(-children[leader].pid, 'SIGKILL')
-    await Promise.all([saving, once(children[leader], 'exit')])
+/** Actual stores each upload as a file, and as a row in SQLite. */
+const uploads = new Map()
+async function uploadFiles() {
+  for (let i = 0; i < UPLOADS_PER_ROUND; i++) {
+    const [id, bytes] = [`budget-${uploads.size}`, randomBytes(50_000)]
+    const headers = {
+      ...login,
+      'content-type': 'application/encrypted-file',
+      'x-actual-file-id': id,
+      'x-actual-name': id,
+    }
+    await call(entrance, '/sync/upload-user-file', headers, bytes)
+    uploads.set(id, bytes)
   }
-  await saving
-  longestMs = Math.max(longestMs, performance.now() - startMs)
+  console.log(`The user has uploaded ${uploads.size} files.`)
 }
-console.log(`All 40 edits were saved. The slowest took ${Math.round(longestMs)} ms.`)
 
-await start(leader)
-const revisions = await call(leader, 'GET', '/revisions?filter[collection][_eq]=article&fields=id')
-assert.equal((await call(leader, 'GET', '/items/article/1')).text, text)
-assert.equal(revisions.length, 41)
-console.log(`The restarted instance has the whole text, and one revision for each edit.`)
+await uploadFiles()
+console.log(`Killing ${lost.name} with SIGKILL right after the last answer, and deleting its disk.`)
+const killedAtMs = performance.now()
+lost.child.kill('SIGKILL')
+await once(lost.child, 'exit')
+rmSync(lost.disk, { recursive: true, maxRetries: 5 })
+while (!(await isOk(`http://${entrance.gate}/health`))) await pause(200)
+const seconds = ((performance.now() - killedAtMs) / 1000).toFixed(1)
+console.log(`After ${seconds} s, with its own start, Actual runs on ${(await findPrimary()).name}.`)
+await uploadFiles()
+
+console.log(`Starting ${lost.name} again, with an empty disk.`)
+await start(lost)
+for (const [id, bytes] of uploads) {
+  const file = await call(lost, '/sync/download-user-file', { ...login, 'x-actual-file-id': id })
+  assert(bytes.equals(Buffer.from(await file.arrayBuffer())), `${id} differs`)
+}
+console.log(`All ${uploads.size} files are intact, and the user is still logged in.`)
 if (!process.argv.includes('--keep')) process.exit(0)
-console.log(`Sign in as admin@example.com with the password ${password}. Ctrl-C ends all.`)
-for (const [i, { pid }] of children.entries()) console.log(`  http://${sites[i]}   kill -9 ${pid}`)
+
+// The files are random bytes, which a browser could not open as budgets.
+for (const fileId of uploads.keys())
+  await call(entrance, '/sync/delete-user-file', login, JSON.stringify({ fileId }))
+console.log(`Sign in with the password ${password}. Ctrl-C ends all.`)
+for (const { name, gate, child } of machines)
+  console.log(`  ${name}   http://${gate}   kill -9 ${child.pid}`)

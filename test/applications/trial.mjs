@@ -1,190 +1,208 @@
-// Runs one application as three instances beside its control on a file. Started by run.mjs.
+// Runs one trial with one application. run.mjs starts it in a network namespace.
 
 import assert from 'node:assert/strict'
-import { createHash } from 'node:crypto'
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { Instance, quorumlite } from './instance.mjs'
+import { Ledger } from './ledger.mjs'
+import { Cluster, Machine, query, until } from './machines.mjs'
 
-const [name, scenario] = process.argv.slice(2)
+const LOSSES = 5
+const USERS_PER_GATE = 2
+const WRITES_PER_GATE = 10
+const DATABASE_BYTES = 10_000_000
+/** The warm-up, and then the measurement, each end at the first of these limits. */
+const SAMPLE_LIMITS = { requests: 1000, ms: 8000 }
+
+const [name, trial] = process.argv.slice(2)
 const { default: app } = await import(`./apps/${name}.mjs`)
-const KILLS = Number(process.env.QUORUMLITE_APPLICATION_KILLS ?? 5)
-const REQUESTS = 150
-
 const scratch = mkdtempSync(join(tmpdir(), `quorumlite-${name}-`))
-quorumlite('secret', join(scratch, 'secret'))
-const all = [0, 1, 2, 3].map((index) => new Instance(app, scratch, index))
-const [cluster, control] = [all.slice(0, 3), all[3]]
-const report = (text) => console.log(`${name}: ${text}`)
-/** The keys of the writes that the cluster has acknowledged. */
-const acknowledged = new Set()
-let keyCount = 0
+const cluster = new Cluster(app, scratch)
+const control = new Machine(app, join(scratch, 'control'), 3003)
+const report = (text) => console.log(`${name}, ${trial}: ${text}`)
 
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void end(1))
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void end(1))
 try {
-  await (scenario === 'upgrade' ? takeOverAndUpgrade() : startAndDisturb())
+  await { losses, restore, upgrade, latency }[trial]()
   await end(0)
 } catch (error) {
-  console.error(error, `\nThe logs are in ${scratch}`)
+  console.error(error)
   await end(1)
 }
 
 async function end(code) {
-  await Promise.all(all.map((instance) => instance.stop('SIGKILL')))
-  if (code === 0 && !process.env.QUORUMLITE_KEEP_LOGS) rmSync(scratch, { recursive: true })
+  await Promise.all([...cluster.machines, control].map((machine) => machine.kill()))
+  if (code !== 0 || process.env.QUORUMLITE_KEEP_LOGS) report(`the logs are in ${scratch}`)
+  else rmSync(scratch, { recursive: true, maxRetries: 5 })
   process.exit(code)
 }
 
-async function startAndDisturb() {
-  // The control starts three times too, because some applications add rows at their second start.
-  await control.start()
-  for (let i = 0; i < 2; i++) await restart(control, 'SIGTERM')
-  const startMs = Date.now()
-  await Promise.all(cluster.map((instance) => instance.start()))
-  report(`three instances have started in ${Math.round((Date.now() - startMs) / 1000)} s`)
-  await pause(3_000)
-  compare(countRows)
-  const session = await app.signIn(cluster[0])
-  await measure(session, await app.signIn(control))
-  if (KILLS === 0) return
-  const ofOne = await underLoad(1, session, async () => {
-    for (let i = 0; i < KILLS; i++) await restart(await findLeader(), 'SIGKILL')
-    for (const instance of cluster) await restart(instance, 'SIGTERM')
-  })
-  const ofEight = await underLoad(8, session, async () => {
-    for (let i = 0; i < KILLS; i++) await restart(await findLeader(), 'SIGKILL')
-  })
-  const stored = cluster[0]
-    .openData()
-    .prepare(app.keysSql)
-    .all()
-    .map(({ key }) => key)
-  const unique = new Set(stored)
-  assert.equal(stored.length, unique.size, 'writes were doubled')
-  assert.deepEqual(
-    [...acknowledged].filter((key) => !unique.has(key)),
-    [],
-    'writes were lost',
-  )
-  report(`all ${acknowledged.size} acknowledged writes are stored once`)
-  assert.deepEqual(ofOne, [], 'one user has had errors at surviving instances')
-  for (const message of new Set(ofEight)) report(`an error of eight users: ${message}`)
-  for (const instance of cluster) assert(!existsSync(instance.file), 'the file was created')
-}
-
-/** Data is written to a file by the earlier release, which is then replicated and upgraded. */
-async function takeOverAndUpgrade() {
-  for (const instance of all) instance.use(app.earlier.name)
-  await control.start()
-  const session = await app.signIn(control)
-  for (let i = 0; i < 200; i++) await app.write(control, session, `key-${i}`)
-  await control.stop('SIGTERM')
-  const [, bringer] = cluster
-  cpSync(control.file, bringer.file)
-  const digest = () => createHash('sha256').update(readFileSync(bringer.file)).digest('hex')
-  const before = digest()
-  await Promise.all(all.map((instance) => instance.start()))
-  compare(countRows)
-  for (const instance of all) {
-    instance.use(app.name)
-    await restart(instance, 'SIGTERM')
+async function losses() {
+  await cluster.start()
+  const session = await signUp(...cluster.machines)
+  const ledger = new Ledger(app, session)
+  const outages = []
+  for (let loss = 0; loss < LOSSES; loss++) {
+    await writeAtAllGates(ledger)
+    outages.push(await underLoad(ledger, () => cluster.losePrimary()))
   }
-  compare((data, table) =>
-    table in app.earlier.differing
-      ? countRows(data, table)
-      : data.prepare(`select * from "${table}"`).all(),
-  )
-  assert.equal(digest(), before, 'the file was changed')
-  // The way back: the export takes the place of the control's file.
-  await control.stop('SIGTERM')
-  cpSync(join(scratch, 'export.db'), control.file)
+  await writeAtAllGates(ledger)
+  report(`the program was back after ${outages.map((ms) => (ms / 1000).toFixed(1)).join(', ')} s`)
+  await verify(ledger)
+  await cluster.export(join(scratch, 'export'))
+  await ledger.verify(join(scratch, 'export'), cluster.machines)
+  report('the export has these rows too')
+}
+
+/** One machine takes the program's own backup, its successor restores it, and is then lost too. */
+async function restore() {
+  await cluster.start()
+  const [gate] = cluster.machines
+  const session = await signUp(...cluster.machines)
+  const ledger = new Ledger(app, session)
+  await writeAtAllGates(ledger)
+  await app.backUp(gate, session)
+  const inBackup = new Set(ledger.acknowledged)
+  await writeAtAllGates(ledger)
+  await cluster.losePrimary()
+  await verify(ledger)
+
+  await app.restore(gate, session)
+  ledger.acknowledged = inBackup
+  await verify(ledger)
+  await writeAtAllGates(ledger)
+  await cluster.losePrimary()
+  await verify(ledger)
+}
+
+async function upgrade() {
+  const earlier = app.installEarlier()
+  await Promise.all([cluster.start(earlier), control.start(earlier)])
+  const controlSession = await signUp(control)
+  const session = await signUp(...cluster.machines)
+  const ledger = new Ledger(app, session)
+  await writeAtAllGates(ledger)
+
+  const earlierSchema = schemaOf(control, controlSession)
+  await control.stop()
   await control.start()
-  await app.write(control, session, 'after the way back')
-  assert.equal(control.openData().prepare(app.keysSql).all().length, 201)
-  report('the application runs on the export')
-}
+  const schema = schemaOf(control, controlSession)
+  assert.notDeepEqual(schema, earlierSchema, 'the release has no migration')
 
-function countRows(data, table) {
-  return data.prepare(`select count(*) as n from "${table}"`).get().n
-}
-
-/** Compares the schema, and what `read` returns for each table, with those of the control. */
-function compare(read) {
-  const [replicated, expected] = [cluster[0], control].map((instance) => {
-    const data = instance.openData()
-    const schema = data
-      .prepare('select type, name, trim(sql) as sql from sqlite_schema order by name')
-      .all()
-    const tables = schema.filter((it) => it.type === 'table' && !(it.name in (app.perStart ?? {})))
-    return { schema, rows: Object.fromEntries(tables.map((it) => [it.name, read(data, it.name)])) }
-  })
-  assert.deepEqual(replicated, expected)
-  for (const instance of all) instance.assertRunning()
-  report(
-    `${expected.schema.length} objects of the schema, and the rows of their tables, are as on the file`,
-  )
-}
-
-async function write(instance, session) {
-  const key = `key-${keyCount++}`
-  await app.write(instance, session, key)
-  if (instance !== control) acknowledged.add(key)
-}
-
-/** The instances take turns, so that a change of the machine's speed concerns all of them. */
-async function measure(session, controlSession) {
-  for (const [kind, request] of Object.entries({ write, read: app.read })) {
-    const times = all.map(() => [])
-    for (let i = 0; i < 2 * REQUESTS; i++) {
-      for (const instance of all) {
-        const startMs = performance.now()
-        await request(instance, instance === control ? controlSession : session)
-        if (i >= REQUESTS) times[instance.index].push(performance.now() - startMs)
-      }
-      // The control gets as many rows as the cluster, without a time.
-      if (kind === 'write') for (let j = 0; j < 2; j++) await write(control, controlSession)
+  // The primary is last, so that the earlier release never gets the migrated files.
+  const primary = await cluster.primary()
+  await underLoad(ledger, async () => {
+    for (const machine of [...cluster.machines.filter((it) => it !== primary), primary]) {
+      await machine.stop()
+      await machine.start()
     }
-    const median = (values) => values.toSorted((a, b) => a - b)[values.length >> 1]
-    const [ms, fileMs] = [median(times.slice(0, 3).flat()), median(times[3])]
+  })
+  await writeAtAllGates(ledger)
+  await cluster.losePrimary()
+  assert.deepEqual(schemaOf(await cluster.primary(), session), schema)
+  report('the migrated schema is that of the program alone')
+  await verify(ledger)
+}
+
+async function latency() {
+  await Promise.all([cluster.start(), control.start()])
+  const sides = []
+  for (const machine of [control, await cluster.primary()]) {
+    const session = await signUp(machine)
+    const file = join(machine.directory, app.database(session))
+    fill(file)
+    sides.push({ machine, session, file })
+  }
+  const [{ journal_mode: mode }] = query(sides[0].file, 'pragma journal_mode')
+  const bars = { write: { ratio: 2, ms: mode === 'wal' ? 10 : 20 }, read: { ratio: 1.3, ms: 1 } }
+  report(`${(statSync(sides[1].file).size / 1e6).toFixed(1)} MB, journal mode ${mode}`)
+
+  let count = 0
+  for (const [kind, bar] of Object.entries(bars)) {
+    const request = ({ machine, session }) => app[kind](machine, session, `key-${count++}`)
+    // The first sample is the warm-up.
+    await sample(sides, request)
+    const times = await sample(sides, request)
+    const [aloneMs, gateMs] = times.map(median)
+    const isWithin = gateMs <= Math.max(aloneMs * bar.ratio, aloneMs + bar.ms)
     report(
-      `a ${kind} takes ${ms.toFixed(1)} ms, and ${fileMs.toFixed(1)} ms on the file: ${(ms / fileMs).toFixed(2)}x`,
+      `a ${kind} takes ${gateMs.toFixed(2)} ms, and ${aloneMs.toFixed(2)} ms alone (medians of ${times[0].length}): ` +
+        `${(gateMs / aloneMs).toFixed(2)}x, ${isWithin ? 'within' : 'ABOVE'} the bar of ${bar.ratio}x or ${bar.ms} ms more`,
     )
   }
-  await control.stop('SIGTERM')
 }
 
-/** Returns the errors at instances that the test has not ended. */
-async function underLoad(users, session, disturb) {
+/** Creates the first account, logs in, and creates what the writes need, each at another gate. */
+async function signUp(first, second = first, third = first) {
+  await app.setUp?.(first)
+  const session = await app.logIn(second)
+  await app.prepare?.(third, session)
+  return session
+}
+
+/** No machine is disturbed meanwhile, so each request has to succeed. */
+async function writeAtAllGates(ledger) {
+  const user = async (machine) => {
+    for (let i = 0; i < WRITES_PER_GATE; i++) await ledger.add(machine)
+  }
+  await Promise.all(cluster.machines.map(user))
+}
+
+/** Calls `disturb` while users write at each gate that is up. Their requests may fail. */
+async function underLoad(ledger, disturb) {
   const errors = []
-  const before = acknowledged.size
   let isOver = false
-  const user = async (_, turn) => {
-    for (; !isOver; turn++) {
-      const instance = cluster[turn % 3]
-      if (!instance.isUp) continue
-      await write(instance, session).catch((error) => instance.isUp && errors.push(error.message))
-      // While an instance boots, the load leaves it a part of the processor.
-      await pause(cluster.every(({ isUp }) => isUp) ? 0 : 50 * users)
+  const user = async (machine) => {
+    for (;;) {
+      if (isOver) return
+      if (machine.isUp) await ledger.add(machine).catch((error) => errors.push(error.message))
+      // While a machine starts, the load leaves it a part of the processor.
+      if (!cluster.machines.every(({ isUp }) => isUp)) await pause(2000)
     }
   }
-  const load = Promise.all(Array.from({ length: users }, user))
-  await disturb().finally(() => (isOver = true))
-  await load
-  for (const instance of cluster) instance.assertRunning()
-  report(
-    `${users} writing: ${acknowledged.size - before} writes, ${errors.length} errors at surviving instances`,
-  )
-  return errors
+  const target = ledger.acknowledged.size + WRITES_PER_GATE * cluster.machines.length
+  const users = Array.from({ length: USERS_PER_GATE }, () => cluster.machines.map(user)).flat()
+  await until('the load has begun', () => ledger.acknowledged.size >= target)
+  const result = await disturb().finally(() => (isOver = true))
+  await Promise.all(users)
+  if (errors.length > 0)
+    report(`${errors.length} requests have failed, the last with: ${JSON.stringify(errors.at(-1))}`)
+  return result
 }
 
-async function findLeader() {
-  for (;;) for (const instance of cluster) if (await instance.leads()) return instance
+async function verify(ledger) {
+  const { directory } = await cluster.primary()
+  report(await ledger.verify(directory, cluster.machines))
 }
 
-async function restart(instance, signal) {
-  await pause(2_000)
-  await instance.stop(signal)
-  await instance.start()
+function schemaOf({ directory }, session) {
+  const sql = 'select name, sql from sqlite_schema order by name'
+  return query(join(directory, app.database(session)), sql)
+}
+
+/** Grows a database with a table of random bytes, which the program does not use. */
+function fill(file) {
+  query(file, 'pragma wal_checkpoint(truncate)')
+  const rows = Math.ceil((DATABASE_BYTES - statSync(file).size) / 1024)
+  query(file, `create table filler as select randomblob(1000) b from generate_series(1, ${rows})`)
+  query(file, 'pragma wal_checkpoint(truncate)')
+}
+
+/** The sides take turns, so that a change of the machine's speed concerns both. */
+async function sample(sides, request) {
+  const times = sides.map(() => [])
+  const endMs = performance.now() + SAMPLE_LIMITS.ms
+  for (let i = 0; i < SAMPLE_LIMITS.requests && performance.now() < endMs; i++) {
+    for (const [index, side] of sides.entries()) {
+      const startMs = performance.now()
+      await request(side)
+      times[index].push(performance.now() - startMs)
+    }
+  }
+  return times
+}
+
+function median(values) {
+  return values.toSorted((a, b) => a - b)[values.length >> 1]
 }

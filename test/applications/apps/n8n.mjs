@@ -1,30 +1,67 @@
-// n8n: its own fork of TypeORM, with a pool of sqlite3 connections. It listens before it migrates,
-// and starts a child process.
+// n8n: a pool of sqlite3 connections in WAL mode, and a child process. It generates the key of its
+// logins into its directory. An upload is a call of a webhook, whose execution keeps the file.
+
+import { installFromNpm } from '../../../scripts/install-application.mjs'
+import { fileForm } from '../http.mjs'
 
 const OWNER = { email: 'owner@example.com', firstName: 'A', lastName: 'B', password: 'Password1' }
+const WEBHOOK = {
+  id: 'webhook',
+  name: 'Webhook',
+  type: 'n8n-nodes-base.webhook',
+  typeVersion: 2,
+  position: [0, 0],
+  webhookId: 'upload',
+  parameters: { httpMethod: 'POST', path: 'upload', responseMode: 'lastNode', options: {} },
+}
+
+/** While n8n starts, it answers every request with a text and the status 200. Only JSON is a success. */
+async function post(machine, path, body, session) {
+  return (await machine.post(path, body, session)).json().data
+}
 
 export default {
-  name: 'n8n-2.41.1',
-  packages: ['n8n@2.41.1'],
-  file: '.n8n/database.sqlite',
+  install: () => installFromNpm('n8n@2.41.1', 24),
   command: 'exec n8n start',
-  env: ({ index }) => ({
+  flags: ['--exclude', '.cache', '--exclude', 'n8nEventLog*', '--exclude', 'crash.journal'],
+  env: ({ appPort, directory }) => ({
+    N8N_USER_FOLDER: directory,
     N8N_LISTEN_ADDRESS: '127.0.0.1',
-    N8N_PORT: String(8000 + index),
-    N8N_RUNNERS_BROKER_PORT: String(8100 + index),
-    N8N_ENCRYPTION_KEY: 'the-key-of-the-test',
+    N8N_PORT: String(appPort),
+    N8N_RUNNERS_BROKER_PORT: String(appPort + 100),
+    N8N_PROXY_HOPS: '1',
     N8N_SECURE_COOKIE: 'false',
     N8N_DIAGNOSTICS_ENABLED: 'false',
     N8N_VERSION_NOTIFICATIONS_ENABLED: 'false',
     N8N_TEMPLATES_ENABLED: 'false',
   }),
   readyPath: '/healthz/readiness',
-  async signIn(instance) {
-    const { headers } = await instance.call('POST', '/rest/owner/setup', OWNER)
-    return { cookie: headers.get('set-cookie').split(';')[0] }
+
+  setUp: (machine) => post(machine, '/rest/owner/setup', OWNER),
+  async logIn(machine) {
+    const account = { emailOrLdapLoginId: OWNER.email, password: OWNER.password }
+    const { cookie } = await machine.post('/rest/login', account)
+    return { cookie }
   },
-  write: (instance, session, name) =>
-    instance.call('POST', '/rest/workflows', { name, nodes: [], connections: {} }, session),
-  read: (instance, session) => instance.call('GET', '/rest/workflows?take=20', undefined, session),
-  keysSql: 'select name as key from workflow_entity',
+  async prepare(machine, session) {
+    const workflow = { name: 'Uploads', nodes: [WEBHOOK], connections: {} }
+    const { id, versionId } = await post(machine, '/rest/workflows', workflow, session)
+    await post(machine, `/rest/workflows/${id}/activate`, { versionId }, session)
+  },
+  read: (machine, session) => machine.get('/rest/workflows?take=20', session),
+  write: (machine, session, name) =>
+    post(machine, '/rest/workflows', { name, nodes: [], connections: {} }, session),
+  upload: (machine, _session, name, bytes) =>
+    post(machine, '/webhook/upload', fileForm('file', name, bytes)),
+  download: (machine, session, { id }) =>
+    machine.get(`/rest/binary-data?action=download&id=${encodeURIComponent(id)}`, session),
+
+  database: () => '.n8n/database.sqlite',
+  rows: (select) => select(`select name as key from workflow_entity where name != 'Uploads'`),
+  uploads: (select) =>
+    select(`
+      select (select value from json_each(data) where value like 'key-%') as key,
+             (select value from json_each(data) where value like 'filesystem-v2:%') as id
+      from execution_entity join execution_data on executionId = execution_entity.id
+      where status = 'success'`),
 }
