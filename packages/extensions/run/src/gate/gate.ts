@@ -110,6 +110,11 @@ export class Gate {
     return this.#remote?.contact ?? 'silent'
   }
 
+  /** Whether the last heartbeat has said that the program serves at the address of `forwardTo`. */
+  get isPrimaryServing(): boolean {
+    return this.#remote?.isServing ?? false
+  }
+
   /**
    * Listens for the other machines, and resolves with the address that they give to `forwardTo`.
    *

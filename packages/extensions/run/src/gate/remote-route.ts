@@ -52,6 +52,10 @@ export class RemoteRoute {
     return this.#heartbeat.contact
   }
 
+  get isServing(): boolean {
+    return this.#heartbeat.isServing
+  }
+
   get isClosed(): boolean {
     return this.#closing !== undefined
   }

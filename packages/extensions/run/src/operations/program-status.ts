@@ -42,8 +42,10 @@ export async function readProgramStatus(
     const { nodeId, name } = member
     const report = reports.get(nodeId)
     if (!report) continue
-    const isReplaced = report.state === 'serving' && nodeId !== primary
-    const reported = isReplaced ? 'checking' : report.state
+    // A report follows a claim with some delay.
+    let reported = report.state
+    if (reported === 'serving' && nodeId !== primary) reported = 'checking'
+    if (reported === 'standby' && nodeId === primary) reported = 'starting'
     const state = status || reported === 'stopped' ? reported : 'unreachable'
     machines.push({ nodeId, name, state })
     if (report.problem) problems.push(`node ${nodeId}: ${report.problem}`)

@@ -32,6 +32,9 @@ export interface Context {
 /** How often a supervisor reads the state, which is a local read under the read lease. */
 export const POLL_MS = 50
 
+/** The signal of work that a stop has to wait for. */
+export const NEVER: AbortSignal = new AbortController().signal
+
 const PROGRESS_MS = 5_000
 
 /** Returns a function that logs the progress of long work, at most every few seconds. */

@@ -1,21 +1,21 @@
-import { chownSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { chownSync, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { createDirectory } from '@quorumlite/runtime'
 import { createPrivateFile, replacePrivateFile } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
-import { describePaths, type Path } from '../directory/records.ts'
+import { describePaths, DiscardingSink, type Path, ROOT } from '../directory/records.ts'
 import {
   findDiffering,
   restoreChanges,
   type RestoreOptions,
   restoreSnapshot,
 } from '../directory/restore.ts'
-import { readTree } from '../directory/scan.ts'
+import { readTree, Scan } from '../directory/scan.ts'
 import { setAside } from '../directory/set-aside.ts'
 import type { Tree, TreeRules } from '../directory/tree.ts'
 import { type SnapshotReader, withSnapshot } from '../store/snapshot-reader.ts'
 import type { SnapshotPosition } from '../store/store.ts'
-import { type Context, createProgressLog, toMib } from './context.ts'
+import { type Context, createProgressLog, describeError, NEVER, toMib } from './context.ts'
 
 /** A tree whose files are exactly those of a snapshot. */
 export interface CurrentTree {
@@ -29,8 +29,10 @@ export interface CurrentTree {
  */
 interface Note {
   readonly directory: string
+  /** Tells it from another directory or volume of that name. A device's number can change at a boot. */
+  readonly inode: number
   /** What the directory held at an orderly stop. Absent while a supervisor runs, and after a crash. */
-  readonly stop?: { digest: string; rules: TreeRules; position: SnapshotPosition }
+  readonly stop?: { digest: string; rules: TreeRules; position: SnapshotPosition } | undefined
 }
 
 const NOTE_FILE = 'directory.json'
@@ -98,10 +100,18 @@ export class LocalCopy {
   async noteOrderlyStop(): Promise<void> {
     if (!this.#current) return
     const { tree, position } = this.#current
-    // Without the sync, a power loss after the stop would look like such a change.
-    await tree.makeDurable()
-    const stop = { digest: tree.digest(), rules: tree.rules, position }
-    await this.#writeNote({ directory: tree.directory, stop })
+    try {
+      tree.assertVolumes()
+      const strayChanges = new DiscardingSink()
+      await new Scan(tree, strayChanges, { signal: NEVER }).run(new Set([ROOT]))
+      if (strayChanges.hasChanges) throw strayChangeError(tree)
+      // Without the sync, a power loss after the stop would look like such a change.
+      await tree.makeDurable()
+      await this.#writeNote({ digest: tree.digest(), rules: tree.rules, position })
+    } catch (error) {
+      const outlook = 'The next start verifies all files, as after a crash'
+      this.#context.log('warn', `${describeError(error)}. ${outlook}`)
+    }
   }
 
   /** Applies only the newest changes. Returns undefined if that is not possible. */
@@ -125,7 +135,7 @@ export class LocalCopy {
     const whole = await snapshot.whole()
     const differing = findDiffering(tree, whole)
     if (differing.length > 0) await this.#protect(tree, differing, snapshot, options.signal)
-    await this.#writeNote({ directory })
+    await this.#writeNote()
     if (account) chownSync(directory, account.uid, account.gid)
     await restoreSnapshot(tree, whole, options)
     return tree
@@ -151,6 +161,9 @@ export class LocalCopy {
       throw refusal(`${directory} has files that the cluster has not imported`, differing)
 
     const aside = await setAside(tree, differing, join(ownFolder, SET_ASIDE_FOLDER))
+    // The cluster may never have had these files, as on a volume that was missing at the first start.
+    if (aside.skipped.length > 0 && note && !note.stop && note.inode !== statSync(directory).ino)
+      throw refusal(`${directory} is another directory or volume than before`, aside.skipped)
     if (aside.copied.length > 0) {
       const message = `these files differ from the cluster's, as is usual after a crash or a restore, and were copied to ${aside.folder}`
       log('warn', `${message}: ${describePaths(aside.copied)}`)
@@ -171,11 +184,17 @@ export class LocalCopy {
     }
   }
 
-  async #writeNote(note: Note): Promise<void> {
-    await createDirectory(this.#context.ownFolder)
+  async #writeNote(stop?: Note['stop']): Promise<void> {
+    const { directory, ownFolder } = this.#context
+    const note: Note = { directory, inode: statSync(directory).ino, stop }
+    await createDirectory(ownFolder)
     const write = existsSync(this.#noteFile) ? replacePrivateFile : createPrivateFile
     await write(this.#noteFile, Buffer.from(JSON.stringify(note)))
   }
+}
+
+export function strayChangeError({ directory }: Tree): Error {
+  return new Error(`${directory} was changed while the program did not run here`)
 }
 
 function hasRules(tree: Tree, { seed, excludes }: TreeRules): boolean {

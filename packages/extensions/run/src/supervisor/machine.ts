@@ -2,7 +2,7 @@ import { AbortScope, backoffMs, settlesWithin, sleep, systemClock } from '@quoru
 import type { Channel } from '@quorumlite/transport'
 import { type ErrorCode, QuorumliteError } from '@quorumlite/wire'
 import type { StoreState } from '../store/store.ts'
-import { type Context, describeError, POLL_MS } from './context.ts'
+import { type Context, describeError, NEVER, POLL_MS } from './context.ts'
 import { ensureImported } from './first-import.ts'
 import { LocalCopy } from './local-copy.ts'
 import { STOP_GRACE_MS } from './program-run.ts'
@@ -128,6 +128,7 @@ export class Machine {
     const situation = {
       state,
       contact: gate.primaryContact,
+      isServing: gate.isPrimaryServing,
       isLeader: isLeader(),
       hasGivenUp,
       nowMs,
@@ -155,6 +156,7 @@ export class Machine {
     this.#ownToken = claimed.token
     this.#tenure = new Tenure(this.#context, claimed, this.#copy)
     monitor.state = 'starting'
+    monitor.problem = undefined
     // Commits are faster on the leader. Nothing depends on that, so one attempt is enough.
     if (!this.#membership.isLeader()) cluster.transferLeadership(nodeId).catch(() => undefined)
     try {
@@ -201,20 +203,26 @@ export class Machine {
 
   /** If all machines stop at once, the primary needs this node's vote for its last snapshot. */
   async #waitForStoppingPrimary(): Promise<void> {
-    const { store, gate, drainMs } = this.#context
+    const { store, gate, nodeId, drainMs } = this.#context
     using limit = new AbortScope().abortAfter(systemClock, drainMs + STOP_GRACE_MS + FAREWELL_MS)
-    const isPrimaryStopping = async (): Promise<boolean> => {
-      const primary = this.#state?.nodeId
-      if (!primary || gate.primaryContact !== 'answers') return false
-      const reports = await store.reports().catch(() => undefined)
-      return reports?.get(primary)?.state === 'stopping'
-    }
     await sleep(systemClock, TOGETHER_MS)
-    while (!limit.signal.aborted && (await isPrimaryStopping())) await sleep(systemClock, POLL_MS)
+    const primary = this.#state?.nodeId
+    const token = this.#state?.token
+    if (!primary || !token || primary === nodeId) return
+    const ask = async (): Promise<void> => {
+      // A busy primary may not have reported its stop yet. It does so before it answers a challenge.
+      await store.challenge(token)
+      while (
+        (await store.read(limit.signal)).challenge !== null ||
+        (await store.reports()).get(primary)?.state === 'stopping'
+      )
+        await sleep(systemClock, POLL_MS)
+    }
+    ask().then(limit.abort, limit.abort)
+    while (!limit.signal.aborted && this.#state?.nodeId && gate.primaryContact !== 'gone')
+      await sleep(systemClock, POLL_MS, limit.signal)
   }
 }
-
-const NEVER = new AbortController().signal
 
 /** The last snapshot of a stopping primary has failed, which the exit code has to show. */
 class UncleanStop extends Error {}

@@ -79,7 +79,6 @@ export class ProgramRun {
         const { code, signal } = await program.exited
         return signal ?? `exit code ${code}`
       }
-      monitor.state = 'stopping'
       log('info', 'stopping the program')
       await serving?.drain(drainMs)
       // Many servers end only when their last connection has closed.

@@ -3,6 +3,11 @@ import type { StoreState } from '../store/store.ts'
 
 /** A primary that reaches a majority answers a challenge within this time. */
 const CHALLENGE_MS = 1_500
+/**
+ * A primary whose gate answers, but does not serve, is challenged this often, and gets this long to
+ * answer. Its program may be booting, or its node may be cut off, so that it cannot release its claim.
+ */
+const NOT_SERVING_MS = 4_000
 /** The leader's machine gets this head start, because its commits are faster. */
 const LEADER_START_MS = 100
 /** A machine waits this long if the program is meant to go to another one. */
@@ -11,6 +16,7 @@ const YIELD_MS = 3_000
 export interface Situation {
   readonly state: StoreState
   readonly contact: Gate['primaryContact']
+  readonly isServing: boolean
   readonly isLeader: boolean
   /** Whether this machine has made the last claim, and has given the program up since. */
   readonly hasGivenUp: boolean
@@ -38,9 +44,9 @@ export class Succession {
     this.#nodeId = nodeId
   }
 
-  next({ state, contact, isLeader, hasGivenUp, nowMs }: Situation): Step {
+  next({ state, contact, isServing, isLeader, hasGivenUp, nowMs }: Situation): Step {
     const { token, nodeId, successor, challenge } = state
-    const condition = JSON.stringify([token, nodeId, challenge, nodeId !== null && contact])
+    const condition = JSON.stringify([token, nodeId, challenge, nodeId && [contact, isServing]])
     if (condition !== this.#condition) this.#sinceMs = nowMs
     this.#condition = condition
     const isPreferred = successor === null ? isLeader : successor === this.#nodeId
@@ -52,11 +58,13 @@ export class Succession {
       const yields = hasGivenUp || (successor !== null && !isPreferred)
       return after(yields ? YIELD_MS : 0, { kind: 'claim', reason: 'no machine runs it' })
     }
-    if (contact === 'answers') return { kind: 'wait' }
+    if (isServing) return { kind: 'wait' }
     if (contact === 'gone') return after(0, { kind: 'claim', reason: `node ${nodeId} has ended` })
-    if (challenge === null) return { kind: 'challenge' }
+    const isSilent = contact === 'silent'
+    if (challenge === null)
+      return isSilent ? { kind: 'challenge' } : after(NOT_SERVING_MS, { kind: 'challenge' })
     const reason = `node ${nodeId} does not answer`
-    return after(CHALLENGE_MS, { kind: 'claim', reason, challenge })
+    return after(isSilent ? CHALLENGE_MS : NOT_SERVING_MS, { kind: 'claim', reason, challenge })
   }
 
   /** Begins all waits anew. A primary cannot answer a challenge during an outage. */

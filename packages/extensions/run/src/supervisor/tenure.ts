@@ -1,13 +1,13 @@
-import { AbortScope, backoffMs, sleep, systemClock } from '@quorumlite/runtime'
+import { AbortScope, backoffMs, onAbort, sleep, systemClock } from '@quorumlite/runtime'
 import type { Channel } from '@quorumlite/transport'
+import { QuorumliteError } from '@quorumlite/wire'
 import { Exclusions } from '../directory/exclusions.ts'
 import { describePaths, DiscardingSink, type Path, ROOT } from '../directory/records.ts'
 import { Snapshotter, type Writers } from '../directory/snapshotter.ts'
-import type { Tree } from '../directory/tree.ts'
 import { replacedError, SnapshotWriter } from '../store/snapshot-writer.ts'
 import type { StoreState } from '../store/store.ts'
-import { type Context, POLL_MS } from './context.ts'
-import type { LocalCopy } from './local-copy.ts'
+import { type Context, describeError, POLL_MS } from './context.ts'
+import { type LocalCopy, strayChangeError } from './local-copy.ts'
 import { ProgramRun } from './program-run.ts'
 import { Replication } from './replication.ts'
 import { SideCommands } from './side-commands.ts'
@@ -16,7 +16,9 @@ import { SideCommands } from './side-commands.ts'
 const CRASHES_MAX = 3
 const SHORT_RUN_MS = 60_000
 const RESTART_BACKOFF = { firstMs: 500, maxMs: 5_000 }
+/** If files still change after a pause of this time and this many scans, another process writes. */
 const LONG_PAUSE_MS = 5_000
+const LONG_PAUSE_SCANS = 5
 
 /** The time in which one machine is the primary: from its claim until it releases or loses it. */
 export class Tenure implements Writers {
@@ -31,7 +33,7 @@ export class Tenure implements Writers {
   /** Present while the directory's changes are being replicated. */
   #replication: Replication | undefined
   #run: ProgramRun | undefined
-  #pause: { readonly sinceMs: number; isReported: boolean } | undefined
+  #pause: { readonly sinceMs: number; scans: number; isReported: boolean } | undefined
 
   constructor(context: Context, claimed: StoreState, copy: LocalCopy) {
     this.#context = context
@@ -46,15 +48,14 @@ export class Tenure implements Writers {
    */
   async run(): Promise<void> {
     const { signal } = this.#failure
+    const { monitor } = this.#context
+    using _ = onAbort(this.#stopping.signal, () => (monitor.state = 'stopping'))
     this.#failOn(this.#watchState(), signal)
     try {
-      // A successor first claims, and then reads, so it has all that its predecessor has committed.
-      if (!this.#copy.isAt(this.#claimed)) await this.#copy.update(signal)
-      const current = this.#copy.isAt(this.#claimed) && this.#copy.take()
-      if (!current) throw replacedError()
+      using snapshotter = await this.#takeFiles()
       const writer = await SnapshotWriter.open(this.#context.store.db, this.#claimed)
-      await this.#replicate(current.tree, writer)
-      this.#copy.giveBack({ tree: current.tree, position: writer.position })
+      await this.#replicate(snapshotter, writer)
+      this.#copy.giveBack({ tree: snapshotter.tree, position: writer.position })
     } finally {
       this.#failure.abort()
     }
@@ -75,13 +76,15 @@ export class Tenure implements Writers {
   pause(changing: ReadonlySet<Path>): void {
     this.#run?.program?.pause()
     this.#sideCommands.tell('pause')
-    this.#pause ??= { sinceMs: systemClock.nowMs(), isReported: false }
-    if (this.#pause.isReported || systemClock.nowMs() - this.#pause.sinceMs < LONG_PAUSE_MS) return
-    this.#pause.isReported = true
-    this.#context.log(
-      'warn',
-      `the program is paused until these files stop changing: ${describePaths([...changing])}. If another process writes to them, run it with 'quorumlite program exec', or use --exclude`,
-    )
+    const nowMs = systemClock.nowMs()
+    const pause = (this.#pause ??= { sinceMs: nowMs, scans: 0, isReported: false })
+    if (++pause.scans < LONG_PAUSE_SCANS || nowMs - pause.sinceMs < LONG_PAUSE_MS) return
+    const files = `${describePaths([...changing])}. If another process writes to them, run it with 'quorumlite program exec', or use --exclude`
+    if (this.#stopping.signal.aborted)
+      throw new Error(`no last snapshot is possible, because these files keep changing: ${files}`)
+    if (!pause.isReported)
+      this.#context.log('warn', `the program is paused until these files stop changing: ${files}`)
+    pause.isReported = true
   }
 
   resume(): void {
@@ -92,19 +95,37 @@ export class Tenure implements Writers {
     this.#pause = undefined
   }
 
-  async #replicate(tree: Tree, writer: SnapshotWriter): Promise<void> {
-    const { monitor } = this.#context
+  /** Returns a snapshotter of the directory, which has exactly the files of the claim. */
+  async #takeFiles(): Promise<Snapshotter> {
+    const { monitor, log } = this.#context
+    const { signal } = this.#failure
     const onCompared = (path: Path, comparedBytes: number, changedBytes: number): void => {
       monitor.recordCompared(path, comparedBytes, changedBytes)
       if (changedBytes > 0) this.#run?.setup.onChanged(path)
     }
-    using snapshotter = new Snapshotter(tree, this, { signal: this.#failure.signal, onCompared })
-    // What has happened to the files while this machine stood by was not the program's doing.
-    const strayChanges = new DiscardingSink()
-    await snapshotter.take(strayChanges)
-    if (strayChanges.hasChanges)
-      throw new Error(`${tree.directory} was changed while the program did not run here`)
+    for (let attempt = 1; ; attempt++) {
+      let snapshotter: Snapshotter | undefined
+      try {
+        // A successor first claims, and then reads, so it has all that its predecessor has committed.
+        await this.#copy.update(signal)
+        const current = this.#copy.isAt(this.#claimed) && this.#copy.take()
+        if (!current) throw replacedError()
+        snapshotter = new Snapshotter(current.tree, this, { signal, onCompared })
+        // What has happened to the files while this machine stood by was not the program's doing.
+        const strayChanges = new DiscardingSink()
+        await snapshotter.take(strayChanges)
+        if (!strayChanges.hasChanges) return snapshotter
+        throw strayChangeError(current.tree)
+      } catch (error) {
+        snapshotter?.[Symbol.dispose]()
+        if (attempt > 1 || error instanceof QuorumliteError) throw error
+        // The second attempt verifies all files, and sets aside those that differ.
+        log('warn', describeError(error))
+      }
+    }
+  }
 
+  async #replicate(snapshotter: Snapshotter, writer: SnapshotWriter): Promise<void> {
     const replication = new Replication(this.#context, snapshotter, writer)
     await this.#applyExcludes(snapshotter, replication)
     using background = new AbortScope(this.#failure.signal)
@@ -161,13 +182,16 @@ export class Tenure implements Writers {
 
   /** Each read waits through an election, and fails if there is no majority for its time limit. */
   async #watchState(): Promise<void> {
-    const { store } = this.#context
+    const { store, monitor, nodeId } = this.#context
     const { token } = this.#claimed
     const { signal } = this.#failure
     while (!signal.aborted) {
       const state = await store.read()
       if (state.token !== token) throw replacedError()
-      if (state.challenge !== null) await store.answerChallenge(token)
+      if (state.challenge !== null) {
+        if (this.#stopping.signal.aborted) await store.report(nodeId, monitor.report())
+        await store.answerChallenge(token)
+      }
       if (state.successor !== null) this.#stopping.abort()
       await sleep(systemClock, 2 * POLL_MS, signal)
     }
