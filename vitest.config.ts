@@ -81,6 +81,7 @@ const NIGHTLY_TESTS = [
   'test/integration/reads/random-schemas.test.ts',
   'test/integration/recovery/recover-command.test.ts',
   'test/integration/run/snapshots/random.test.ts',
+  'test/integration/run/supervisors/{files,first-start,operations,random-faults,setup,succession}.test.ts',
   'test/integration/server/leaks.test.ts',
   // .ci/run runs the simulator itself, with more seeds.
   'test/integration/simulator/{regressions,seeds}.test.ts',

@@ -13,18 +13,17 @@ import { execFileSync, spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import {
   cpSync,
-  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
-  renameSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { homedir, tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { listPackages } from '../../scripts/packages.mjs'
+import { installAddon } from '../support/install-addon.mjs'
 
 const root = join(import.meta.dirname, '../..')
 const TESTS_OF_PROJECT = { project: testAdapters, orms: testOrms, transactions: testTransactions }
@@ -39,9 +38,6 @@ const env = {
   // With a path for its native schema engine, Prisma downloads none. `generate` does not use it.
   PRISMA_SCHEMA_ENGINE_BINARY: process.execPath,
   CHECKPOINT_DISABLE: '1',
-  // If better-sqlite3 has to be compiled, optimization takes most of the time.
-  CFLAGS: '-O0',
-  CXXFLAGS: '-O0',
 }
 const run = (command, ...args) =>
   execFileSync(command, args, { cwd: project, env, stdio: 'inherit' })
@@ -71,7 +67,7 @@ function testTransactions() {
 }
 
 function testAdapters() {
-  installAddon('better-sqlite3', 'better_sqlite3.node')
+  installAddon(project, 'better-sqlite3', 'better_sqlite3.node')
   run('npx', '--no-install', 'prisma', 'generate', '--no-hints')
   const all = readdirSync(source, { recursive: true }).filter((file) => file.endsWith('.test.js'))
   for (const file of given.length > 0 ? given : all) {
@@ -81,8 +77,8 @@ function testAdapters() {
 }
 
 function testOrms() {
-  installAddon('better-sqlite3', 'better_sqlite3.node')
-  installAddon('sqlite3', 'node_sqlite3.node')
+  installAddon(project, 'better-sqlite3', 'better_sqlite3.node')
+  installAddon(project, 'sqlite3', 'node_sqlite3.node')
   cpSync(join(import.meta.dirname, 'project/differential/values.js'), join(project, 'values.js'))
   const all = ['knex', 'sequelize', 'typeorm', 'mikro-orm', 'usage', 'docs']
   for (const tool of given.length > 0 ? given : all) {
@@ -93,22 +89,6 @@ function testOrms() {
     const args = hasOwnFile ? [`${tool}.test.js`, root] : ['tool.test.js', tool]
     run(...node, '--test-reporter=spec', ...args)
   }
-}
-
-/** Builds an addon once for each version of Node, and keeps it in the user's cache. */
-function installAddon(name, file) {
-  const directory = join(project, 'node_modules', name)
-  const { version } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'))
-  const addon = join(directory, 'build/Release', file)
-  const cached = join(
-    process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'),
-    `quorumlite/${name}-${version}-${process.arch}-abi${process.versions.modules}.node`,
-  )
-  if (existsSync(cached)) return cpSync(cached, addon)
-  run('npm', 'rebuild', name, '--loglevel=error')
-  mkdirSync(dirname(cached), { recursive: true })
-  cpSync(addon, `${cached}.${process.pid}`)
-  renameSync(`${cached}.${process.pid}`, cached)
 }
 
 /** The adapters are copied, so that they import the tools of this project. */

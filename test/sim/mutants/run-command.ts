@@ -1,8 +1,9 @@
 // Planted bugs in `quorumlite run`. `npm run sim -- --mutants --only /run/` tries them all.
 // A test that starts supervisors as processes needs `mutantsOfProcessTests`.
 
-import { type Mutant, mutantsOfTests } from './mutant.ts'
+import { type Mutant, mutantsOfProcessTests, mutantsOfTests } from './mutant.ts'
 
+const LOCAL_COPY = 'run/src/supervisor/local-copy.ts'
 const WATCHER = 'run/src/directory/change-watcher.ts'
 const WAL_CURSOR = 'run/src/directory/wal-cursor.ts'
 const WRITER = 'run/src/store/snapshot-writer.ts'
@@ -66,6 +67,54 @@ export const RUN_COMMAND_MUTANTS: readonly Mutant[] = [
         'run/src/directory/scrub.ts',
         '}\n  snapshotter.suspect(path)',
         '}',
+      ],
+    },
+  }),
+  ...mutantsOfProcessTests('test/integration/run/supervisors/succession.test.ts', {
+    'a primary that is cut off answers no write': {
+      'output does not wait for its snapshot': [
+        'run/src/supervisor/program-run.ts',
+        'this.#confirmOutput(program)',
+        'Promise.resolve()',
+      ],
+    },
+    'a primary that is cut off answers no read': {
+      'the answer to a read needs no majority': [WRITER, 'await this.#assertPrimary()', ''],
+    },
+    'a successor applies everything up to its claim': {
+      'a successor starts with the files that it has': [
+        ['run/src/supervisor/tenure.ts', 'await this.#copy.update(signal)', ''],
+        ['run/src/supervisor/tenure.ts', 'this.#copy.isAt(this.#claimed) && ', ''],
+      ],
+    },
+  }),
+  ...mutantsOfProcessTests('test/integration/run/supervisors/files.test.ts', {
+    'is verified after a crash': {
+      'a file of the right size is trusted after a crash': [
+        'run/src/directory/restore.ts',
+        'file.id = stored.fileId',
+        `file.id = stored.fileId
+        if (stored.size === tree.entries.get(path)?.size)
+          snapshot.blocks.get(file.id)?.forEach(({ hash }, number) => (file.hashes[number] = hash))`,
+      ],
+      'files that differ are not set aside': [
+        LOCAL_COPY,
+        'setAside(tree, differing,',
+        'setAside(tree, [],',
+      ],
+    },
+    'also after a restore that was cut off': {
+      'a restore that was cut off counts as complete': [
+        LOCAL_COPY,
+        'await restoreSnapshot(',
+        'if (tree.entries.size === 0 || differing.length === 0) await restoreSnapshot(',
+      ],
+    },
+    'is restored if its volume goes': {
+      'a missing volume counts as the removal of all files': [
+        'run/src/directory/tree.ts',
+        'of this.#volumes)',
+        'of [])',
       ],
     },
   }),

@@ -1,0 +1,98 @@
+// A wrong set-up is loud.
+
+import * as fs from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { CAN_RUN, Deployment } from './support/deployment.ts'
+import { createFiles, listFiles } from './support/files.ts'
+import { SERVICE } from './support/machine.ts'
+
+describe.runIf(CAN_RUN)('the set-up', () => {
+  test('is refused with files of the node in the directory, also through a link', async () => {
+    const deployment = await Deployment.forTest(1)
+    const [machine] = deployment.machines
+    fs.mkdirSync(machine.directory)
+    fs.symlinkSync(machine.directory, deployment.path('link'))
+    for (const flags of [
+      ['--data', join(machine.directory, 'node')],
+      ['--data', deployment.path('link/node')],
+      ['--secret', join(machine.directory, 'secret')],
+    ])
+      await machine.start({ flags }).failsWith(`${flags.join(' ')} is inside --dir`)
+    expect(fs.readdirSync(machine.directory)).toEqual([])
+  })
+
+  test('ends a program whose database is behind a link, outside, or excluded', async () => {
+    const deployment = await Deployment.forTest(1)
+    const [machine] = deployment.machines
+    const [link, outside] = [join(machine.directory, 'app.db'), deployment.path('outside.db')]
+    fs.mkdirSync(machine.directory)
+    fs.symlinkSync(outside, link)
+    await machine.start().failsWith(`writes to the database ${outside}, which is outside`)
+    await machine.start().failsWith(`the link app.db leads to the database ${outside}`)
+    expect(machine.programIds).toEqual([])
+    const flags = ['--exclude', '*.db']
+    await machine.start({ flags, env: { DATABASE: outside } }).failsWith('which is outside')
+    await machine.start({ flags, env: { DATABASE: 'other.db' } }).failsWith('which is excluded')
+  })
+
+  test('is refused if another supervisor has the directory, or the port of the program', async () => {
+    const [running] = await (await Deployment.forTest(1)).start()
+    const [other] = (await Deployment.forTest(1)).machines
+    await other.start({ flags: ['--dir', running.directory] }).failsWith('another supervisor uses')
+    const flags = ['--app-port', String(running.ports.app)]
+    await other.start({ flags }).failsWith('another process listens')
+    expect(await running.request('/check')).toBe('ok')
+  })
+
+  test.runIf(process.getuid?.() === 0)(
+    'with --user keeps the secret from the program',
+    async () => {
+      const deployment = await Deployment.forTest(1, {
+        flags: ['--user', 'nobody'],
+        env: { DRIVER: '' },
+      })
+      const [machine] = deployment.machines
+      // That user may not be allowed to read the repository, or the installation of Node.
+      const service = deployment.path('service.cjs')
+      fs.chmodSync(deployment.path('.'), 0o755)
+      fs.copyFileSync(SERVICE, service)
+      fs.copyFileSync(process.execPath, deployment.path('node'))
+      const env = { PATH: `${deployment.path('.')}:${process.env['PATH']}` }
+      createFiles(machine.directory)
+      await machine.start({ service, env }).serves()
+      await machine.request('/append/0/2')
+      expect(await machine.request('/user')).not.toBe('0')
+      for (const secret of [deployment.path('cluster.secret'), join(machine.dataDir, 'run.key')])
+        await expect(machine.request(`/file/${encodeURIComponent(secret)}`)).rejects.toThrow(
+          'EACCES',
+        )
+
+      await machine.kill()
+      fs.rmSync(machine.directory, { recursive: true })
+      await machine.start({ service, env }).serves()
+      await machine.request('/append/0/3')
+      expect(await machine.request('/list/0')).toBe('1,2,3')
+    },
+  )
+
+  test('follows the --exclude of the primary, and deletes nothing if the machines differ', async () => {
+    const deployment = await Deployment.forTest(3)
+    createFiles(deployment.machines[0].directory)
+    const [first, excluding, third] = await deployment.start()
+    await excluding.stop()
+    await excluding.start({ flags: ['--exclude', 'uploads/'] }).logs('this machine stands by')
+    await deployment.program('move', excluding.name)
+    expect(excluding.log).toContain('the patterns of --exclude change from none')
+    await first.request('/append/0/2')
+    await deployment.program('export', deployment.path('without'))
+    expect(listFiles(deployment.path('without'))).not.toContain('uploads/photo')
+
+    await deployment.program('move', third.name)
+    await deployment.program('export', deployment.path('with'))
+    for (const directory of [deployment.path('with'), first.directory, excluding.directory])
+      expect(listFiles(directory)).toContain('uploads/photo')
+    expect(await first.request('/list/0')).toBe('1,2')
+    for (const { log } of deployment.machines) expect(log).not.toContain('set-aside')
+  })
+})

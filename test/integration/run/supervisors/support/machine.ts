@@ -1,0 +1,166 @@
+import assert from 'node:assert'
+import { type ChildProcess, fork } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect } from 'vitest'
+import { MAIN } from '../../../../../packages/quorumlite/dist/cli/demo/node-process.js'
+
+export interface StartOptions {
+  readonly flags?: readonly string[]
+  /** The variables of service.cjs. */
+  readonly env?: NodeJS.ProcessEnv
+  /** A name in mishaps.mjs. */
+  readonly mishap?: string
+  readonly service?: string
+}
+
+export type Ports = Readonly<Record<'node' | 'forward' | 'gate' | 'app' | 'health', number>>
+
+const beside = (file: string): string => join(import.meta.dirname, file)
+export const SERVICE = beside('service.cjs')
+const NEWS = /the program (serves|has ended|up|over)|stopping the program|stands by|comparing/g
+const REQUEST_TIMEOUT_MS = 90_000
+
+/** A supervisor as a process, with its directories and ports. */
+export class Machine {
+  readonly name: string
+  readonly ports: Ports
+  readonly directory: string
+  readonly dataDir: string
+  /** The output of the supervisor and the program since the last start. */
+  log = ''
+  formerLogs = ''
+  /** Resolves with the exit code or the signal, when the program has ended as well. */
+  exited: Promise<number | string> = Promise.resolve(0)
+  readonly #shared: StartOptions
+  #process: ChildProcess | undefined
+
+  constructor(name: string, parent: string, ports: Ports, shared: StartOptions) {
+    this.name = name
+    this.ports = ports
+    this.directory = join(parent, `${name}-files`)
+    this.dataDir = join(parent, `${name}-node`)
+    this.#shared = shared
+  }
+
+  get isRunning(): boolean {
+    return this.#process !== undefined
+  }
+
+  /** The ids of the program's processes since the last start. */
+  get programIds(): number[] {
+    return Array.from(this.log.matchAll(/the service has the id (\d+)/g), ([, id]) => Number(id))
+  }
+
+  /** What the log has last said about the program. Metrics would cost the supervisor more time. */
+  get news(): string | undefined {
+    return this.log.match(NEWS)?.at(-1)
+  }
+
+  start({ flags = [], env, mishap, service = SERVICE }: StartOptions = {}): this {
+    assert(!this.isRunning)
+    const { node, forward, gate, app, health } = this.ports
+    const args = [
+      ['run', '--name', this.name, '--dir', this.directory, '--data', this.dataDir],
+      ['--listen', `127.0.0.1:${node}`, '--forward-port', `${forward}`, '--app-port', `${app}`],
+      ['--port', `127.0.0.1:${gate}`, '--health', `127.0.0.1:${health}`],
+      // On a busy machine, a handover can take longer than the default.
+      ['--drain-ms', '30000', ...(this.#shared.flags ?? []), ...flags],
+      ['--', 'node', service, this.directory],
+    ].flat()
+    const partition = beside('partition.cjs')
+    const QUORUMLITE_THREAD_OPTIONS = `--require ${JSON.stringify(partition)}`
+    const child = fork(MAIN, args, {
+      silent: true,
+      execArgv: ['--require', partition, ...mishapFlags(mishap)],
+      env: {
+        ...process.env,
+        ...this.#shared.env,
+        ...env,
+        QUORUMLITE_THREAD_OPTIONS,
+        MISHAP: mishap,
+      },
+    })
+    this.formerLogs += this.log
+    this.log = ''
+    for (const stream of [child.stdout, child.stderr]) stream?.on('data', (it) => (this.log += it))
+    this.#process = child
+    this.exited = once(child, 'close').then(([code, signal]) => {
+      this.#process = undefined
+      return code ?? signal
+    })
+    return this
+  }
+
+  signal(name: NodeJS.Signals): void {
+    this.#process?.kill(name)
+  }
+
+  /** Returns whether the program runs here. */
+  signalProgram(name: NodeJS.Signals | 0): boolean {
+    const id = this.programIds.at(-1)
+    try {
+      // Another process may have got the id of a program that has ended.
+      if (!id || !readFileSync(`/proc/${id}/cmdline`, 'utf8').includes(this.directory)) return false
+      return process.kill(id, name)
+    } catch {
+      return false
+    }
+  }
+
+  stop(): Promise<number | string> {
+    this.signal('SIGTERM')
+    return this.exited
+  }
+
+  async kill(): Promise<void> {
+    this.signal('SIGKILL')
+    await this.exited
+  }
+
+  /** Cuts its connections from and to these ports, and no others. */
+  async cut(ports: readonly number[], isSilent = true): Promise<void> {
+    assert(this.#process)
+    this.#process.send({ ports, isSilent })
+    await once(this.#process, 'message')
+  }
+
+  /** @throws Error with the status and the body, unless the service has answered with success */
+  async request(path: string): Promise<string> {
+    const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
+    const response = await fetch(`http://127.0.0.1:${this.ports.gate}${path}`, { signal })
+    const body = await response.text()
+    if (!response.ok) throw new Error(`${response.status}: ${body}`)
+    return body
+  }
+
+  /** Returns the metric `quorumlite_run_NAME`, or NaN if the supervisor does not answer with it. */
+  async metric(name: string): Promise<number> {
+    const text = await fetch(`http://127.0.0.1:${this.ports.health}/metrics`)
+      .then((response) => response.text())
+      .catch(() => '')
+    return Number(new RegExp(`^quorumlite_run_${name} (.*)`, 'm').exec(text)?.[1])
+  }
+
+  async logs(text: string): Promise<void> {
+    await expect
+      .poll(() => this.log.includes(text) || !this.isRunning, { message: text })
+      .toBe(true)
+    expect(this.log).toContain(text)
+  }
+
+  async serves(): Promise<this> {
+    await this.logs('the program serves')
+    return this
+  }
+
+  async failsWith(text: string): Promise<void> {
+    await this.logs(text)
+    expect(await this.exited).toBeGreaterThan(0)
+  }
+}
+
+export function mishapFlags(mishap: string | undefined): string[] {
+  return mishap ? ['--import', beside('mishaps.mjs')] : []
+}
