@@ -1,7 +1,9 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
+import { tmpdir } from 'node:os'
 import { describe, expect, test, vi } from 'vitest'
+import { readTree } from '../../../../packages/extensions/run/src/directory/scan.ts'
 import { scrub } from '../../../../packages/extensions/run/src/directory/scrub.ts'
 import { createFolder, isLinux, type Primary, useMachines, writeAt } from './machines.ts'
 import { FRAME_BYTES, walOf } from './wal-file.ts'
@@ -79,6 +81,22 @@ describe.runIf(isLinux)('a snapshot', () => {
     await expect(primary.commit()).rejects.toThrow('removed, replaced or unmounted')
     await standby.update()
     expect(standby.paths()).toEqual(['a'])
+  })
+
+  test('fails if a bind mount in the directory is gone', async ({ skip, onTestFinished }) => {
+    const root = fs.mkdtempSync(join(tmpdir(), 'quorumlite-mount-'))
+    const [volume, mountPoint] = [join(root, 'volume'), join(root, 'data', 'my uploads')]
+    const unmount = (): unknown => spawnSync('umount', [mountPoint])
+    onTestFinished(() => {
+      unmount()
+      fs.rmSync(root, { recursive: true })
+    })
+    for (const path of [volume, mountPoint]) fs.mkdirSync(path, { recursive: true })
+    skip(spawnSync('mount', ['--bind', volume, mountPoint]).status !== 0, 'mounting needs root')
+    const { signal } = new AbortController()
+    const tree = await readTree(join(root, 'data'), { seed: '1', excludes: [] }, signal)
+    unmount()
+    expect(() => tree.assertVolumes()).toThrow('my uploads was removed, replaced or unmounted')
   })
 })
 

@@ -1,6 +1,6 @@
 // Facts about files that the scanner and the restore share.
 
-import { type BigIntStats, constants, lstatSync, readSync, statfsSync } from 'node:fs'
+import { type BigIntStats, constants, lstatSync, readFileSync, readSync, statfsSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { nextTurn, syncFile, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -120,6 +120,17 @@ export function assertLocalFileSystem(location: Buffer | string): void {
     `${location.toString()} is on ${name}, which does not report all changes of its files`,
     { hint: 'Give each machine a directory on a local disk or a block volume.' },
   )
+}
+
+/** Returns absolute paths, with one character for each byte. An export also runs on other systems. */
+export function listMountPoints(): Set<string> {
+  if (process.platform !== 'linux') return new Set()
+  const unescape = (text = ''): string =>
+    text.replaceAll(/\\(\d{3})/g, (_, octal: string) =>
+      String.fromCharCode(Number.parseInt(octal, 8)),
+    )
+  const lines = readFileSync('/proc/self/mountinfo', 'latin1').split('\n')
+  return new Set(lines.map((line) => unescape(line.split(' ')[4])))
 }
 
 /** Whether an absolute location is the directory itself, or lies below it. */

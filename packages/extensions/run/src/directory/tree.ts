@@ -3,7 +3,7 @@ import { type BigIntStats, readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path/posix'
 import loadXxhash from 'xxhash-wasm'
 import { Exclusions } from './exclusions.ts'
-import { inodeOf, statOf, syncLocation } from './file-system.ts'
+import { inodeOf, listMountPoints, statOf, syncLocation } from './file-system.ts'
 import { type Attributes, kindOf, type Path, ROOT, toPath } from './records.ts'
 import type { WalCursor } from './wal-cursor.ts'
 import { isWalIndex } from './wal-index.ts'
@@ -67,6 +67,8 @@ export class Tree {
   /** The inodes of the directory itself, and of the other file systems that are mounted in it. */
   readonly #volumes = new Map<Path, string>()
   readonly #devices = new Set<bigint>()
+  /** A bind mount can have the device of its parent. */
+  readonly #mountPoints = listMountPoints()
 
   constructor(directory: string, { seed, excludes }: TreeRules, hash: Tree['hash']) {
     this.directory = directory
@@ -162,7 +164,8 @@ export class Tree {
 
   /** Remembers a directory if it is the root of a volume, and returns whether that is new. */
   noteDirectory(path: Path, stats: BigIntStats): boolean {
-    if (this.#devices.has(stats.dev)) return false
+    const isVolume = !this.#devices.has(stats.dev) || this.#mountPoints.has(this.#prefix + path)
+    if (!isVolume || this.#volumes.has(path)) return false
     this.#devices.add(stats.dev)
     this.#volumes.set(path, inodeOf(stats))
     return true

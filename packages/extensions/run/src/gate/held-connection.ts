@@ -7,6 +7,13 @@ import type { ProgramSocket } from './program-socket.ts'
 
 /** The socket is not read while this much is held, so a download gains this much in each commit. */
 const HELD_BYTES_MAX = 2 * 1024 * 1024
+/**
+ * After this much input, a connection waits for a snapshot. The program could otherwise store an
+ * upload much faster than it is replicated, and all answers would wait for that backlog.
+ */
+const INPUT_STEP_BYTES = 1024 * 1024
+/** Each snapshot compares all of an upload so far, so the steps are at least this share of it. */
+const INPUT_STEP_SHARE = 1 / 200
 /** The memory of a held chunk besides its bytes, roughly. */
 const CHUNK_OVERHEAD_BYTES = 512
 /** Input for a program that has closed is discarded for this long, while its last output travels. */
@@ -25,6 +32,8 @@ export class HeldConnection extends Connection {
   /** Resolves when all that has arrived so far is released or dropped. */
   #released = Promise.resolve()
   #heldBytes = 0
+  #inputBytes = 0
+  #inputStepEnd = INPUT_STEP_BYTES
   #isReaderReady = true
   #hasProgramEnded = false
   #wasPaused = false
@@ -52,7 +61,8 @@ export class HeldConnection extends Connection {
   override _writev(chunks: { chunk: Buffer }[], done: () => void): void {
     const socket = this.#socket
     if (socket.writable && !socket.hasWriteFailed) {
-      socket.write(Buffer.concat(chunks.map(({ chunk }) => chunk)), () => done())
+      const input = Buffer.concat(chunks.map(({ chunk }) => chunk))
+      socket.write(input, () => this.#paceInput(input.length, done))
       return
     }
     if (systemClock.nowMs() > this.#lingerUntilMs) this.cut()
@@ -99,6 +109,13 @@ export class HeldConnection extends Connection {
     const socket = this.#socket.off('data', this.#hold)
     for (let rest = socket.read(); rest !== null; rest = socket.read()) this.#hold(rest as Buffer)
     this.#hold(null)
+  }
+
+  #paceInput(bytes: number, proceed: () => void): void {
+    this.#inputBytes += bytes
+    if (this.#inputBytes < this.#inputStepEnd || this.destroyed) return proceed()
+    this.#inputStepEnd += Math.max(INPUT_STEP_BYTES, this.#inputBytes * INPUT_STEP_SHARE)
+    this.#owner.confirm().then(proceed, () => this.cut())
   }
 
   #adjustFlow(): void {
