@@ -6,7 +6,7 @@ export const SLOW_PATHS = {
   option: 'an option of the call asks for that',
   guest: 'another process runs the node, and answers their reads',
   slow_statement:
-    'a statement takes too long for that: add an index, or give the process more processor time',
+    'a statement takes too long for that: find it with limits.slowStatementMs set to 1, and add an index; or give the process more processor time',
   large_result: 'a result or a value is too large for that: select fewer rows or columns',
   large_request:
     'their SQL and parameters are too large for that: write large values with execute() or batch()',
