@@ -4,10 +4,10 @@
 const { execFileSync } = require('node:child_process')
 const { readFileSync } = require('node:fs')
 const { createServer } = require('node:http')
-const { resolve } = require('node:path')
+const path = require('node:path')
 
 const { DRIVER, DATABASE = 'app.db', JOURNAL_MODE = 'wal', PORT } = process.env
-const locate = (name) => resolve(process.argv[2], name)
+const locate = (name) => path.resolve(process.argv[2], name)
 console.log(`the service has the id ${process.pid}`)
 if (process.env.IS_BROKEN) process.exit(3)
 const db = DRIVER && new (require(DRIVER))(locate(DATABASE))
