@@ -88,6 +88,7 @@ describe.runIf(CAN_RUN)('the set-up', () => {
     await deployment.program('export', deployment.path('without'))
     expect(listFiles(deployment.path('without'))).not.toContain('uploads/photo')
 
+    await deployment.settled()
     await deployment.program('move', third.name)
     await deployment.program('export', deployment.path('with'))
     for (const directory of [deployment.path('with'), first.directory, excluding.directory])

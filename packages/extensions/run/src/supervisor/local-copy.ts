@@ -127,8 +127,9 @@ export class LocalCopy {
 
   /** Compares every block with the cluster's, and replaces what differs. */
   async #verify(snapshot: SnapshotReader, options: RestoreOptions): Promise<Tree> {
-    const { directory, account, log } = this.#context
+    const { directory, account, monitor, log } = this.#context
     const { state } = snapshot
+    if (monitor.state === 'standby') monitor.state = 'checking'
     log('info', `comparing ${directory} with the cluster`)
     mkdirSync(directory, { recursive: true })
     const tree = await readTree(directory, state, options.signal)
