@@ -43,30 +43,35 @@ export async function ensureImported(context: Context, machineCount: number): Pr
     systemClock.nowMs() - (answeringSinceMs.get(nodeId) ?? Infinity) > PLAIN_NODE_MS
   let conflict: { error: QuorumliteError; sinceMs: number } | undefined
 
-  for (let state = await store.read(); state.published === 0; state = await store.read()) {
-    const { nodes } = await cluster.status()
-    for (const { member, status } of nodes) {
-      if (!status) answeringSinceMs.delete(member.nodeId)
-      else if (!answeringSinceMs.has(member.nodeId))
-        answeringSinceMs.set(member.nodeId, systemClock.nowMs())
-    }
-    const decision: Decision =
-      nodes.length < machineCount
-        ? { kind: 'wait', subject: `all ${machineCount} machines to join` }
-        : decide(state, nodes, await store.reports(), isPlainNode)
+  try {
+    for (let state = await store.read(); state.published === 0; state = await store.read()) {
+      const { nodes } = await cluster.status()
+      for (const { member, status } of nodes) {
+        if (!status) answeringSinceMs.delete(member.nodeId)
+        else if (!answeringSinceMs.has(member.nodeId))
+          answeringSinceMs.set(member.nodeId, systemClock.nowMs())
+      }
+      const decision: Decision =
+        nodes.length < machineCount
+          ? { kind: 'wait', subject: `all ${machineCount} machines to join` }
+          : decide(state, nodes, await store.reports(), isPlainNode)
 
-    if (decision.kind === 'conflict')
-      conflict ??= { error: decision.error, sinceMs: systemClock.nowMs() }
-    // A conflict also stands if another machine has ended because of it.
-    else if (nodes.every(({ status }) => status)) conflict = undefined
-    if (conflict && systemClock.nowMs() - conflict.sinceMs > CONFLICT_MS) throw conflict.error
-    if (decision.kind === 'wait') progress(`the first start waits for ${decision.subject}`)
-    if (decision.kind === 'import') {
-      if (decision.nodeId === context.nodeId) await importOwn(context, state, tree)
-      else progress(`the first start waits for ${decision.name} to import its directory`)
+      if (decision.kind === 'conflict')
+        conflict ??= { error: decision.error, sinceMs: systemClock.nowMs() }
+      // A conflict also stands if another machine has ended because of it.
+      else if (nodes.every(({ status }) => status)) conflict = undefined
+      if (conflict && systemClock.nowMs() - conflict.sinceMs > CONFLICT_MS) throw conflict.error
+      if (decision.kind === 'wait') progress(`the first start waits for ${decision.subject}`)
+      if (decision.kind === 'import') {
+        if (decision.nodeId === context.nodeId) await importOwn(context, state, tree)
+        else progress(`the first start waits for ${decision.name} to import its directory`)
+      }
+      await sleep(systemClock, ROUND_MS, signal)
+      signal.throwIfAborted()
     }
-    await sleep(systemClock, ROUND_MS, signal)
-    signal.throwIfAborted()
+  } catch (error) {
+    // The machines that have seen a conflict earlier take the majority with them.
+    throw conflict?.error ?? error
   }
 }
 
