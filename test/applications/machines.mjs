@@ -4,7 +4,8 @@
 import assert from 'node:assert/strict'
 import { execFile, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, mkdirSync, openSync, rmSync, writeFileSync } from 'node:fs'
+import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -113,7 +114,8 @@ class SupervisedMachine extends Machine {
   /** Kills the machine, and deletes the files of both the program and the node. */
   async destroy() {
     await this.kill()
-    rmSync(this.folder, { recursive: true, maxRetries: 5 })
+    // The program ends a moment after its supervisor, and can create a file until then.
+    await rm(this.folder, { recursive: true, maxRetries: 5 })
   }
 }
 

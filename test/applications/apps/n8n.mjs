@@ -3,6 +3,7 @@
 
 import { installFromNpm } from '../../../scripts/install-application.mjs'
 import { fileForm } from '../http.mjs'
+import { until } from '../machines.mjs'
 
 const OWNER = { email: 'owner@example.com', firstName: 'A', lastName: 'B', password: 'Password1' }
 const WEBHOOK = {
@@ -47,6 +48,10 @@ export default {
     const workflow = { name: 'Uploads', nodes: [WEBHOOK], connections: {} }
     const { id, versionId } = await post(machine, '/rest/workflows', workflow, session)
     await post(machine, `/rest/workflows/${id}/activate`, { versionId }, session)
+    // n8n activates a workflow after its answer. A GET then gets a hint at the right method.
+    await until('the webhook is registered', () =>
+      machine.get('/webhook/upload').catch(({ message }) => message.includes('a POST request')),
+    )
   },
   read: (machine, session) => machine.get('/rest/workflows?take=20', session),
   write: (machine, session, name) =>
