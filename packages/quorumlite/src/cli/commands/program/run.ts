@@ -16,6 +16,7 @@ import { createMonitor } from './run-metrics.ts'
 interface NodeFlags {
   readonly secret?: string
   readonly joinToken?: string
+  readonly tlsKey?: string
   readonly archive?: string
   readonly archiveKeys?: { readonly file: string }
   readonly http?: string
@@ -68,6 +69,7 @@ are passed on. Each option can also be a variable: --app-port is QUORUMLITE_APP_
         nodeFiles: {
           '--secret': flags.secret,
           '--join-token': flags.joinToken,
+          '--tls-key': flags.tlsKey,
           '--archive-keys': flags.archiveKeys?.file,
           '--archive': flags.archive?.startsWith('s3:')
             ? undefined
