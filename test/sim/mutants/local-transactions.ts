@@ -14,8 +14,8 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
       [THREAD, 'this.#isWriting = true', 'this.#isWriting = connection as never'],
       [
         THREAD,
-        'return this.#run(connection, runner, statement)',
-        `{ const own = (this.#isWriting || connection) as Connection
+        'return this.#read(version, statement)',
+        `{ const own = (this.#isWriting || version.connection) as Connection
            return this.#run(own, new StatementRunner(own, 'interactive'), statement) }`,
       ],
     ],

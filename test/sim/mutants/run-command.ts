@@ -71,14 +71,12 @@ export const RUN_COMMAND_MUTANTS: readonly Mutant[] = [
     },
   }),
   ...mutantsOfProcessTests('test/integration/run/supervisors/succession.test.ts', {
-    'a primary that is cut off answers no write': {
+    'a primary that is cut off answers no': {
       'output does not wait for its snapshot': [
         'run/src/supervisor/program-run.ts',
         'this.#confirmOutput(program)',
         'Promise.resolve()',
       ],
-    },
-    'a primary that is cut off answers no read': {
       'the answer to a read needs no majority': [WRITER, 'await this.#assertPrimary()', ''],
     },
     'a successor applies everything up to its claim': {
