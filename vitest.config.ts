@@ -71,7 +71,7 @@ const NIGHTLY_TESTS = [
   'test/integration/http/{bank,budget,fleet,server,websocket}.test.ts',
   'test/integration/keys/processes.test.ts',
   'test/integration/lifecycle/{bad-input,deployments,host-process,other-runtimes,other-users,ways-to-start}.test.ts',
-  'test/integration/limits/{configured-times,query-memory,turns}.test.ts',
+  'test/integration/limits/{configured-times,query-memory,round-robin}.test.ts',
   'test/integration/membership/set-aside.test.ts',
   'test/integration/migrations/migrators.test.ts',
   'test/integration/monitoring/workers.test.ts',

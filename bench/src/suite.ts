@@ -90,14 +90,14 @@ export function repeated(
   label: string,
   once: Measurement['once'],
 ): Promise<Result[]> {
-  return inTurns(options, [{ label, once }])
+  return interleaved(options, [{ label, once }])
 }
 
 /**
  * Measures alternately, so that other load on the machine affects all measurements alike. Returns
  * the median repeat of each one that `--only` selects.
  */
-export async function inTurns(
+export async function interleaved(
   options: Pick<SuiteOptions, 'repeats' | 'selects' | 'progress'>,
   measurements: readonly Measurement[],
 ): Promise<Result[]> {

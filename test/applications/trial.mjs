@@ -189,7 +189,7 @@ function fill(file) {
   query(file, 'pragma wal_checkpoint(truncate)')
 }
 
-/** The sides take turns, so that a change of the machine's speed concerns both. */
+/** The sides alternate, so that a change of the machine's speed concerns both. */
 async function sample(sides, request) {
   const times = sides.map(() => [])
   const endMs = performance.now() + SAMPLE_LIMITS.ms

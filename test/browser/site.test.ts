@@ -72,7 +72,7 @@ describe.skipIf(!CHROMIUM || !existsSync(join(ROOT, SITE)))('the site in Chromiu
     server.close()
   })
 
-  /** Opens a page, and waits until Vue has taken it over. */
+  /** Opens a page, and waits until Vue has hydrated it. */
   async function visit(path: string): Promise<ConsoleTab> {
     const tab = await ConsoleTab.open(browser, origin + path)
     await tab.page.waitForFunction("document.querySelector('#app').__vue_app__ !== undefined")

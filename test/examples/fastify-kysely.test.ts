@@ -16,7 +16,7 @@ const SEATS = 25
 
 test('each seat is sold once while all three processes are killed in turn', async () => {
   const urls = await startService()
-  let turn = 0
+  let requestCount = 0
   /** Tries one process after the other, as a load balancer does. */
   const request = (method: string, path: string, body?: object) =>
     vi.waitFor(async () => {
@@ -24,7 +24,7 @@ test('each seat is sold once while all three processes are killed in turn', asyn
         body: JSON.stringify(body),
         headers: { 'content-type': 'application/json' },
       }
-      const response = await fetch([...urls.values()][turn++ % urls.size] + path, {
+      const response = await fetch([...urls.values()][requestCount++ % urls.size] + path, {
         method,
         ...json,
       })

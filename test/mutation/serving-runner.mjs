@@ -27,7 +27,7 @@ export default class ServingRunner extends TestRunner {
   #startedAtMs = 0
   #answer = { tests: [], errors: [] }
 
-  /** Takes over the worker before it runs its first file. */
+  /** Controls the worker before it runs its first file. */
   async onBeforeCollect() {
     // The last three would report each test to the main process of vitest.
     this.onBeforeCollect = this.onCollectStart = this.onCollected = this.onTaskUpdate = undefined

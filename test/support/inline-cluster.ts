@@ -478,7 +478,7 @@ function withWriters(
     transactions: {
       isDiskSlow: false,
       beginReading: (...given) => thread.beginReading(...given),
-      inTurn: (work) => thread.inTurn(work),
+      inTimeSlice: (work) => thread.inTimeSlice(work),
       tablesOf: (...given) => thread.tablesOf(...given),
       beginWriting: async (...given) => {
         const writer = await thread.beginWriting(...given)

@@ -1,4 +1,4 @@
-// Archivers of the previous release and of this one take turns at one URL, as in a rolling upgrade.
+// Archivers of the previous release and of this one alternate at one URL, as in a rolling upgrade.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

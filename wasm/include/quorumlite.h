@@ -394,9 +394,9 @@ int QL_EXPORT(ql_conn_attach)(sqlite3 *conn, ql_store *store, const char *alias)
 ** the connection. */
 int QL_EXPORT(ql_conn_freeze)(sqlite3 *conn);
 
-/* Makes a connection read the version that ql_version_lend has described in `lent`, until ql_conn_reset. In a reader,
-** it takes over the pin with the number `pin`, also if it fails. No transaction may be open. */
-int QL_EXPORT(ql_conn_use_version)(sqlite3 *conn, const uint8_t *lent, uint32_t pin);
+/* Makes a connection read the version that ql_version_lend has described in `shared`, until ql_conn_reset. In a reader,
+** it owns the pin with the number `pin`, also if it fails. No transaction may be open. */
+int QL_EXPORT(ql_conn_use_version)(sqlite3 *conn, const uint8_t *shared, uint32_t pin);
 
 /* Sets the profile, which determines the SQL that a connection accepts. QL_PROFILE_INTERNAL has no restrictions. The
 ** other two accept what the allow-list in authorizer.c has, and QL_PROFILE_READER also refuses VACUUM. */

@@ -49,12 +49,12 @@ static void require(int holds, const char *what) {
 }
 
 /* Binds the number of the repetition, and the text if the statement has a second parameter. */
-static uint32_t put_parameters(sqlite3_stmt *stmt, int turn, uint8_t *params) {
+static uint32_t put_parameters(sqlite3_stmt *stmt, int round, uint8_t *params) {
   uint32_t count = (uint32_t)sqlite3_bind_parameter_count(stmt), length = 4;
   ql_put_u32(params, count);
   if (count > 0) {
     ql_put_u32(params + length, CELL_INT32);
-    ql_put_u32(params + length + 4, (uint32_t)turn);
+    ql_put_u32(params + length + 4, (uint32_t)round);
     length += 8;
   }
   if (count > 1) {
@@ -66,13 +66,13 @@ static uint32_t put_parameters(sqlite3_stmt *stmt, int turn, uint8_t *params) {
   return length;
 }
 
-static void run_line(ql_store *store, sqlite3 *conn, int turns, const char *sql) {
+static void run_line(ql_store *store, sqlite3 *conn, int rounds, const char *sql) {
   uint8_t params[128], out[64];
   sqlite3_stmt *stmt;
   uint32_t tail;
   require(ql_prepare_statement(conn, sql, (uint32_t)strlen(sql), SQLITE_PREPARE_PERSISTENT, &stmt, &tail) == SQLITE_OK, sql);
-  for (int turn = 1; turn <= turns; turn++) {
-    uint32_t length = put_parameters(stmt, turn, params);
+  for (int round = 1; round <= rounds; round++) {
+    uint32_t length = put_parameters(stmt, round, params);
     const uint8_t *output = sqlite3_column_count(stmt) == 0 ? ql_run(stmt, params, length)
                                                             : ql_query(stmt, params, length, INT32_MAX, 256 * 1024);
     while (ql_get_u32(output) == SQLITE_ROW) output = ql_step_rows(stmt, INT32_MAX, 256 * 1024);
@@ -99,8 +99,8 @@ int main(int argc, char **argv) {
   while (fgets(line, sizeof line, file)) {
     line[strcspn(line, "\n")] = 0;
     char *sql;
-    long turns = strtol(line, &sql, 10);
-    if (turns > 0) run_line(store, conn, (int)turns, sql + 1);
+    long rounds = strtol(line, &sql, 10);
+    if (rounds > 0) run_line(store, conn, (int)rounds, sql + 1);
   }
   fclose(file);
   return 0;

@@ -25,7 +25,7 @@ const BARS = {
   grownMiB: 300,
   ended: 0,
 }
-/** The handler shares the service's thread, and a first sync may have to wait for its turn. */
+/** The handler shares the service's thread, and a first sync may have to wait in the queue. */
 const SYNC_BARS = { ...BARS, httpGapMs: Infinity, pauseMs: 200 }
 const WARM_UP_MS = 1000
 /** The honest clients continue for this time after an attack, whose connections all close at once. */

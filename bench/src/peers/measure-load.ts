@@ -231,7 +231,7 @@ async function measureCost(
       return samples
     }
     case 'freeze': {
-      // Each cluster has its calm while the others take their turns.
+      // Each cluster has its calm while the others are measured.
       const calmMs = CALM_MS / contestants.length
       await pause(CALM_MS - calmMs)
       const rounds = { ...options, repeats: FREEZES_PER_REPEAT * repeats }

@@ -36,7 +36,7 @@ export class PathCounts {
 }
 
 /**
- * Reads the metrics around each slice. Other systems take their turns while the reports of a slice
+ * Reads the metrics around each slice. Other systems are measured while the reports of a slice
  * are on their way, so that the wait seldom prolongs the run.
  */
 export class PathCounter {

@@ -18,7 +18,7 @@ export type Target =
   | { readonly kind: 'remote'; readonly checkout: string; readonly options: ConnectOptions }
   | { readonly kind: 'embedded' }
 
-/** What one process has measured in one turn of its system. */
+/** What one process has measured in one slice of its system. */
 export interface Slice {
   readonly operations: number
   readonly seconds: number

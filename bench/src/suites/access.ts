@@ -7,7 +7,7 @@ import { cpuSeconds } from '../cluster/process-usage.ts'
 import type { FloodReport, FloodSettings } from '../hostile/flood-process.ts'
 import { runForked } from '../load/load.ts'
 import { measureCalls } from '../load/measure-calls.ts'
-import { inTurns, type Result, type Suite } from '../suite.ts'
+import { interleaved, type Result, type Suite } from '../suite.ts'
 
 const FLOOD_PROCESS = fileURLToPath(new URL('../hostile/flood-process.js', import.meta.url))
 const CALLERS = 64
@@ -60,7 +60,7 @@ export const access: Suite = {
       'writes under a flood': underFlood,
     }
     await Promise.all([write('warm-up', client, warmUpSeconds), flood(FLOOD, warmUpSeconds)])
-    return await inTurns(
+    return await interleaved(
       options,
       Object.entries(measurements).map(([label, measure]) => ({
         label,

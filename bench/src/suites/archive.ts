@@ -22,7 +22,7 @@ import { endWithUs, makeDirectory, removeDirectory } from '../leftovers.ts'
 import { Latencies } from '../load/latencies.ts'
 import { runLoad } from '../load/load.ts'
 import { CREATE_TABLE } from '../load/rows.ts'
-import { inTurns, median, type Result, type Suite, type SuiteOptions } from '../suite.ts'
+import { interleaved, median, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
 const LOAD = { callers: 64, connections: 1 }
 const KEYS_PER_RUN = 100_000_000
@@ -57,7 +57,7 @@ export const archive: Suite = {
   },
 }
 
-/** In turns: at the same time, the cluster without an archive would pay for it, too. */
+/** Interleaved: at the same time, the cluster without an archive would pay for it, too. */
 async function measureWrites(minio: Minio, options: SuiteOptions): Promise<Result[]> {
   await using proxy = await StoreProxy.start(minio.address)
   await using failing = await StoreProxy.start(minio.address)
@@ -175,7 +175,7 @@ async function measureRestores(minio: Minio, options: SuiteOptions): Promise<Res
         }
         return { label, once: restore }
       })
-      const [ours, theirs] = (await inTurns(options, measurements)) as [Result, Result]
+      const [ours, theirs] = (await interleaved(options, measurements)) as [Result, Result]
       const timeRatio = ours.extra!['seconds']! / theirs.extra!['seconds']!
       const reference = name === 'large' ? 'bar: 2 times Litestream' : ''
       results.push({ ...ours, extra: { ...ours.extra, timeRatio }, reference }, theirs)
@@ -184,7 +184,7 @@ async function measureRestores(minio: Minio, options: SuiteOptions): Promise<Res
   return results
 }
 
-/** The same writes and restores with keys and without, in turns. */
+/** The same writes and restores with keys and without, alternately. */
 async function measureEncryption(minio: Minio, options: SuiteOptions): Promise<Result[]> {
   const directory = makeDirectory('archive-keys')
   try {
@@ -262,7 +262,7 @@ async function measureEncryptedRestores(
       }
       measurements.push({ label, once: restore })
     }
-    const [plain, encrypted] = (await inTurns(options, measurements)) as [Result, Result]
+    const [plain, encrypted] = (await interleaved(options, measurements)) as [Result, Result]
     const speedRatio = plain.extra!['seconds']! / encrypted.extra!['seconds']!
     results.push(plain, {
       ...encrypted,

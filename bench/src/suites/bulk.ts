@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Client } from '@quorumlite/client'
 import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { openNative } from '../peers/native-sqlite.ts'
-import { inTurns, type Measurement, type Suite, type SuiteOptions } from '../suite.ts'
+import { interleaved, type Measurement, type Suite, type SuiteOptions } from '../suite.ts'
 
 const ROWS = 100_000
 const NATIVE = 'better-sqlite3, one transaction'
@@ -32,8 +32,8 @@ export const bulk: Suite = {
       measure('executeMany, one commit', (name) => insert(client, name, rows, 'all')),
       measure('executeMany, commit for each chunk', (name) => insert(client, name, rows, 'chunk')),
     ]
-    if (options.warmUpSeconds > 0) await inTurns({ ...options, repeats: 2 }, measurements)
-    const results = await inTurns(options, measurements)
+    if (options.warmUpSeconds > 0) await interleaved({ ...options, repeats: 2 }, measurements)
+    const results = await interleaved(options, measurements)
     const native = results.find(({ name }) => name === NATIVE)
     return results.map((result) => {
       if (!native || result === native) return result

@@ -1,7 +1,7 @@
 import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { runLoad } from '../load/load.ts'
 import { cpuSeconds } from '../cluster/process-usage.ts'
-import { inTurns, labelOf, type Result, type Suite } from '../suite.ts'
+import { interleaved, labelOf, type Result, type Suite } from '../suite.ts'
 
 const CALLERS = 16
 const KEYS_PER_RUN = 100_000_000
@@ -38,7 +38,7 @@ export const databases: Suite = {
       const load = { callers: CALLERS, connections: CALLERS, opsPerSecond, p50Ms, p99Ms }
       return { name: nameOf(count), ...load, extra: { nodesCpuMicrosPerOp } }
     }
-    const results = await inTurns(
+    const results = await interleaved(
       options,
       [1, CALLERS].map((count) => ({
         label: labelOf({ name: nameOf(count), callers: CALLERS, connections: CALLERS }),

@@ -7,7 +7,7 @@ import { measureLoad } from '../inserts.ts'
 import type { HttpLoadSettings } from '../load/http-load-process.ts'
 import { type ProcessSummary, runForked } from '../load/load.ts'
 import { CREATE_TABLE } from '../load/rows.ts'
-import { inTurns, labelOf, type Result, type Suite, type SuiteOptions } from '../suite.ts'
+import { interleaved, labelOf, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
 const LOAD = fileURLToPath(new URL('../load/http-load-process.js', import.meta.url))
 const KEYS_PER_RUN = 100_000_000
@@ -43,7 +43,7 @@ export const http: Suite = {
           return { name, ...load, ...(await measureHttp(cluster, settings)) }
         },
       })
-      const measured = await inTurns(options, [
+      const measured = await interleaved(options, [
         {
           label: labelOf({ name: 'driver', ...load }),
           async once() {
@@ -75,7 +75,7 @@ export const http: Suite = {
   },
 }
 
-/** Two clusters take turns, so that other load on the machine affects both builds alike. */
+/** Two clusters alternate, so that other load on the machine affects both builds alike. */
 async function compareWithBase(base: string, options: SuiteOptions): Promise<Result[]> {
   const args = ['--http', '127.0.0.1:0']
   await using theirs = await ProcessCluster.start(3, () => ({ args, main: commandLineOf(base) }))
@@ -103,7 +103,7 @@ async function compareWithBase(base: string, options: SuiteOptions): Promise<Res
           return { name, callers, ...(await measureHttp(cluster, settings)) }
         },
       }))
-      const [before, now] = await inTurns(options, measurements)
+      const [before, now] = await interleaved(options, measurements)
       if (!before || !now) continue
       const ratio = now.opsPerSecond! / before.opsPerSecond!
       results.push(before, { ...now, reference: `${ratio.toFixed(2)}x the base; goal 0.9x` })

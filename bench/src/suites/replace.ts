@@ -5,7 +5,7 @@ import { clusterOf } from '@quorumlite/cluster'
 import { FreezableDisk } from '../cluster/freezable-disk.ts'
 import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { SteadyWriters } from '../load/steady-writers.ts'
-import { inTurns, type Result, type Suite } from '../suite.ts'
+import { interleaved, type Result, type Suite } from '../suite.ts'
 
 const CALLERS = 64
 const POLL_MS = 100
@@ -36,7 +36,7 @@ export const replace: Suite = {
     using disk = FreezableDisk.mount()
     if (!disk)
       options.remark('Hung disks were not measured: that needs root, ext4 and loop devices.')
-    return inTurns(
+    return interleaved(
       options,
       CASES.filter(({ fault }) => disk || fault === 'dead').map((each) => ({
         label: each.name,
@@ -96,7 +96,7 @@ async function measure({ name, victim, fault, standbys }: Case): Promise<Result>
   }
 }
 
-/** Reads from the default node and from any, in turns. */
+/** Reads from the default node and from any, alternately. */
 async function readSteadily(
   client: Client,
   signal: AbortSignal,

@@ -5,7 +5,7 @@ import { commandLineOf } from '../cluster/base-build.ts'
 import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { makeDirectory, removeDirectory } from '../leftovers.ts'
 import { CREATE_TABLE, insertRows } from '../load/rows.ts'
-import { inTurns, type Result, type Suite, type SuiteOptions } from '../suite.ts'
+import { interleaved, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
 /** A filled node. `restart` returns milliseconds since the start of its new process, `firstReadMs` first. */
 interface Restartable extends AsyncDisposable {
@@ -22,7 +22,7 @@ const CASES: Readonly<Record<string, Prepare>> = {
 
 export const restart: Suite = {
   name: 'restart',
-  summary: 'time until a restarted node serves reads; with --base in turns with another build',
+  summary: 'time until a restarted node serves reads; with --base interleaved with another build',
   async run(options) {
     const ours = join(import.meta.dirname, '../../..')
     const { base } = options
@@ -49,7 +49,7 @@ async function measure(
     label: name,
     once: async () => ({ name, extra: await node.restart() }),
   }))
-  const [ours, base] = (await inTurns(options, measurements)) as [Result, Result?]
+  const [ours, base] = (await interleaved(options, measurements)) as [Result, Result?]
   if (!base) return [ours]
   const ratio = ours.extra!['firstReadMs']! / base.extra!['firstReadMs']!
   return [

@@ -7,9 +7,9 @@ import { repeated, type Result, type Suite } from '../suite.ts'
 
 const ROWS = 100_000
 const DOCUMENTS = 10_000
-/** Shortest duration of a turn. */
-const TURN_MS = 250
-const TURNS_MIN = 3
+/** Shortest duration of a slice. */
+const SLICE_MS = 250
+const SLICES_MIN = 3
 
 /** One of the two engines. */
 interface Side {
@@ -24,7 +24,7 @@ interface Task {
   /** The goal: our rate as a share of the native one. */
   readonly bar: number
   /** Both engines have to return the same result. */
-  readonly once: (side: Side, turn: number) => unknown
+  readonly once: (side: Side, call: number) => unknown
 }
 
 const SCHEMA = [
@@ -49,23 +49,23 @@ const TASKS: readonly Task[] = [
   {
     name: 'autocommit insert',
     bar: 0.5,
-    once: (side, turn) => side.run('INSERT INTO kv(k,v) VALUES(?,?)', [turn, BLOB]),
+    once: (side, call) => side.run('INSERT INTO kv(k,v) VALUES(?,?)', [call, BLOB]),
   },
   {
     name: 'update',
     bar: 0.5,
-    once: (side, turn) =>
+    once: (side, call) =>
       side.run('UPDATE item SET price = ? WHERE id = ?', [
         // A new value: SQLite writes nothing if the value does not change.
-        turn % 1009,
-        1 + ((turn * 7919) % ROWS),
+        call % 1009,
+        1 + ((call * 7919) % ROWS),
       ]),
   },
   {
     name: 'point select',
     bar: 0.7,
-    once: (side, turn) =>
-      side.all('SELECT name, price FROM item WHERE id = ?', [1 + ((turn * 7919) % ROWS)]),
+    once: (side, call) =>
+      side.all('SELECT name, price FROM item WHERE id = ?', [1 + ((call * 7919) % ROWS)]),
   },
   {
     name: 'scan',
@@ -81,8 +81,8 @@ const TASKS: readonly Task[] = [
   {
     name: 'full-text search',
     bar: 0.4,
-    once: (side, turn) =>
-      side.all('SELECT count(*) FROM doc WHERE doc MATCH ?', [`word${turn % 97} term${turn % 89}`]),
+    once: (side, call) =>
+      side.all('SELECT count(*) FROM doc WHERE doc MATCH ?', [`word${call % 97} term${call % 89}`]),
   },
 ]
 
@@ -99,7 +99,7 @@ export const sqlite: Suite = {
       ours.run(sql, [])
       native.run(sql, [])
     }
-    // Before the measurement, since the engines get different numbers of turns, and write different
+    // Before the measurement, since the engines get different numbers of slices, and write different
     // rows then.
     for (const task of TASKS) assertSameAnswers(task, ours, native)
     const results: Result[] = []
@@ -117,14 +117,14 @@ export const sqlite: Suite = {
   },
 }
 
-let nextTurn = 1
+let nextCall = 1
 
-/** The rate of each engine, and their ratio, in the median pair of turns. */
+/** The rate of each engine, and their ratio, in the median pair of slices. */
 function compare(task: Task, ours: Side, native: Side, seconds: number): Result {
   const pairs: { readonly ours: number; readonly native: number }[] = []
   const endsMs = performance.now() + seconds * 1000
-  while (pairs.length < TURNS_MIN || performance.now() < endsMs) {
-    pairs.push({ ours: rateOfTurn(task, ours), native: rateOfTurn(task, native) })
+  while (pairs.length < SLICES_MIN || performance.now() < endsMs) {
+    pairs.push({ ours: rateOfSlice(task, ours), native: rateOfSlice(task, native) })
   }
   return {
     name: task.name,
@@ -137,21 +137,21 @@ function compare(task: Task, ours: Side, native: Side, seconds: number): Result 
   }
 }
 
-function rateOfTurn(task: Task, side: Side): number {
+function rateOfSlice(task: Task, side: Side): number {
   const began = performance.now()
   let operations = 0
   let ms = 0
   do {
-    task.once(side, nextTurn++)
+    task.once(side, nextCall++)
     operations++
     ms = performance.now() - began
-  } while (ms < TURN_MS)
+  } while (ms < SLICE_MS)
   return (operations * 1000) / ms
 }
 
 function warmUp(task: Task, sides: readonly Side[], seconds: number): void {
   const endsMs = performance.now() + seconds * 1000
-  while (performance.now() < endsMs) for (const side of sides) rateOfTurn(task, side)
+  while (performance.now() < endsMs) for (const side of sides) rateOfSlice(task, side)
 }
 
 function middle(values: readonly number[]): number {
@@ -160,8 +160,8 @@ function middle(values: readonly number[]): number {
 
 /** Checks that both engines return the same result. */
 function assertSameAnswers(task: Task, ours: Side, native: Side): void {
-  const turn = nextTurn++
-  const [here, there] = [ours, native].map((side) => JSON.stringify(task.once(side, turn)))
+  const call = nextCall++
+  const [here, there] = [ours, native].map((side) => JSON.stringify(task.once(side, call)))
   if (here !== there) throw new Error(`${task.name}: native SQLite returns another result`)
 }
 

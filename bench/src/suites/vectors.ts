@@ -6,7 +6,7 @@ import { open } from 'quorumlite'
 import { makeDirectory } from '../leftovers.ts'
 import { Latencies } from '../load/latencies.ts'
 import { LIBSQL_PACKAGE, openLibsql } from '../peers/native-sqlite.ts'
-import { inTurns, type Measurement, type Result, type Suite, type SuiteOptions } from '../suite.ts'
+import { interleaved, type Measurement, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
 const DIMENSIONS = 768
 const SIZES = [1_000, 10_000, 100_000]
@@ -72,7 +72,7 @@ async function measureSize(options: SuiteOptions, size: number): Promise<Result[
   for (const search of searches) answers.add(JSON.stringify(await search(vector)))
   if (answers.size > 1) throw new Error(`the searches disagree: ${[...answers].join(', ')}`)
 
-  const results = await inTurns(
+  const results = await interleaved(
     options,
     searches.map((search, i) => timed(options, names[i]!, () => search(vector))),
   )

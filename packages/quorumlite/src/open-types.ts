@@ -122,7 +122,7 @@ export interface Quorumlite extends AsyncDisposable {
    */
   database(name: string): EmbeddedDatabase
   /**
-   * Stops without failing a call. Waits for the pending calls of this process, lends the node's
+   * Stops without failing a call. Waits for the pending calls of this process, gives the node's
    * vote to a member that stays, transfers the leadership, and waits for the calls of other clients;
    * each for at most `drainMs`. If another process runs the node, only this client closes. Later calls of
    * {@link close} share the first one.

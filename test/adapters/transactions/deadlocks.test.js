@@ -1,4 +1,4 @@
-// Transactions of one client that use two databases. The tools take turns, because one that keeps
+// Transactions of one client that use two databases. The tools run one at a time, because one that keeps
 // AsyncLocalStorage enabled could hide a fault of another.
 
 import assert from 'node:assert/strict'

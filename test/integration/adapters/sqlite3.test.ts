@@ -296,7 +296,7 @@ test('can be used again after a failed BEGIN, but fails the statements that were
   begin.mockRestore()
 })
 
-test('inMigration lets processes take turns, on any connection of a tool', async () => {
+test('inMigration lets processes migrate one at a time, on any connection of a tool', async () => {
   const applied = await Promise.all(
     [0, 1, 2].map((i) => {
       const { db } = cluster.node(i)
@@ -331,7 +331,7 @@ test('inMigration commits nothing after an error, a row without its parent, or a
   await kysely.destroy()
 })
 
-test('inMigration lets the transactions of several connections take turns', async () => {
+test('inMigration lets the transactions of several connections run one at a time', async () => {
   const ends = ['commit', 'rollback', 'commit']
   await inMigration(cluster.db, () =>
     Promise.all(ends.map((end) => connect().each('begin', 'insert into book values (1)', end))),

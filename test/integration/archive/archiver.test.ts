@@ -197,7 +197,7 @@ test('dropped databases are listed and restored, also one that lived between two
   await archiver.stop()
 })
 
-test('60 busy databases take turns, within four uploads a second', async () => {
+test('60 busy databases are served round-robin, within four uploads a second', async () => {
   const world = await ArchivedCluster.start()
   const { cluster, client, s3 } = world
   const names = Array.from({ length: 60 }, (_, i) => `tenant-${i}`)

@@ -63,7 +63,7 @@ test('activity --json lists the client of the command', async () => {
   })
 })
 
-test('top takes over a terminal, follows its size, and gives it back', async () => {
+test('top fills a terminal, follows its size, and gives it back', async () => {
   const streams = new FakeTerminal({ isTTY: true, columns: 100 })
   const written = vi.spyOn(streams.output, 'write')
   const exit = quorumliteWith({ streams }, 'top', '-i', '100', ...connection())

@@ -520,9 +520,9 @@ test.each([
   ['a query', (rows: string) => [rows]],
   ['a query in a transaction', (rows: string) => ['begin', rows, 'rollback']],
   ['a write', (rows: string) => [`insert into t ${rows} returning n`]],
-])('the rows of %s are decoded in turns, and arrive unchanged', async (_, toTexts) => {
+])('the rows of %s are decoded in steps, and arrive unchanged', async (_, toTexts) => {
   const { url, token, budget } = await serve()
-  const asked = vi.spyOn(budget.turns, 'isDue')
+  const asked = vi.spyOn(budget.scheduler, 'isDue')
   onTestFinished(() => asked.mockRestore())
   const texts = toTexts(rowsOf(30_000, "iif(i % 3, i, 'row ' || i)"))
   const requests = texts.map((sql) => ({ type: 'execute', stmt: { sql } }))

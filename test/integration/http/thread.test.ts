@@ -93,7 +93,7 @@ test('a client that claims an address cannot hide its own', async () => {
   const ignore = (): void => undefined
   const hooks = {
     forwardedFor: () => 'unknown',
-    meter: { hold: ignore, release: ignore, awaitTurn: async () => undefined },
+    meter: { hold: ignore, release: ignore, awaitQuantum: async () => undefined },
     onConnectionClosed: ignore,
   }
   await using client = await connectWithHooks(options, hooks)

@@ -81,9 +81,9 @@ test('after a rolling restart, the votes are where they were', async () => {
 test('a vote that was passed on twice returns to its first holder, also from a leader', async () => {
   const { instances, inline, client, first, added, close, idOf } = await deploy('listed', 2)
   await close(first[0]!)
-  const borrower = added.find((it) => instances.voters.includes(it))!
-  await close(borrower)
-  const last = added.find((it) => it !== borrower)!
+  const newVoter = added.find((it) => instances.voters.includes(it))!
+  await close(newVoter)
+  const last = added.find((it) => it !== newVoter)!
   await inline.run(clusterOf(client).transferLeadership(idOf(last)))
   await instances.start(first[0]!)
   await inline.until(

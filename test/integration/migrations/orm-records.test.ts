@@ -158,7 +158,7 @@ describe.each([
 
 describe('Drizzle', () => {
   test.each(['__drizzle_migrations', 'my records'])(
-    'and `migrate` take turns with the table %s',
+    'and `migrate` alternate with the table %s',
     async (migrationsTable) => {
       const db = await createDatabase()
       const proxy = drizzle(async (text, params) => ({

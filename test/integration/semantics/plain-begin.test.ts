@@ -83,7 +83,7 @@ test.each([[['update account set n = 5']], [['begin immediate', 'delete from acc
   },
 )
 
-test('a transaction that has let a write pass keeps its turn before the next plain BEGIN', async () => {
+test('a transaction that has let a write pass keeps its place before the next plain BEGIN', async () => {
   const first = openSession()
   await first.run('begin', 'select n from account where id = 1')
   const second = increment()
@@ -95,7 +95,7 @@ test('a transaction that has let a write pass keeps its turn before the next pla
   expect([await second, await balances()]).toEqual(['ok', [2, 5]])
 })
 
-test('a BEGIN that is cancelled while it waits for its turn holds up no other', async () => {
+test('a BEGIN that is cancelled while it waits in the queue holds up no other', async () => {
   const [first, controller] = [openSession(), new AbortController()]
   await first.run('begin')
   const cancelled = openSession().session.begin('deferred', { signal: controller.signal })

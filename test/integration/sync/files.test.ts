@@ -188,7 +188,7 @@ test('streams that wait behind another one end with their socket', async () => {
   expect(pulls.map(({ status }) => status)).toEqual([200, 200, 200])
 })
 
-test('a mutation that calls its own device fails, while other callers wait for their turn', async () => {
+test('a mutation that calls its own device fails, while other callers wait in the queue', async () => {
   let nested: () => Promise<unknown>
   await using device = await openSynced({
     ...(await createCounter('nested')),

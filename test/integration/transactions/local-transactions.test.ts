@@ -200,7 +200,7 @@ describe('a local transaction', () => {
   )
 
   test(
-    'lets plain writes and remote transactions take turns with it',
+    'lets plain writes and remote transactions alternate with it',
     run(async ({ db, remote, cluster, pause }) => {
       let isBusy = true
       const keepBusy = async (): Promise<void> => {

@@ -137,7 +137,7 @@ test('a slow query ends a shared snapshot only for the transactions that have it
         let nowMs = cluster.clock.nowMs()
         const hurried = vi.spyOn(cluster.clock, 'nowMs').mockImplementation(() => (nowMs += 0.6))
         const counting = valuesOf(slow, 'select count(*) from t')
-        for (let turn = 0; turn < 10; turn++) await Promise.resolve()
+        for (let microtask = 0; microtask < 10; microtask++) await Promise.resolve()
         hurried.mockRestore()
         expect(await counting).toEqual([2000])
         await db.transaction((later) => later.query('select 2'), { readOnly: true })

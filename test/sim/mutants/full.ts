@@ -58,8 +58,8 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   ],
   'a linearizable read does not wait for its read index': [
     'node/src/replica/reads/read-consistency.ts',
-    'this.#whenPublished(index, deadlineMs, runInTurn, fail)',
-    'this.#whenPublished(0, deadlineMs, runInTurn, fail)',
+    'this.#whenPublished(index, deadlineMs, scheduleRun, fail)',
+    'this.#whenPublished(0, deadlineMs, scheduleRun, fail)',
   ],
   'a leader serves linearizable reads without a quorum': [
     'node/src/replica/reads/read-index-batcher.ts',

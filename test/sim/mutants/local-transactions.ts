@@ -60,7 +60,7 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
     'when others have changed': {
       '9: a transaction goes on although it has read beside it, and others have committed': [
         REPLAY,
-        'turn?.hasReadBeside && !isUnchanged(before, now)',
+        'ticket?.hasReadBeside && !isUnchanged(before, now)',
         'false',
       ],
     },
@@ -90,7 +90,7 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
     'only after the earlier one': {
       '9: a transaction runs again before the one whose rows it has seen': [
         MOVING,
-        'if (turn) await deadline.race(turn.queue.afterEarlier(turn))',
+        'if (ticket) await deadline.race(ticket.queue.afterEarlier(ticket))',
         '',
       ],
     },

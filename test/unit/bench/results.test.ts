@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { besideBase, compare } from '../../../bench/src/suites/compare.ts'
 import { formatTable, toJson } from '../../../bench/src/report.ts'
-import { inTurns, labelOf, median, repeated, type Result } from '../../../bench/src/suite.ts'
+import { interleaved, labelOf, median, repeated, type Result } from '../../../bench/src/suite.ts'
 
 const rated = (opsPerSecond: number): Result => ({ name: 'insert', opsPerSecond })
 
@@ -34,7 +34,7 @@ test('measurements to be compared alternate', async () => {
     },
   })
   const options = { repeats: 2, selects: (name: string) => name !== 'b', progress: () => {} }
-  const results = await inTurns(options, [
+  const results = await interleaved(options, [
     measurement('a', [2, 1]),
     measurement('b', [0, 0]),
     measurement('c', [3, 4]),

@@ -68,7 +68,7 @@ test('all threads together have one lookup in the pool, however long it hangs', 
   expect(await Promise.all(results)).toEqual(['10.0.0.2', 'EAI_AGAIN'])
 })
 
-test('quick lookups take turns in the pool', async () => {
+test('quick lookups run one at a time in the pool', async () => {
   const lookup = openThread()
   void lookup('a')
   void lookup('b')

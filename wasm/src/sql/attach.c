@@ -62,12 +62,12 @@ int ql_conn_freeze(sqlite3 *db) {
   return ql_current_run.read_failure ? ql_current_run.read_failure : code;
 }
 
-int ql_conn_use_version(sqlite3 *db, const uint8_t *lent, uint32_t remote_pin) {
+int ql_conn_use_version(sqlite3 *db, const uint8_t *shared, uint32_t remote_pin) {
   QL_CRITICAL_SECTION();
   ql_file *file = ql_file_of(db);
   ql_store *store = file->store;
   ql_mark mark;
-  memcpy(&mark, lent, sizeof mark);
+  memcpy(&mark, shared, sizeof mark);
   ql_pin *pin = ql_pin_acquire(store, &mark, 0);
   if (store->remote && (!pin || pin->references > 1)) ql_remote_unpin(store, remote_pin);
   if (!pin) return SQLITE_NOMEM;

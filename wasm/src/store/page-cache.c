@@ -119,8 +119,8 @@ int ql_evict_pages(double bytes) {
   int64_t excess = (int64_t)bytes;
   /* The hand finishes its current round, makes one that clears the reference bytes, and then one
   ** more. */
-  for (int turns = 0; excess > 0 && ql_store_first();) {
-    if (!hand_store && ++turns > 2) break;
+  for (int rounds = 0; excess > 0 && ql_store_first();) {
+    if (!hand_store && ++rounds > 2) break;
     if (!hand_store) hand_store = ql_store_first();
     sweep(hand_store, &excess);
   }

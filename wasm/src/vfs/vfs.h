@@ -96,7 +96,7 @@ int ql_shm_unmap(sqlite3_file *file, int delete_flag);
 /* Pins the committed version until the file is closed, or this is called again. Sets *has_moved
 ** unless the file had already pinned that version. */
 int ql_shm_freeze(ql_file *file, int *has_moved);
-/* Makes the file read the version of `pin`, whose reference it takes over. Without a pin, each
+/* Makes the file read the version of `pin`, whose reference it then owns. Without a pin, each
 ** transaction reads the newest version again. */
 void ql_shm_freeze_at(ql_file *file, ql_pin *pin);
 /* Releases the file's pin and rolls back its write transaction, when the file is closed. */

@@ -3,7 +3,7 @@ import { importFromBase } from '../../cluster/base-build.ts'
 import { ProcessCluster } from '../../cluster/process-cluster.ts'
 import { type InsertLoad, measureInserts, measureLoad } from '../../inserts.ts'
 import { CREATE_TABLE } from '../../load/rows.ts'
-import { inTurns, labelOf, type Result, type SuiteOptions } from '../../suite.ts'
+import { interleaved, labelOf, type Result, type SuiteOptions } from '../../suite.ts'
 import { besideBase } from '../compare.ts'
 
 const LOADS: readonly InsertLoad[] = [
@@ -44,7 +44,7 @@ async function measureOnAndOff(options: SuiteOptions, load: InsertLoad): Promise
   })
   // V8 compiles the code of the nodes meanwhile.
   await measurements[1]!.once()
-  const [off, on] = await inTurns({ ...options, selects: () => true }, measurements)
+  const [off, on] = await interleaved({ ...options, selects: () => true }, measurements)
   const ratio = on!.opsPerSecond! / off!.opsPerSecond!
   return [
     off!,

@@ -6,7 +6,7 @@ import { ProcessCluster } from '../../cluster/process-cluster.ts'
 import { measureLoad } from '../../inserts.ts'
 import { Latencies } from '../../load/latencies.ts'
 import { CREATE_TABLE } from '../../load/rows.ts'
-import { inTurns, repeated, type Result, type SuiteOptions } from '../../suite.ts'
+import { interleaved, repeated, type Result, type SuiteOptions } from '../../suite.ts'
 
 const LATENCY = 'live query on a follower, after the acknowledgement'
 const WITHOUT = 'insert without live queries'
@@ -37,7 +37,7 @@ export async function liveQueries(options: SuiteOptions): Promise<Result[]> {
       name,
     }
   }
-  const writes = await inTurns(options, [
+  const writes = await interleaved(options, [
     { label: WITHOUT, once: () => insert(WITHOUT, 0) },
     { label: BESIDE, once: () => insert(BESIDE, QUERIES) },
   ])

@@ -5,13 +5,13 @@ import { sql } from '@quorumlite/client'
 import { deliverMessages, message, OUTBOX_SCHEMA } from 'quorumlite/changes'
 import { ProcessCluster } from '../../cluster/process-cluster.ts'
 import { Owner } from '../../peers/servers/owner.ts'
-import { inTurns, medianOf, type Result, type SuiteOptions } from '../../suite.ts'
+import { interleaved, medianOf, type Result, type SuiteOptions } from '../../suite.ts'
 
 const SENDERS = 16
 const SAMPLE_MS = 100
 
 export function outbox(options: SuiteOptions): Promise<Result[]> {
-  return inTurns(
+  return interleaved(
     options,
     [1, 3].map((deliverers) => {
       const name = `outbox of one database, ${deliverers} delivering`

@@ -4,7 +4,7 @@ import { makeDirectory, removeDirectory } from '../../leftovers.ts'
 import type { EmbeddedSettings } from '../../load/embedded-process.ts'
 import { type LoadSummary, runForked } from '../../load/load.ts'
 import type { ReplicaSettings, TenantsSummary } from '../../load/replica-process.ts'
-import { inTurns, repeated, type Result, type SuiteOptions } from '../../suite.ts'
+import { interleaved, repeated, type Result, type SuiteOptions } from '../../suite.ts'
 
 const ROWS = 10_000
 const TENANTS = Number(process.env['QUORUMLITE_BENCH_REPLICAS'] ?? 1_000)
@@ -18,7 +18,7 @@ const OF_TENANTS = `read replicas of ${TENANTS} tenants: write, wait, read`
 
 /** Point reads beside those of `db.local`, and the cost of a replica for each tenant. */
 export async function readReplicas(options: SuiteOptions): Promise<Result[]> {
-  const reads = await inTurns(options, [
+  const reads = await interleaved(options, [
     { label: ON_REPLICA, once: () => measureReplica(options) },
     { label: ON_LOCAL, once: () => measureLocal(options) },
   ])

@@ -9,8 +9,8 @@ import { measureCalls } from '../../load/measure-calls.ts'
 import { medianOf, type Result, type SuiteOptions } from '../../suite.ts'
 import { againstBar } from './against-bar.ts'
 
-/** The two clients take turns this often, because the speed of the machine changes within seconds. */
-const TURN_SECONDS = 0.1
+/** The two clients alternate this often, because the speed of the machine changes within seconds. */
+const SLICE_SECONDS = 0.1
 
 interface Load {
   readonly name: string
@@ -68,7 +68,7 @@ async function compareAll(
   return results
 }
 
-/** Each client runs for `seconds` in all. The ratio is the median of the pairs of turns. */
+/** Each client runs for `seconds` in all. The ratio is the median of the pairs of slices. */
 async function compare(
   routed: Database,
   direct: Database,
@@ -77,13 +77,13 @@ async function compare(
 ): Promise<Result> {
   const rateOf = async (db: Database): Promise<number> => {
     const calls = Array.from({ length: callers }, () => () => call(db))
-    return (await measureCalls(calls, TURN_SECONDS)).opsPerSecond
+    return (await measureCalls(calls, SLICE_SECONDS)).opsPerSecond
   }
   const [rates, referenceRates]: [number[], number[]] = [[], []]
-  for (let turn = 0; turn < seconds / TURN_SECONDS; turn++) {
-    if (turn % 2 === 0) rates.push(await rateOf(routed))
+  for (let slice = 0; slice < seconds / SLICE_SECONDS; slice++) {
+    if (slice % 2 === 0) rates.push(await rateOf(routed))
     referenceRates.push(await rateOf(direct))
-    if (turn % 2 === 1) rates.push(await rateOf(routed))
+    if (slice % 2 === 1) rates.push(await rateOf(routed))
   }
   const ratio = medianOf(rates.map((rate, i) => rate / referenceRates[i]!))
   return {

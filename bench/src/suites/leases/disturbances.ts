@@ -1,12 +1,12 @@
 import type { Result, SuiteOptions } from '../../suite.ts'
-import { ReadingCluster, type Turn, WITHOUT_LEASES } from './reading-cluster.ts'
+import { ReadingCluster, type Slice, WITHOUT_LEASES } from './reading-cluster.ts'
 import { measureRounds, rowOf, type Round } from './rounds.ts'
 import type { SlowPart } from './slow-io.ts'
 
 interface Disturbance {
   readonly name: string
   readonly rowBytes?: number
-  /** The length of a turn, as a multiple of `--seconds`. */
+  /** The length of a slice, as a multiple of `--seconds`. */
   readonly length?: number
   /** The slow node is counted from the leader: 0 is the leader, 1 and 2 are its followers. */
   readonly slow?: { readonly afterLeader: number; readonly part: SlowPart }
@@ -51,7 +51,7 @@ export async function measureDisturbances(options: SuiteOptions): Promise<Result
       extra: shares,
     })
     if (rowBytes !== undefined && of('checkpointBytes').flat().includes(0)) {
-      options.remark(`${name}: a turn met no checkpoint; use a higher --seconds`)
+      options.remark(`${name}: a slice met no checkpoint; use a higher --seconds`)
     }
   }
   return results
@@ -71,17 +71,17 @@ async function measureDisturbed(
 ): Promise<Figures> {
   const leader = await cluster.processes.leader(cluster.client)
   const slowNode = slow && { index: (leader + slow.afterLeader) % 3, part: slow.part }
-  const turn = await cluster.measureTurn(length * seconds, { callers: CALLERS, rowBytes }, slowNode)
-  const healthy = turn.nodes.filter((_, i) => i !== slowNode?.index)
+  const slice = await cluster.measureSlice(length * seconds, { callers: CALLERS, rowBytes }, slowNode)
+  const healthy = slice.nodes.filter((_, i) => i !== slowNode?.index)
   const written = healthy.map(({ before, after }) => after.checkpointBytes - before.checkpointBytes)
   return {
     localPercent: Math.min(...healthy.map(localPercentOf)),
-    p99Ms: turn.p99Ms,
+    p99Ms: slice.p99Ms,
     checkpointBytes: Math.max(...written),
   }
 }
 
-function localPercentOf({ before, after }: Turn['nodes'][number]): number {
+function localPercentOf({ before, after }: Slice['nodes'][number]): number {
   // The two counters are read a moment apart, so their quotient can be slightly above 1.
   return 100 * Math.min(1, (after.localReads - before.localReads) / (after.reads - before.reads))
 }

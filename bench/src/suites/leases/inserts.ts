@@ -25,13 +25,13 @@ export async function measureInsertsWhileReading(options: SuiteOptions): Promise
   for (const load of loads) {
     // Batches of writes take paths of their own, which one caller has not warmed up.
     if (load.callers > 1) {
-      await Promise.all(sides.map((side) => side.measureTurn(warmUpSeconds / 2, load)))
+      await Promise.all(sides.map((side) => side.measureSlice(warmUpSeconds / 2, load)))
     }
     const rounds = await measureRounds(
       options,
       load.name,
       sides,
-      async (side) => (await side.measureTurn(seconds, load)).opsPerSecond,
+      async (side) => (await side.measureSlice(seconds, load)).opsPerSecond,
     )
     const bar = { of: 'ratio', is: 'at least', value: 0.9 } as const
     results.push(rowOf(`${load.name} (1/s)`, rounds, 'base', bar))

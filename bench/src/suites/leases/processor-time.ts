@@ -14,12 +14,12 @@ export async function compareProcessorTime(
   sides: Round<Call>,
 ): Promise<Round[]> {
   let n = 0
-  const measure = async (call: Call, turnSeconds: number): Promise<number> => {
+  const measure = async (call: Call, sliceSeconds: number): Promise<number> => {
     const caller = async (): Promise<unknown> => await call(n++)
     const before = process.cpuUsage()
     const { operations } = await measureCalls(
       Array.from({ length: callers }, () => caller),
-      turnSeconds,
+      sliceSeconds,
     )
     const { user, system } = process.cpuUsage(before)
     return (user + system) / operations

@@ -22,7 +22,7 @@ export interface SlowNode {
   readonly part: SlowPart
 }
 
-export interface Turn extends LoadSummary {
+export interface Slice extends LoadSummary {
   /** The counters of each node at the beginning and at the end. */
   readonly nodes: readonly { readonly before: Counters; readonly after: Counters }[]
 }
@@ -94,12 +94,12 @@ export class ReadingCluster implements AsyncDisposable {
     await this.direct(false)
   }
 
-  /** Inserts while all nodes read. Between turns they do not, to leave the processors to the rival. */
-  async measureTurn(
+  /** Inserts while all nodes read. Between slices they do not, to leave the processors to the rival. */
+  async measureSlice(
     seconds: number,
     { callers, rowBytes = 100 }: { readonly callers: number; readonly rowBytes?: number },
     slow?: SlowNode,
-  ): Promise<Turn> {
+  ): Promise<Slice> {
     const row = new Uint8Array(randomBytes(rowBytes))
     const insert = (): Promise<unknown> => this.client.execute(INSERT, [row])
     await this.direct(true, slow)

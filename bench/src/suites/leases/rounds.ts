@@ -1,4 +1,4 @@
-// Every row of this suite compares two sides, which take turns for several rounds.
+// Every row of this suite compares two sides, which alternate for several rounds.
 
 import { medianOf, type Result, type SuiteOptions } from '../../suite.ts'
 

@@ -9,7 +9,7 @@ import { createSyncHandler } from '@quorumlite/sync/server'
 import { ProcessCluster } from '../../cluster/process-cluster.ts'
 import { peakResidentBytes } from '../../cluster/process-usage.ts'
 import { makeDirectory, removeDirectory } from '../../leftovers.ts'
-import { inTurns, type Result, type SuiteOptions } from '../../suite.ts'
+import { interleaved, type Result, type SuiteOptions } from '../../suite.ts'
 
 const PAGE = join(import.meta.dirname, '../../../sync-page')
 const TABLE = 'create table account (id integer primary key, email text, balance real)'
@@ -61,9 +61,9 @@ export async function firstSync(options: SuiteOptions): Promise<Result[]> {
   // This warms up the nodes and the handler. The browser is new each time, as for a real first sync.
   if (options.warmUpSeconds > 0) {
     const warming = measurements.filter((_, i) => cases[i]!.reference)
-    await inTurns({ ...options, repeats: 1 }, warming)
+    await interleaved({ ...options, repeats: 1 }, warming)
   }
-  const results = await inTurns(options, measurements)
+  const results = await interleaved(options, measurements)
   return results.map((result, i) => {
     const direct = results.find(({ name }) => name === cases[i]!.reference)
     if (!direct) return result

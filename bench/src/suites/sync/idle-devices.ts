@@ -6,7 +6,7 @@ import { ProcessCluster } from '../../cluster/process-cluster.ts'
 import { cpuSeconds } from '../../cluster/process-usage.ts'
 import { measureLoad } from '../../inserts.ts'
 import { CREATE_TABLE } from '../../load/rows.ts'
-import { inTurns, type Result, type SuiteOptions } from '../../suite.ts'
+import { interleaved, type Result, type SuiteOptions } from '../../suite.ts'
 import { type CounterService, startCounterService } from './counter-service.ts'
 
 const DEVICES = Number(process.env['QUORUMLITE_BENCH_DEVICES'] ?? 1000)
@@ -32,7 +32,7 @@ export async function idleDevices(options: SuiteOptions): Promise<Result[]> {
       ((cpuSeconds(service.pid) - usedSeconds) * 100_000) / (performance.now() - beganMs)
     return { ...result, name, extra: { serviceCpuPercent } }
   }
-  const results = await inTurns(options, [
+  const results = await interleaved(options, [
     { label: WITHOUT, once: () => insert(WITHOUT, 0) },
     { label: BESIDE, once: () => insert(BESIDE, DEVICES) },
   ])

@@ -8,7 +8,7 @@ import { file, memory } from '@quorumlite/sync/node'
 import { ProcessCluster } from '../../cluster/process-cluster.ts'
 import { makeDirectory } from '../../leftovers.ts'
 import { Latencies } from '../../load/latencies.ts'
-import { inTurns, type Result, type SuiteOptions } from '../../suite.ts'
+import { interleaved, type Result, type SuiteOptions } from '../../suite.ts'
 import {
   type CounterService,
   DATABASE,
@@ -45,7 +45,7 @@ export async function latency(options: SuiteOptions): Promise<Result[]> {
     [IN_FILES]: () => betweenDevices(service, file(makeDirectory('devices'))),
     [IN_MEMORY]: () => betweenDevices(service, memory()),
   }
-  const results = await inTurns(
+  const results = await interleaved(
     options,
     Object.entries(routes).map(([name, open]) => ({
       label: name,

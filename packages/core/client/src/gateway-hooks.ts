@@ -22,5 +22,5 @@ export interface ResultMeter {
    * Called before each piece of a large result is decoded. If it returns a promise, the next piece
    * waits for it, so that decoding cannot keep the thread from other work.
    */
-  awaitTurn(): Promise<void> | undefined
+  awaitQuantum(): Promise<void> | undefined
 }

@@ -61,7 +61,7 @@ export const CONCURRENT_BEGINS_MAX = 16
 export const LOAN_MS = 25
 /**
  * The same for a loan in the transaction thread. Its statements take several times as long, so a guest
- * would otherwise get through far fewer transactions in each turn than an owner.
+ * would otherwise get through far fewer transactions in each loan than an owner.
  */
 export const THREAD_LOAN_MS = 50
 /**

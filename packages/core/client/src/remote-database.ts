@@ -42,9 +42,9 @@ import type { OpenTransaction, Transaction } from './api/transaction.ts'
 import { WriteError } from './api/write-error.ts'
 import { expectAnswer } from './connections/node-connection.ts'
 import {
-  decodeInTurns,
+  decodeInSteps,
   decodeStatementResult,
-  needsTurns,
+  needsSteps,
   type RowFormat,
   toDescription,
 } from './encoding/decode-result.ts'
@@ -616,8 +616,8 @@ function decodeResults(
       throw new QuorumliteError('MALFORMED', message)
     }
     const { meter } = format
-    if (meter && needsTurns(results))
-      return decodeInTurns(results, position, format, meter).catch(throwExecuted)
+    if (meter && needsSteps(results))
+      return decodeInSteps(results, position, format, meter).catch(throwExecuted)
     return results.map((result) => decodeStatementResult(result, position, format))
   } catch (error) {
     return throwExecuted(error)

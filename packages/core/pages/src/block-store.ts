@@ -163,13 +163,13 @@ export class BlockStore {
    * block. Writes run one at a time, and a failed write is never retried.
    */
   write(blocks: ReadonlyMap<number, Uint8Array | undefined>): Promise<void> {
-    return this.#inTurn(() => this.#write(blocks))
+    return this.#runSerially(() => this.#write(blocks))
   }
 
   /** Writes these keys of LevelDB again as they are: with their values, or as deleted. No other write comes in between. */
   touch(keys: readonly Uint8Array[]): Promise<void> {
     const blocks = keys.map(blockOf)
-    return this.#inTurn(async () => {
+    return this.#runSerially(async () => {
       // `read` would take a corrupt block for a missing one.
       const values = await this.#level.getMany(blocks.map(keyOf))
       await this.#write(new Map(blocks.map((block, i) => [block, values[i]])))
@@ -187,7 +187,7 @@ export class BlockStore {
     await this.#lastWrite
   }
 
-  #inTurn(write: () => Promise<void>): Promise<void> {
+  #runSerially(write: () => Promise<void>): Promise<void> {
     const written = this.#lastWrite.then(write)
     this.#lastWrite = written.catch(() => undefined)
     return written

@@ -11,7 +11,7 @@ export type { ScratchFile } from './engine/scratch-handles.ts'
 export type { Overlay, OverlayChanges, OverlayFile } from './page-store/overlay.ts'
 export { changedPagesOf, JoinedCommits } from './page-store/joined-commits.ts'
 export { attachStores } from './page-store/attach-stores.ts'
-export { lendVersion, type LentVersion, useVersion } from './page-store/lend-version.ts'
+export { shareVersion, type SharedVersion, useVersion } from './page-store/share-version.ts'
 export type {
   AttachableStore,
   CommitFragments,

@@ -67,7 +67,7 @@ export const LOOKUP_TIMEOUT_MS = 1500
 export const LOOKUP_STALE_AFTER_MS = 500
 /** The last addresses of this many host names are kept. */
 export const LOOKUP_NAMES_MAX = 1024
-/** How long a lookup waits for its turn in the thread pool. Then it asks DNS directly. */
+/** How long a lookup waits for a slot in the thread pool. Then it asks DNS directly. */
 export const LOOKUP_LEASE_WAIT_MS = 200
 
 /**
@@ -122,10 +122,10 @@ export const KNOWN_ADDRESSES_MAX = 16_384
 
 /**
  * The work for all connections may take `CONNECTION_SLICE_MS` in one iteration of the event loop.
- * Within that slice, the turn of one connection lasts `CONNECTION_TURN_MS`.
+ * Within that slice, the quantum of one connection lasts `CONNECTION_QUANTUM_MS`.
  */
 export const CONNECTION_SLICE_MS = 5
-export const CONNECTION_TURN_MS = 1
+export const CONNECTION_QUANTUM_MS = 1
 
 /**
  * A connection is read in steps of this size, between which the time is checked. A step may hold

@@ -2643,7 +2643,7 @@ export interface Member {
   /** Whether the node is a spare: a learner that gets no entries. Read it with `roleOf`. */
   readonly spare?: boolean | undefined
   /**
-   * The member that has lent this one its vote. Only a leader of release 0.5 sets and reads this.
+   * The member that has given this one its vote. Only a leader of release 0.5 sets and reads this.
    * Later releases store it, so that all members have the same state.
    */
   readonly holdsVoteOf?: number | undefined

@@ -295,7 +295,7 @@ export const ERROR_CODES = {
   // Running on one instance.
   LEASE_LOST: {
     retryable: true,
-    hint: 'Another instance may run the function now. Call runExclusively again to wait for the next turn. What it has committed stays. If a busy event loop or a long transaction is the cause, raise leaseMs.',
+    hint: 'Another instance may run the function now. Call runExclusively again to wait for the lease. What it has committed stays. If a busy event loop or a long transaction is the cause, raise leaseMs.',
   },
 
   // Nodes and their disks.

@@ -60,7 +60,7 @@ export async function decryptArchive(
 
 async function copyAll(source: ObjectStore, copier: ObjectCopier): Promise<void> {
   const packs = new Set<string>()
-  /** By folder, the highest position of an object that was gone when its turn came. */
+  /** By folder, the highest position of an object that was gone when it was to be read. */
   const gone = new Map<string, number>()
   const copy = async (key: string): Promise<void> => {
     if (key.startsWith(NODES_FOLDER) || packs.has(key)) return

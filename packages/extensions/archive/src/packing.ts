@@ -50,7 +50,7 @@ export async function packTimeline(
       .map((mark) => layout.idleMark(mark)),
   ]
   if (names.length < objectsMin) return
-  // The databases take their turn only with the catalogs, because each needs listings of its own.
+  // The databases are packed only with the catalogs, because each needs listings of its own.
   // They come first, so that the next run continues with them after an interruption.
   for await (const database of layout.listDatabases()) {
     const txid = needs.snapshotTxidOf(database.id)

@@ -69,10 +69,10 @@ const DATABASE_CODES = [
 ] as const
 
 /**
- * One lock for each DuckDB catalog, so that the syncs of this thread take turns. They may share a
+ * One lock for each DuckDB catalog, so that the syncs of this thread run serially. They may share a
  * connection, and two syncs that catch up at the same time would otherwise conflict.
  */
-const turns = new Map<string, Semaphore>()
+const locks = new Map<string, Semaphore>()
 
 export class DatabaseCopier {
   readonly #parts: DatabaseCopierParts
@@ -94,7 +94,7 @@ export class DatabaseCopier {
 
   /** The databases that DuckDB has, with their versions. */
   stored(): Promise<Map<string, string | undefined>> {
-    return this.#inTurn(async () => {
+    return this.#runSerially(async () => {
       this.hasLostTables = false
       const state = this.#state
       return new Map(state.databases().map((name) => [name, state.cursorOf(name)?.version]))
@@ -108,7 +108,7 @@ export class DatabaseCopier {
   async copy(databases: readonly Versioned[]): Promise<void> {
     const queue = databases.toReversed()
     while (queue.length > 0) {
-      await this.#inTurn(async () => {
+      await this.#runSerially(async () => {
         const reads: Read[] = []
         try {
           await this.#readGroup(queue, reads)
@@ -121,18 +121,18 @@ export class DatabaseCopier {
     }
   }
 
-  async #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  async #runSerially<T>(work: () => Promise<T>): Promise<T> {
     const { schema, deadline } = this.#parts
-    const turn = turns.get(schema.catalog) ?? new Semaphore(1)
-    turns.set(schema.catalog, turn)
+    const lock = locks.get(schema.catalog) ?? new Semaphore(1)
+    locks.set(schema.catalog, lock)
     try {
-      return await turn.run(async () => {
+      return await lock.run(async () => {
         deadline.throwIfEnded()
         await this.#refresh()
         return work()
       }, deadline)
     } finally {
-      if (turn.isIdle && turns.get(schema.catalog) === turn) turns.delete(schema.catalog)
+      if (lock.isIdle && locks.get(schema.catalog) === lock) locks.delete(schema.catalog)
     }
   }
 

@@ -75,7 +75,7 @@ export class Connection {
   readonly #target: Target
   readonly #session: SqlSession<object>
   /** Settles when the next statement may begin. */
-  #turn: Promise<unknown> = Promise.resolve()
+  #lastCall: Promise<unknown> = Promise.resolve()
   #queuedCount = 0
   #isClosed = false
   /** Marks the code of the open transaction, until the tool sends its COMMIT or ROLLBACK. */
@@ -122,8 +122,8 @@ export class Connection {
     // The session does not see the tables that a migration has created so far.
     if (MigrationScope.current(this.#target.database)) return
     if (parsed.kind !== 'read' && parsed.kind !== 'write') return
-    const described = this.#turn.then(() => this.#session.describe(this.#translate(parsed)))
-    this.#turn = described.catch(() => undefined)
+    const described = this.#lastCall.then(() => this.#session.describe(this.#translate(parsed)))
+    this.#lastCall = described.catch(() => undefined)
     await described
   }
 
@@ -131,7 +131,7 @@ export class Connection {
   async close(): Promise<void> {
     this.#isClosed = true
     this.#releaseGuard()
-    await this.#turn
+    await this.#lastCall
     this.#session.close()
   }
 
@@ -172,7 +172,7 @@ export class Connection {
   #enqueue(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
     this.#queuedCount++
     return new Promise((resolve) => {
-      this.#turn = this.#turn.then(async () => {
+      this.#lastCall = this.#lastCall.then(async () => {
         this.#queuedCount--
         if (this.#mayOverlap(parsed))
           return resolve(this.#createSession(this.settings).run({ parsed, params }))

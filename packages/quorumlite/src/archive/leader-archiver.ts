@@ -183,9 +183,9 @@ async function archiveWhileLeading(
     try {
       // With `singleArchiver`, the store may be unable to keep two archivers apart. Then a node
       // writes only after it has led long enough for its predecessor to have stopped.
-      const takesTurns = archive.singleArchiver === true && client.members.length > 1
-      if (takesTurns) await sleep(systemClock, PREDECESSOR_MS, term)
-      const role = { planDrain, onlyChecks: takesTurns && term.aborted }
+      const awaitsPredecessor = archive.singleArchiver === true && client.members.length > 1
+      if (awaitsPredecessor) await sleep(systemClock, PREDECESSOR_MS, term)
+      const role = { planDrain, onlyChecks: awaitsPredecessor && term.aborted }
       await runReportingArchiver(client, { ...options, signal: term }, nodeId, role)
     } catch (error) {
       // The URL is wrong, which `checkStore` has reported. A restart would not help, so this waits

@@ -39,7 +39,7 @@ describe.runIf(isLinux)('a snapshot', () => {
     for (const path of ['0', '1', 'deep/changed', 'deep/removed']) primary.write(path)
     await expectReplicated()
     const queueLength = Number(fs.readFileSync('/proc/sys/fs/inotify/max_queued_events', 'utf8'))
-    // The kernel merges equal events in a row, so two files take turns.
+    // The kernel merges equal events in a row, so two files alternate.
     for (let i = 0; i <= queueLength; i++) fs.chmodSync(primary.at(String(i % 2)), 0o600)
     writeAt(primary.at('deep/changed'), 0, Buffer.from('X'))
     fs.unlinkSync(primary.at('deep/removed'))
@@ -244,7 +244,7 @@ describe.runIf(isLinux)('what is left out', () => {
     await replicate()
     primary.write(path, database)
     await replicate()
-    await standby.takeOver()
+    await standby.promote()
     expect(standby.paths()).toEqual([path])
   })
 

@@ -170,7 +170,7 @@ export class Standby extends Machine {
   }
 
   /** A supervisor does not start the program if its first snapshot finds a change. */
-  async takeOver(): Promise<Primary> {
+  async promote(): Promise<Primary> {
     const writer = await claim(this.#store)
     const primary = new Primary(await this.update(), writer, UNSTOPPABLE)
     const sink = new DiscardingSink()

@@ -63,7 +63,7 @@ async function changeFiles(seed: number, snapshots: number): Promise<void> {
         await primary.take()
       }
       primary.stop()
-      primary = await lagging.takeOver()
+      primary = await lagging.promote()
       expect(describeFiles(primary.directory)).toEqual(committed)
       lagging = standby
       standby = former

@@ -114,7 +114,7 @@ describe.runIf(isLinux)('a standby', () => {
     await expectReplicated()
     const former = new Standby(store, primary.directory)
     former.current = { tree: primary.snapshotter.tree, position: primary.writer.position }
-    const successor = await standby.takeOver()
+    const successor = await standby.promote()
     successor.write('a', 'new')
     await successor.commit()
     await expect(former.update()).rejects.toThrow('changed on this machine')

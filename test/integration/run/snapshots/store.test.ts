@@ -67,7 +67,7 @@ describe.runIf(isLinux)('a stored snapshot', () => {
     await restore()
     expect([await descendsFrom(kept), await descendsFrom(undone)]).toEqual([true, false])
 
-    const successor = await new Standby(store).takeOver()
+    const successor = await new Standby(store).promote()
     for (const path of ['a', 'b']) successor.write(path)
     await successor.commit()
     expect([await descendsFrom(kept), await descendsFrom(undone)]).toEqual([true, false])
@@ -86,7 +86,7 @@ describe.runIf(isLinux)('a stored snapshot', () => {
     await standby.update()
     expect(fs.readFileSync(standby.at('a'), 'utf8')).toBe('committed')
 
-    const successor = await standby.takeOver()
+    const successor = await standby.promote()
     successor.write('b')
     await successor.commit()
     await new Standby(store, primary.directory).update()

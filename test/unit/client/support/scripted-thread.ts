@@ -59,7 +59,7 @@ export class ScriptedThread implements LocalTransactions {
     return { ...connection, settings, pinned: { store: 1, version: 1, index: 100 } }
   }
 
-  inTurn<T>(work: () => T): NowOrSoon<T> {
+  inTimeSlice<T>(work: () => T): NowOrSoon<T> {
     if (this.busyMs === 0) return work()
     return new Promise<void>((resolve) => this.#clock.setTimer(this.busyMs, resolve)).then(work)
   }

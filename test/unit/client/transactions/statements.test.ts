@@ -39,15 +39,15 @@ it('a later transaction starts from the position at which a rollback was confirm
 it.each([
   [1, false],
   [30_000, true],
-])('the gateway decodes a result of %d rows in turns: %s', async (length, takesTurns) => {
-  const meter = { hold: vi.fn(), release: vi.fn(), awaitTurn: vi.fn() }
+])('the gateway decodes a result of %d rows in steps: %s', async (length, takesSteps) => {
+  const meter = { hold: vi.fn(), release: vi.fn(), awaitQuantum: vi.fn() }
   const hooks = { meter, forwardedFor: () => 'unknown', onConnectionClosed: vi.fn() }
   const client = await cluster.settle(connectWithHooks(cluster.connectOptions(), hooks))
   cluster.clients.push(client)
   cluster.answerQuery = () => ({ columns: ['n'], rows: Array.from({ length }, () => [1]) })
   const { rows } = await cluster.settle(client.transaction((tx) => tx.execute('select n')))
-  // The connection asks for one turn itself when a large frame arrives.
-  expect([rows.length, meter.awaitTurn.mock.calls.length > 1]).toEqual([length, takesTurns])
+  // The connection asks for one quantum itself when a large frame arrives.
+  expect([rows.length, meter.awaitQuantum.mock.calls.length > 1]).toEqual([length, takesSteps])
 })
 
 it.each([

@@ -181,7 +181,7 @@ describe('the holder of a token', () => {
     expect(frames.mostInOneTurn).toBeLessThan(700)
   })
 
-  test('loses no byte while its connection waits for turns', async () => {
+  test('loses no byte while its connection waits for a quantum', async () => {
     const { dial, frames, received } = await startNode({ frameMs: 1 })
     const channel = await (await dial()).logIn(TOKEN)
     const random = createSeededRandom(SEED)

@@ -213,7 +213,7 @@ describe('our end of a connection', () => {
       bytes = Buffer.concat([bytes, chunk])
       if (bytes.length > endOf(1) && bytes.length < endOf(4)) return
       if (sent === endOf(1)) {
-        // The stream is acknowledged when the target has taken over the socket.
+        // The stream is acknowledged when the target reads the socket itself.
         const isAcknowledged = once(to, 'readable')
         to.write(bytes.subarray(sent, (sent = endOf(4) - 1)))
         await isAcknowledged

@@ -26,7 +26,7 @@ export interface CommitStreamOptions {
    * If false, the stream yields {@link CommitNotice}s about the databases that the client may read.
    */
   readonly pages?: boolean
-  /** The node that is asked first. Others take over when it fails. Default: as for reads. */
+  /** The node that is asked first. Others are asked when it fails. Default: as for reads. */
   readonly readFrom?: ReadFrom
   /**
    * The stream fails if no node serves it for this many milliseconds. Time without commits does not

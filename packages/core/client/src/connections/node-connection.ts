@@ -59,7 +59,7 @@ export interface NodeConnectionOptions {
   readonly onSilent: (connection: NodeConnection) => void
   /** Called with a status that the node sends unasked, because the members have changed. */
   readonly onMembers?: (status: NodeStatus) => void
-  /** Set in a gateway, whose clients read large results in turns. */
+  /** Set in a gateway, whose clients read large results in steps. */
   readonly meter?: ResultMeter | undefined
 }
 
@@ -149,10 +149,10 @@ export class NodeConnection {
       { afterMs: PROBE_TIMEOUT_MS, run: () => this.abort(noAnswer()) },
     ])
     channel.onFrame((frame) => {
-      const turn = frame.length >= PACED_FRAME_BYTES_MIN ? meter?.awaitTurn() : undefined
-      if (turn) {
+      const quantum = frame.length >= PACED_FRAME_BYTES_MIN ? meter?.awaitQuantum() : undefined
+      if (quantum) {
         channel.pause()
-        void turn.then(() => channel.resume())
+        void quantum.then(() => channel.resume())
       }
       this.#onFrame(frame)
     })

@@ -31,7 +31,7 @@ export interface RowFormat {
   /** Whether rows are arrays of values instead of objects. */
   readonly values: boolean
   readonly integers: IntegerMode
-  /** Set in a gateway, which decodes large results with `decodeInTurns`. */
+  /** Set in a gateway, which decodes large results with `decodeInSteps`. */
   readonly meter?: ResultMeter | undefined
 }
 
@@ -88,14 +88,14 @@ export function decodeStatementResult(
 }
 
 /** This many values or results take less than a millisecond to decode. */
-const VALUES_PER_TURN = 2048
+const VALUES_PER_STEP = 2048
 const NO_ROWS = { cells: new Uint8Array(0), rowCount: 0 }
 
-/** Whether a gateway has to decode these results with `decodeInTurns`. */
-export function needsTurns(results: readonly StatementResult[]): boolean {
+/** Whether a gateway has to decode these results with `decodeInSteps`. */
+export function needsSteps(results: readonly StatementResult[]): boolean {
   let values = results.length
   for (const { cells } of results) values += cells.length / 4
-  return values > VALUES_PER_TURN
+  return values > VALUES_PER_STEP
 }
 
 /**
@@ -103,7 +103,7 @@ export function needsTurns(results: readonly StatementResult[]): boolean {
  *
  * @throws also the error of the meter
  */
-export async function decodeInTurns(
+export async function decodeInSteps(
   results: readonly StatementResult[],
   position: LogPosition,
   format: RowFormat,
@@ -114,9 +114,9 @@ export async function decodeInTurns(
   try {
     for (const result of results) {
       const rows: Row[] = []
-      for (const slice of sliceRows(result, result.columns.length, VALUES_PER_TURN)) {
-        const turn = meter.awaitTurn()
-        if (turn) await turn
+      for (const slice of sliceRows(result, result.columns.length, VALUES_PER_STEP)) {
+        const quantum = meter.awaitQuantum()
+        if (quantum) await quantum
         const bytes = decodedBytes(slice.cells, slice.rowCount)
         meter.hold(bytes, heldBytes + bytes)
         heldBytes += bytes

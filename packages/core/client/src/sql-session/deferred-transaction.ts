@@ -12,7 +12,7 @@ import { closed } from '../transactions/statement-queue.ts'
 import { lost, toQuorumliteError } from '../transactions/transaction-errors.ts'
 import { DEFERRED, type InternalBeginOptions } from '../transactions/transaction-runner.ts'
 import type { NodeTransaction } from '../transactions/transaction-sites.ts'
-import type { WriterTurn } from '../transactions/writer-turn.ts'
+import type { WriterTicket } from '../transactions/writer-ticket.ts'
 
 /** A transaction that has only read gives up the writer this long after it has got it. */
 export const READING_HOLD_MS = 500
@@ -51,7 +51,7 @@ export class DeferredTransaction {
   tx: ExplicitTransaction
   readonly #begin: Begin
   readonly #clock: Clock
-  readonly #turn: WriterTurn
+  readonly #ticket: WriterTicket
   readonly #controls: Work<unknown>[] = []
   #state: State = { name: 'reading' }
   #timer: Timer
@@ -60,9 +60,9 @@ export class DeferredTransaction {
 
   /** `tx` has to have begun with the option `DEFERRED`. */
   constructor(tx: ExplicitTransaction, begin: Begin, clock: Clock) {
-    assert(tx.turn)
+    assert(tx.ticket)
     this.tx = tx
-    this.#turn = tx.turn
+    this.#ticket = tx.ticket
     this.#begin = begin
     this.#clock = clock
     this.#timer = this.#checkLater(WRITE_CHECK_MS)
@@ -124,11 +124,11 @@ export class DeferredTransaction {
    */
   #checkLater(heldMs: number): Timer {
     return this.#clock.setTimer(WRITE_CHECK_MS, () => {
-      const { queue } = this.#turn
+      const { queue } = this.#ticket
       const isOver = heldMs >= READING_HOLD_MS
       // If no snapshot can be opened, the transaction keeps the writer.
       if (isOver || queue.isWriterWanted) this.#enqueue(() => this.#giveUpWriter()).catch(ignore)
-      if (isOver) void this.#queue.then(() => queue.endReading(this.#turn))
+      if (isOver) void this.#queue.then(() => queue.endReading(this.#ticket))
       else this.#timer = this.#checkLater(heldMs + WRITE_CHECK_MS)
     })
   }
@@ -166,7 +166,7 @@ export class DeferredTransaction {
     options: InternalBeginOptions,
     prepare: (next: ExplicitTransaction) => Promise<void>,
   ): Promise<void> {
-    const next = await this.#begin({ ...options, [DEFERRED]: { turn: this.#turn } })
+    const next = await this.#begin({ ...options, [DEFERRED]: { ticket: this.#ticket } })
     assert(next instanceof ExplicitTransaction)
     let unused = next
     try {
@@ -191,8 +191,8 @@ export class DeferredTransaction {
     }
     if (this.#state.name !== 'ended') return
     this.#timer.cancel()
-    // A transaction that holds the writer ends the turn itself.
-    if (!this.#turn.holder) this.#turn.become('ended')
+    // A transaction that holds the writer ends the ticket itself.
+    if (!this.#ticket.holder) this.#ticket.become('ended')
   }
 
   #enqueue<R>(work: () => Promise<R>): Promise<R> {

@@ -35,7 +35,7 @@ export class FailedLoans {
 }
 
 /**
- * Decides where the transaction runs whose turn has come: in the loan of the one before it, in a new
+ * Decides where the transaction runs whose ticket is active: in the loan of the one before it, in a new
  * loan, or on the leader.
  */
 export class Borrower {

@@ -5,23 +5,23 @@
 
 import { WriteError } from '../api/write-error.ts'
 import { type Guardable, TransactionGuard } from './transaction-guard.ts'
-import type { TurnQueue, WriterTurn } from './writer-turn.ts'
+import type { TicketQueue, WriterTicket } from './writer-ticket.ts'
 
 /** A transaction that holds a writer, and whose code makes the present call. */
 export interface Caller {
   readonly transaction: Guardable
-  readonly turn: WriterTurn
+  readonly ticket: WriterTicket
 }
 
 /** Returns the transactions that count as waiting for the present call, which goes to `queue`. */
-export function callersOf(queue: TurnQueue): readonly Caller[] {
+export function callersOf(queue: TicketQueue): readonly Caller[] {
   const callers = TransactionGuard.currentTransactions().flatMap((transaction) => {
-    const { turn } = transaction
-    return turn?.state === 'active' ? { transaction, turn } : []
+    const { ticket } = transaction
+    return ticket?.state === 'active' ? { transaction, ticket } : []
   })
   // Code that holds this very writer cannot be waiting for the call, or else it needs no cycle to hang.
   // The names are compared, because it may hold the writer through another client.
-  return callers.some(({ turn }) => turn.queue.database === queue.database) ? [] : callers
+  return callers.some(({ ticket }) => ticket.queue.database === queue.database) ? [] : callers
 }
 
 /**
@@ -29,12 +29,12 @@ export function callersOf(queue: TurnQueue): readonly Caller[] {
  *
  * @throws WriteError TRANSACTION_CONFLICT in that case
  */
-export function refuseDeadlock(callers: readonly Caller[], queue: TurnQueue): void {
-  for (const { transaction, turn } of callers) {
-    const path = findWaits(queue, turn.queue, new Set())
+export function refuseDeadlock(callers: readonly Caller[], queue: TicketQueue): void {
+  for (const { transaction, ticket } of callers) {
+    const path = findWaits(queue, ticket.queue, new Set())
     if (!path) continue
     const waits = path.map(({ database }) => `'${database}'`).join(', whose transaction waits for ')
-    const message = `deadlock: the transaction in database '${turn.queue.database}' was rolled back, because it asked for the writer of ${waits}`
+    const message = `deadlock: the transaction in database '${ticket.queue.database}' was rolled back, because it asked for the writer of ${waits}`
     const hint = 'Run it again. To prevent deadlocks, always take the databases in the same order.'
     const error = new WriteError('TRANSACTION_CONFLICT', 'not-executed', message, { hint })
     transaction.abandon(error)
@@ -42,12 +42,12 @@ export function refuseDeadlock(callers: readonly Caller[], queue: TurnQueue): vo
   }
 }
 
-/** Returns a path between two queues, in which the active turn of each waits in the next one. */
+/** Returns a path between two queues, in which the active ticket of each waits in the next one. */
 function findWaits(
-  from: TurnQueue,
-  to: TurnQueue,
-  visited: Set<TurnQueue>,
-): TurnQueue[] | undefined {
+  from: TicketQueue,
+  to: TicketQueue,
+  visited: Set<TicketQueue>,
+): TicketQueue[] | undefined {
   if (from === to) return [to]
   if (!from.active || visited.has(from)) return undefined
   visited.add(from)

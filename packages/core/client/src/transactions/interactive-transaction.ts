@@ -24,13 +24,13 @@ import type { Guardable } from './transaction-guard.ts'
 import { type LevelContext, TransactionLevel } from './transaction-level.ts'
 import type { TransactionStart } from './transaction-sites.ts'
 import type { WriterQueues } from './writer-queue.ts'
-import type { WriterTurn } from './writer-turn.ts'
+import type { WriterTicket } from './writer-ticket.ts'
 
 export interface TransactionContext extends LevelContext, MovingContext {
   readonly database: string
   readonly queues: WriterQueues
-  /** The turn of the deferred transaction that this one continues, if any. */
-  readonly continuedTurn: WriterTurn | undefined
+  /** The ticket of the deferred transaction that this one continues, if any. */
+  readonly continuedTicket: WriterTicket | undefined
   /** Begins the transaction. The encoded statement `first` follows without waiting for the answer. */
   readonly begin: (deadline: Deadline, first?: Uint8Array) => Promise<Beginning>
 }
@@ -61,8 +61,8 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     this.#context = context
   }
 
-  get turn(): WriterTurn | undefined {
-    return this.#begun?.turn
+  get ticket(): WriterTicket | undefined {
+    return this.#begun?.ticket
   }
 
   /** Why the transaction accepts no more statements; undefined while it is open. */
@@ -194,11 +194,11 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
 
   async send(statement: Statement, span?: CallSpan): Promise<StatementResult> {
     if (this.ended) throw this.ended
-    const { queues, database, continuedTurn } = this.#context
+    const { queues, database, continuedTicket } = this.#context
     const attempt = this.#begun?.runLocally(statement)
     const local = attempt instanceof Promise ? await attempt : attempt
     const result = local ?? (await this.#sendToNode(statement, span))
-    if (result.columns.length > 0) queues.find(database)?.onRows(continuedTurn)
+    if (result.columns.length > 0) queues.find(database)?.onRows(continuedTicket)
     return result
   }
 

@@ -107,7 +107,7 @@ export class Loan {
       return this.#writer?.run(statement, this.#leaderTimeMs) ?? 'error'
     }
     // A promise that is resolved with another one takes its value.
-    return thread ? (thread.inTurn(run) as ReturnType<typeof run>) : run()
+    return thread ? (thread.inTimeSlice(run) as ReturnType<typeof run>) : run()
   }
 
   /** Returns a promise if the running transaction has to wait before it ends with a commit. */

@@ -33,7 +33,7 @@ import {
   type NodeTransaction,
   rollBack,
 } from './transaction-sites.ts'
-import type { WriterHolder, WriterTurn } from './writer-turn.ts'
+import type { WriterHolder, WriterTicket } from './writer-ticket.ts'
 
 export interface MovingContext {
   readonly readOnly: boolean
@@ -53,9 +53,9 @@ export interface MovingContext {
   readonly beginAgain: (deadline: Deadline, durationMs: number) => Promise<NodeTransaction>
 }
 
-/** Where a transaction has begun. It has a turn unless it is read-only or concurrent. */
+/** Where a transaction has begun. It has a ticket unless it is read-only or concurrent. */
 export interface Beginning extends FirstSite {
-  readonly turn?: WriterTurn
+  readonly ticket?: WriterTicket
 }
 
 type State =
@@ -100,7 +100,7 @@ export class MovingTransaction implements WriterHolder {
   log: StatementLog = new StatementLog()
   /** Why the transaction has not begun in the calling thread, or has to leave it. */
   slowPath: SlowPath | undefined
-  readonly turn: WriterTurn | undefined
+  readonly ticket: WriterTicket | undefined
   readonly #context: MovingContext
   readonly #loan: Loan | undefined
   readonly #durationMs: number
@@ -108,19 +108,19 @@ export class MovingTransaction implements WriterHolder {
   #state: State
   /** The BEGIN by which the transaction has last got the writer, or that of its loan. */
   #origin: NodeTransaction | undefined
-  /** Limits the time in the state `local`, and after that the time of the turn. */
+  /** Limits the time in the state `local`, and after that the time of the ticket. */
   #timer: Timer | undefined
   /** Resolves when the present request or move has ended. */
   #busy: Promise<void> | undefined
 
-  constructor(context: MovingContext, { site, slowPath, turn }: Beginning) {
+  constructor(context: MovingContext, { site, slowPath, ticket }: Beginning) {
     const { clock, readOnly, concurrent } = context
-    assert.equal(turn === undefined, readOnly || concurrent)
+    assert.equal(ticket === undefined, readOnly || concurrent)
     this.#context = context
     this.slowPath = slowPath
     if (slowPath) context.embedded?.countPath('transaction', slowPath)
-    this.turn = turn
-    if (turn) turn.holder = this
+    this.ticket = ticket
+    if (ticket) ticket.holder = this
     if (!context.keepsLog) this.log.discard()
     this.#loan = site instanceof LoanTransaction ? site.loan : undefined
     this.#origin = 'connection' in site ? site : this.#loan?.node
@@ -128,7 +128,7 @@ export class MovingTransaction implements WriterHolder {
     this.#endsAtMs = clock.nowMs() + this.#durationMs
     if ('connection' in site) {
       this.#state = this.#stateOn(site)
-      this.#limitTurn()
+      this.#limitTicket()
     } else {
       this.#state = { name: 'local', site }
       this.#timer = clock.setTimer(LOCAL_TRANSACTION_MS, () => void this.#moveInPause())
@@ -206,7 +206,7 @@ export class MovingTransaction implements WriterHolder {
 
   /**
    * Commits, or rolls back and has the leader confirm all that the transaction has seen. `yield` is
-   * such a rollback, after which the caller has to end the turn, or to take it again.
+   * such a rollback, after which the caller has to end the ticket, or to take it again.
    *
    * @throws TRANSACTION_LOST if nothing was committed for reasons of the cluster
    */
@@ -221,12 +221,12 @@ export class MovingTransaction implements WriterHolder {
           how === 'commit' && this.#state.name === 'local' && this.#loan?.prepareCommit()
         if (check) await check
         // The next transaction resumes in a later microtask, when this one has left the loan.
-        if (how !== 'yield') this.#ownTurn?.become('ending')
+        if (how !== 'yield') this.#ownTicket?.become('ending')
         const sent = this.#endInLoan(how !== 'commit', deadline)
         const loss = sent && (await sent.then(undefined, (error) => toLoss(error, deadline)))
         if (!sent || loss) await this.#onNode(end, deadline, loss ?? undefined)
         if (!this.failure) this.#become({ name: 'ended', reason: ENDED })
-        if (how === 'yield') this.#ownTurn?.become('yielded')
+        if (how === 'yield') this.#ownTicket?.become('yielded')
       } finally {
         this.abandon()
       }
@@ -238,7 +238,7 @@ export class MovingTransaction implements WriterHolder {
     const state = this.#state
     if (state.name !== 'onNode') return this.abandon()
     this.#become({ name: 'ended', reason: ENDED })
-    this.#endTurn()
+    this.#endTicket()
     using deadline = this.#deadline()
     // A lost connection is not an error here, because the node rolls back its transactions.
     await sendRollback(state.node, false, deadline).catch((error: unknown) => {
@@ -249,14 +249,14 @@ export class MovingTransaction implements WriterHolder {
   /** Rolls back without waiting. The transaction does not run again. */
   abandon(): void {
     this.#fail(ENDED)
-    this.#endTurn()
+    this.#endTicket()
   }
 
   /** To be called when the caller learns from a statement that the transaction has ended. */
   onEnded(): void {
     const state = this.#state
     if (state.name === 'onNode') this.#become({ name: 'rolledBack', node: state.node })
-    this.#endTurn()
+    this.#endTicket()
   }
 
   /**
@@ -271,7 +271,7 @@ export class MovingTransaction implements WriterHolder {
       const check = async (node: NodeTransaction): Promise<string | undefined> => {
         if (await findMismatch(node, statements, false, deadline))
           return 'one of its queries has another result now'
-        return whyNotRunAgain(before, node, this.turn)
+        return whyNotRunAgain(before, node, this.ticket)
       }
       const refusal = await this.#onNode(check, deadline)
       this.log = log
@@ -369,13 +369,13 @@ export class MovingTransaction implements WriterHolder {
     this.slowPath ??= 'error'
     const state = this.#become({ name: 'handingOver' })
     assert(state.name === 'local')
-    this.#limitTurn()
+    this.#limitTicket()
     return state.site.handOver(deadline)
   }
 
   /** @throws the error of BEGIN, or the reason why the transaction must not run again */
   async #beginAgain(loss: QuorumliteError, deadline: Deadline): Promise<NodeTransaction> {
-    const { turn, origin: before } = this
+    const { ticket, origin: before } = this
     const { connection, begun } = before
     const state = this.#become({ name: 'lost' })
     if ('node' in state) rollBack(state.node)
@@ -385,7 +385,7 @@ export class MovingTransaction implements WriterHolder {
     // The time of a loan is not that of a transaction which has ended in it.
     const isOwnTimeout = ended?.code === 'TRANSACTION_TIMEOUT' && state.name !== 'verifying'
     if (ended && (ended.code === 'CANCELLED' || isOwnTimeout)) throw this.#fail(ended)
-    if (turn) await deadline.race(turn.queue.afterEarlier(turn))
+    if (ticket) await deadline.race(ticket.queue.afterEarlier(ticket))
     const leftMs = Math.floor(this.#endsAtMs - this.#context.clock.nowMs())
     if (leftMs <= 0) throw this.#fail(timedOut(this.#durationMs))
     const node = await this.#context
@@ -394,7 +394,7 @@ export class MovingTransaction implements WriterHolder {
         if (deadline.reason) throw error
         throw this.#fail(error.retryable && error.code !== 'DISK_LOW' ? lost(loss) : error)
       })
-    const refusal = whyNotRunAgain(before, node, turn)
+    const refusal = whyNotRunAgain(before, node, ticket)
     // The same leader may have cancelled the transaction while the driver could not hear that.
     const isHeard = (wasInLoan && connection.isOpen) || termOf(node) > termOf(before)
     if (isHeard && !refusal)
@@ -433,32 +433,32 @@ export class MovingTransaction implements WriterHolder {
 
   /**
    * The code of an explicit transaction may be waiting for a write of its client, which must not be
-   * committed alone. So its turn lasts until that code learns of the end, or an operator has decided.
+   * committed alone. So its ticket lasts until that code learns of the end, or an operator has decided.
    */
   #onUnnoticedEnd({ code }: QuorumliteError): void {
-    if (this.turn?.state !== 'active') return
-    if (this.turn.kind === 'function' || code === 'CANCELLED') this.#endTurn()
+    if (this.ticket?.state !== 'active') return
+    if (this.ticket.kind === 'function' || code === 'CANCELLED') this.#endTicket()
   }
 
-  /** Ends the turn when the leader ends the transaction for its time, whether it can be reached or not. */
-  #limitTurn(): void {
+  /** Ends the ticket when the leader ends the transaction for its time, whether it can be reached or not. */
+  #limitTicket(): void {
     const { clock } = this.#context
-    const { turn } = this
+    const { ticket } = this
     this.#timer?.cancel()
-    if (!turn || this.#durationMs > TIMER_MS_MAX) return
+    if (!ticket || this.#durationMs > TIMER_MS_MAX) return
     this.#timer = clock.setTimer(Math.max(0, this.#endsAtMs - clock.nowMs()), () => {
-      turn.queue.failCallsDuring(turn, 'that transaction has timed out')
-      this.#endTurn()
+      ticket.queue.failCallsDuring(ticket, 'that transaction has timed out')
+      this.#endTicket()
     })
   }
 
-  get #ownTurn(): WriterTurn | undefined {
-    return this.turn?.holder === this ? this.turn : undefined
+  get #ownTicket(): WriterTicket | undefined {
+    return this.ticket?.holder === this ? this.ticket : undefined
   }
 
-  #endTurn(): void {
+  #endTicket(): void {
     this.#timer?.cancel()
-    this.#ownTurn?.become('ended')
+    this.#ownTicket?.become('ended')
   }
 
   #stateOn(node: NodeTransaction): State {

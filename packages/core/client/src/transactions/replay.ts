@@ -14,13 +14,13 @@ import type { Deadline } from '../timing/deadline.ts'
 import { sendStep } from './node-requests.ts'
 import { toQuorumliteError } from './transaction-errors.ts'
 import type { NodeTransaction } from './transaction-sites.ts'
-import type { WriterTurn } from './writer-turn.ts'
+import type { WriterTicket } from './writer-ticket.ts'
 
 /** Returns why a transaction must not go on, even if all statements of its log have their outcomes. */
 export function whyNotRunAgain(
   before: NodeTransaction,
   now: NodeTransaction,
-  turn: WriterTurn | undefined,
+  ticket: WriterTicket | undefined,
 ): string | undefined {
   const [first, second] = [before.begun, now.begun]
   assert(first.position && second.position, 'the answer to a BEGIN has a position')
@@ -29,7 +29,7 @@ export function whyNotRunAgain(
   if (first.grant?.database !== second.grant?.database)
     return 'its database was dropped and created again'
   // The log does not have what the client has read beside the transaction.
-  if (turn?.hasReadBeside && !isUnchanged(before, now))
+  if (ticket?.hasReadBeside && !isUnchanged(before, now))
     return 'its client has read the database beside it, and others have committed since'
   return undefined
 }

@@ -1,13 +1,13 @@
 import { RunningFunction } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Transaction } from '../api/transaction.ts'
-import type { WriterTurn } from './writer-turn.ts'
+import type { WriterTicket } from './writer-ticket.ts'
 
 /** What a guard needs from the driver's transaction. */
 export interface Guardable extends Transaction {
   readonly ended: QuorumliteError | undefined
   /** Set if the transaction has begun, and holds the writer from then on. */
-  readonly turn: WriterTurn | undefined
+  readonly ticket: WriterTicket | undefined
   /** Whether it can write to this database of the client that has these queues. */
   writesTo(queues: object, database: string): boolean
   abandon(reason: QuorumliteError): void
@@ -80,8 +80,8 @@ export class TransactionGuard {
 
   /** To be called before a tool rolls back for its own time limit, while that code still runs. */
   expire(): void {
-    const turn = this.#transaction?.turn
-    turn?.queue.failCallsDuring(turn, 'that transaction has timed out')
+    const ticket = this.#transaction?.ticket
+    ticket?.queue.failCallsDuring(ticket, 'that transaction has timed out')
   }
 }
 

@@ -21,9 +21,9 @@ import type {
 import type { RowSource, StatementInput } from '../api/sql-template.ts'
 import type { Transaction } from '../api/transaction.ts'
 import {
-  decodeInTurns,
+  decodeInSteps,
   decodeStatementResult,
-  needsTurns,
+  needsSteps,
   formatRows,
   type RowFormat,
   toDescription,
@@ -94,8 +94,8 @@ export abstract class TransactionLevel implements Transaction {
     return this.#enqueueStatement(statement, params, options, (result) => {
       const { meter } = this.#context.format
       const format = this.#format(options)
-      if (meter && needsTurns([result])) {
-        const decoding = decodeInTurns([result], this.position, format, meter)
+      if (meter && needsSteps([result])) {
+        const decoding = decodeInSteps([result], this.position, format, meter)
         return decoding.then(([decoded]) => decoded as ExecuteResult<T>)
       }
       return decodeStatementResult(result, this.position, format) as ExecuteResult<T>

@@ -34,7 +34,7 @@ import { toReason } from './transaction-errors.ts'
 import { TransactionGuard } from './transaction-guard.ts'
 import type { LocalTransaction, NodeTransaction } from './transaction-sites.ts'
 import { WriterQueues } from './writer-queue.ts'
-import { type TurnKind, WriterTurn } from './writer-turn.ts'
+import { type TicketKind, WriterTicket } from './writer-ticket.ts'
 
 /**
  * After this many conflicts, the function of a concurrent transaction runs as an ordinary
@@ -46,8 +46,8 @@ const CONFLICTS_MAX = 2
 export const DEFERRED: unique symbol = Symbol('deferred')
 
 export interface InternalBeginOptions extends BeginOptions {
-  /** `turn` is set if the transaction continues an earlier one, on a snapshot or with the writer. */
-  readonly [DEFERRED]?: { readonly turn?: WriterTurn }
+  /** `ticket` is set if the transaction continues an earlier one, on a snapshot or with the writer. */
+  readonly [DEFERRED]?: { readonly ticket?: WriterTicket }
 }
 
 export interface TransactionRunnerOptions extends ClusterAccess {
@@ -83,7 +83,7 @@ export interface TransactionDefaults {
 
 /** All that is known of a transaction before it begins. */
 interface Plan {
-  readonly kind: TurnKind
+  readonly kind: TicketKind
   readonly mode: BeginMode
   readonly options: InternalBeginOptions
   readonly defaults: TransactionDefaults
@@ -167,7 +167,7 @@ export class TransactionRunner {
 
   #contextOf(
     database: string,
-    kind: TurnKind,
+    kind: TicketKind,
     options: InternalBeginOptions,
     defaults: TransactionDefaults,
     scope: Deadline,
@@ -181,7 +181,7 @@ export class TransactionRunner {
     const { timeoutMs, format, rowsBytesMax, paramsInErrors, tracer, pragmas, concurrent } =
       defaults
     const { durationMs, isDefaultDuration } = durationOf(options, defaults)
-    // With `keepsLog`, the leader reports a cancellation or a timeout at once, which also ends the turn.
+    // With `keepsLog`, the leader reports a cancellation or a timeout at once, which also ends the ticket.
     const mode = {
       database,
       readOnly,
@@ -215,7 +215,7 @@ export class TransactionRunner {
       scope,
       embedded: defaults.embedded,
       queues: this.queues,
-      continuedTurn: options[DEFERRED]?.turn,
+      continuedTicket: options[DEFERRED]?.ticket,
     }
   }
 
@@ -228,13 +228,13 @@ export class TransactionRunner {
 
   async #beginWithWriter(plan: Plan, deadline: Deadline): Promise<Beginning> {
     const { kind, mode, options, defaults } = plan
-    const yielded = options[DEFERRED]?.turn
+    const yielded = options[DEFERRED]?.ticket
     if (yielded?.state === 'ended') throw closed('it was rolled back')
     yielded?.become('waiting')
     const queue = this.queues.of(mode.database)
-    const turn = yielded ?? new WriterTurn(queue, kind)
+    const ticket = yielded ?? new WriterTicket(queue, kind)
     try {
-      await queue.take(turn, deadline)
+      await queue.take(ticket, deadline)
       const onLeader = (): Promise<NodeTransaction> =>
         this.#beginOnNode(plan, { mode, deadline, queue })
       // Only a BEGIN of its own tells a deferred transaction whether others have committed meanwhile.
@@ -242,9 +242,9 @@ export class TransactionRunner {
       const { durationMs, isDefaultDuration } = mode
       const terms = { durationMs, isDefaultDuration, pipelined: defaults.pipelined }
       const { site, slowPath } = await queue.borrower.begin(terms, embedded, deadline, onLeader)
-      return { site, slowPath: embedded ? slowPath : defaults.embedded && 'option', turn }
+      return { site, slowPath: embedded ? slowPath : defaults.embedded && 'option', ticket }
     } catch (error) {
-      turn.become('ended')
+      ticket.become('ended')
       if (error !== deadline.reason || deadline.reason?.code !== 'TIMEOUT') throw error
       const why = `the transaction did not begin, because it waited for the writer of '${mode.database}'`
       throw withCause(deadline.reason, new QuorumliteError('TIMEOUT', why))
@@ -268,7 +268,7 @@ export class TransactionRunner {
     const { mode, options, defaults } = plan
     const { embedded } = defaults
     // The snapshot of a deferred transaction is no read beside it, but has to see as much as one.
-    const own = options[DEFERRED]?.turn
+    const own = options[DEFERRED]?.ticket
     const wait = own ? own.holder?.awaitEarlier(undefined) : this.beforeRead(mode.database, options)
     if (wait) await deadline.race(wait)
     const local = embedded && (await this.#beginSnapshot(plan, embedded))

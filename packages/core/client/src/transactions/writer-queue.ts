@@ -11,7 +11,7 @@ import { type Deadline, withCause } from '../timing/deadline.ts'
 import { Semaphore } from '../timing/semaphore.ts'
 import { Borrower, FailedLoans } from './borrower.ts'
 import { type Caller, callersOf, refuseDeadlock } from './deadlocks.ts'
-import type { TurnQueue, WriterTurn } from './writer-turn.ts'
+import type { TicketQueue, WriterTicket } from './writer-ticket.ts'
 
 /** The queues of one client. A database has one only while it is in use. */
 export class WriterQueues {
@@ -44,7 +44,7 @@ export class WriterQueues {
 /** A BEGIN or a single write that waits in the client. */
 interface Waiter {
   /** The transaction of `begin()` that was open at the call, whose code may be waiting for it. */
-  readonly openAtCall: WriterTurn | undefined
+  readonly openAtCall: WriterTicket | undefined
   /** Ends the wait, and removes the waiter from the queue. */
   readonly settle: (error?: QuorumliteError) => void
 }
@@ -55,28 +55,28 @@ interface Write {
   readonly callers: readonly Caller[]
 }
 
-export class WriterQueue implements TurnQueue {
+export class WriterQueue implements TicketQueue {
   readonly database: string
-  /** Only the transaction of the active turn may use it. */
+  /** Only the transaction of the active ticket may use it. */
   readonly borrower: Borrower
-  /** Limits the unanswered BEGINs of concurrent transactions, which take no turn. */
+  /** Limits the unanswered BEGINs of concurrent transactions, which take no ticket. */
   readonly concurrentBegins: Semaphore = new Semaphore(CONCURRENT_BEGINS_MAX)
   readonly #clock: Clock
   readonly #onIdle: () => void
-  readonly #waitingTurns = new Map<WriterTurn, Waiter>()
+  readonly #waitingTickets = new Map<WriterTicket, Waiter>()
   readonly #waitingWrites = new Map<Write, Waiter>()
-  /** The active turn and the ending ones, in the order in which they have got the writer. */
-  readonly #holding = new Set<WriterTurn>()
-  /** The turns that have given up the writer, also while they wait for it again. */
-  readonly #yielded = new Set<WriterTurn>()
+  /** The active ticket and the ending ones, in the order in which they have got the writer. */
+  readonly #holding = new Set<WriterTicket>()
+  /** The tickets that have given up the writer, also while they wait for it again. */
+  readonly #yielded = new Set<WriterTicket>()
   /**
    * The unanswered writes that have callers. No transaction begins meanwhile, because such a write
    * could wait for it on the leader, where the search for deadlocks does not see it.
    */
   readonly #nestedWrites = new Set<Write>()
-  #active: WriterTurn | undefined
-  /** The deferred turn for which later deferred ones wait, even if it has given up the writer. */
-  #reader: WriterTurn | undefined
+  #active: WriterTicket | undefined
+  /** The deferred ticket for which later deferred ones wait, even if it has given up the writer. */
+  #reader: WriterTicket | undefined
   #writeCount = 0
   #isReturnDue = false
   #isProbing = false
@@ -88,24 +88,24 @@ export class WriterQueue implements TurnQueue {
     this.#onIdle = onIdle
   }
 
-  get active(): WriterTurn | undefined {
+  get active(): WriterTicket | undefined {
     return this.#active
   }
 
   /** Whether a write of the client is waiting, or a transaction that is not deferred. */
   get isWriterWanted(): boolean {
     if (this.#writeCount > 0) return true
-    return [...this.#waitingTurns.keys()].some(({ kind }) => kind !== 'deferred')
+    return [...this.#waitingTickets.keys()].some(({ kind }) => kind !== 'deferred')
   }
 
   /**
-   * Resolves when a waiting turn has become the active one. The caller has to end it in any case.
+   * Resolves when a waiting ticket has become the active one. The caller has to end it in any case.
    *
    * @throws QuorumliteError TRANSACTION_CONFLICT for a deadlock; NOT_EXECUTED; the deadline's reason
    */
-  take(turn: WriterTurn, deadline: Deadline): Promise<void> {
-    assert(turn.queue === this && turn.state === 'waiting')
-    return this.#wait(this.#waitingTurns, turn, callersOf(this), deadline, notBegun)
+  take(ticket: WriterTicket, deadline: Deadline): Promise<void> {
+    assert(ticket.queue === this && ticket.state === 'waiting')
+    return this.#wait(this.#waitingTickets, ticket, callersOf(this), deadline, notBegun)
   }
 
   /**
@@ -139,15 +139,15 @@ export class WriterQueue implements TurnQueue {
    */
   beforeRead(sql?: string): Promise<unknown> | undefined {
     this.onRows(undefined)
-    const turn = this.#active
-    if (!turn?.holder) return undefined
-    turn.hasReadBeside = true
-    return turn.holder.awaitEarlier(sql)
+    const ticket = this.#active
+    if (!ticket?.holder) return undefined
+    ticket.hasReadBeside = true
+    return ticket.holder.awaitEarlier(sql)
   }
 
   /** Notes that a write or the transaction of `source` has returned rows, which is a read, too. */
-  onRows(source: WriterTurn | undefined): void {
-    for (const turn of this.#yielded) if (turn !== source) turn.hasReadBeside = true
+  onRows(source: WriterTicket | undefined): void {
+    for (const ticket of this.#yielded) if (ticket !== source) ticket.hasReadBeside = true
   }
 
   /**
@@ -163,34 +163,34 @@ export class WriterQueue implements TurnQueue {
   }
 
   /** Resolves when the transactions that have got the writer before this one have ended. */
-  async afterEarlier(turn: WriterTurn): Promise<void> {
-    const turns = [...this.#holding]
-    const earlier = turns.slice(0, Math.max(0, turns.indexOf(turn)))
+  async afterEarlier(ticket: WriterTicket): Promise<void> {
+    const tickets = [...this.#holding]
+    const earlier = tickets.slice(0, Math.max(0, tickets.indexOf(ticket)))
     await Promise.all(earlier.flatMap(({ holder }) => holder?.recover() ?? []))
   }
 
   /** Fails the calls for which the code of a transaction may be waiting, when that cannot commit. */
-  failCallsDuring(turn: WriterTurn, why: string): void {
-    for (const waiter of [...this.#waitingTurns.values(), ...this.#waitingWrites.values()])
-      if (waiter.openAtCall === turn) waiter.settle(notSent(why))
+  failCallsDuring(ticket: WriterTicket, why: string): void {
+    for (const waiter of [...this.#waitingTickets.values(), ...this.#waitingWrites.values()])
+      if (waiter.openAtCall === ticket) waiter.settle(notSent(why))
   }
 
-  /** Lets the next deferred turn become active, although this one may still want to write. */
-  endReading(turn: WriterTurn): void {
-    if (this.#reader === turn) this.#reader = undefined
+  /** Lets the next deferred ticket become active, although this one may still want to write. */
+  endReading(ticket: WriterTicket): void {
+    if (this.#reader === ticket) this.#reader = undefined
     this.#advance()
   }
 
-  /** Called by `WriterTurn.become`. */
-  onTurnChanged(turn: WriterTurn): void {
-    const { state } = turn
+  /** Called by `WriterTicket.become`. */
+  onTicketChanged(ticket: WriterTicket): void {
+    const { state } = ticket
     if (state === 'waiting' || state === 'active') return
-    if (state !== 'ending') this.#holding.delete(turn)
-    if (state === 'yielded') this.#yielded.add(turn)
-    else this.#yielded.delete(turn)
-    if (state !== 'yielded' && this.#reader === turn) this.#reader = undefined
-    this.#waitingTurns.get(turn)?.settle(new QuorumliteError('CLOSED', 'the transaction has ended'))
-    if (this.#active === turn) {
+    if (state !== 'ending') this.#holding.delete(ticket)
+    if (state === 'yielded') this.#yielded.add(ticket)
+    else this.#yielded.delete(ticket)
+    if (state !== 'yielded' && this.#reader === ticket) this.#reader = undefined
+    this.#waitingTickets.get(ticket)?.settle(new QuorumliteError('CLOSED', 'the transaction has ended'))
+    if (this.#active === ticket) {
       this.#active = undefined
       // A write waits for one transaction, however many are queued.
       this.#admitWrites()
@@ -199,9 +199,9 @@ export class WriterQueue implements TurnQueue {
   }
 
   /** The open transaction whose code the driver cannot tell from other code, if there is one. */
-  get #openExplicit(): WriterTurn | undefined {
-    const turn = this.#active
-    return turn?.holder && turn.kind !== 'function' ? turn : undefined
+  get #openExplicit(): WriterTicket | undefined {
+    const ticket = this.#active
+    return ticket?.holder && ticket.kind !== 'function' ? ticket : undefined
   }
 
   #wait<Key>(
@@ -217,7 +217,7 @@ export class WriterQueue implements TurnQueue {
       const settle: Waiter['settle'] = (error) => {
         waiters.delete(key)
         unsubscribe()
-        for (const { turn } of callers) turn.awaited.splice(turn.awaited.indexOf(this), 1)
+        for (const { ticket } of callers) ticket.awaited.splice(ticket.awaited.indexOf(this), 1)
         if (error) reject(error)
         else resolve()
       }
@@ -226,7 +226,7 @@ export class WriterQueue implements TurnQueue {
         settle(toError(deadline.reason))
         if (deadline.reason.code === 'TIMEOUT') void this.#probeActive()
       })
-      for (const { turn } of callers) turn.awaited.push(this)
+      for (const { ticket } of callers) ticket.awaited.push(this)
       waiters.set(key, { openAtCall: this.#openExplicit, settle })
       this.#advance()
     })
@@ -234,30 +234,30 @@ export class WriterQueue implements TurnQueue {
 
   #advance(): void {
     if (this.#active) return
-    const next = this.#nextTurn()
+    const next = this.#nextTicket()
     if (next && this.#nestedWrites.size === 0) return this.#activate(next)
     if (!next) this.#admitWrites()
     if (this.borrower.hasLoan) return this.#returnLoanSoon()
-    const turnCount = this.#waitingTurns.size + this.#holding.size + this.#yielded.size
-    if (turnCount === 0 && this.#writeCount === 0) this.#onIdle()
+    const ticketCount = this.#waitingTickets.size + this.#holding.size + this.#yielded.size
+    if (ticketCount === 0 && this.#writeCount === 0) this.#onIdle()
   }
 
-  #nextTurn(): WriterTurn | undefined {
-    for (const turn of this.#waitingTurns.keys())
-      if (!this.#reader || !this.#beginsReading(turn)) return turn
+  #nextTicket(): WriterTicket | undefined {
+    for (const ticket of this.#waitingTickets.keys())
+      if (!this.#reader || !this.#beginsReading(ticket)) return ticket
     return undefined
   }
 
-  #beginsReading(turn: WriterTurn): boolean {
-    return turn.kind === 'deferred' && !this.#yielded.has(turn)
+  #beginsReading(ticket: WriterTicket): boolean {
+    return ticket.kind === 'deferred' && !this.#yielded.has(ticket)
   }
 
-  #activate(turn: WriterTurn): void {
-    if (this.#beginsReading(turn)) this.#reader = turn
-    this.#active = turn
-    this.#holding.add(turn)
-    turn.become('active')
-    this.#waitingTurns.get(turn)?.settle()
+  #activate(ticket: WriterTicket): void {
+    if (this.#beginsReading(ticket)) this.#reader = ticket
+    this.#active = ticket
+    this.#holding.add(ticket)
+    ticket.become('active')
+    this.#waitingTickets.get(ticket)?.settle()
   }
 
   #admitWrites(): void {
@@ -283,15 +283,15 @@ export class WriterQueue implements TurnQueue {
    * would otherwise hold up the client for all of its duration, and no operator could cancel it.
    */
   async #probeActive(): Promise<void> {
-    const turn = this.#active
-    const holder = turn?.holder
+    const ticket = this.#active
+    const holder = ticket?.holder
     if (!holder || this.#isProbing) return
     this.#isProbing = true
     await holder.recover()
     this.#isProbing = false
-    if (turn.state !== 'active' || turn.holder !== holder || !holder.failure) return
-    this.failCallsDuring(turn, `that transaction has ended: ${holder.failure.message}`)
-    turn.become('ended')
+    if (ticket.state !== 'active' || ticket.holder !== holder || !holder.failure) return
+    this.failCallsDuring(ticket, `that transaction has ended: ${holder.failure.message}`)
+    ticket.become('ended')
   }
 }
 

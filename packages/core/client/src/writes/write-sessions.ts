@@ -252,7 +252,7 @@ export class WriteSessions {
   }
 
   /**
-   * Gives sequence numbers to waiting writes. Databases take turns: one that was served moves to
+   * Gives sequence numbers to waiting writes. The order is round-robin: a database that was served moves to
    * the end of the map, where the loop visits it again.
    */
   #serveWaiters(): void {

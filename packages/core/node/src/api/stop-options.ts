@@ -12,7 +12,7 @@ export interface StopOptions {
    */
   readonly leave?: boolean
   /**
-   * How long leaving the cluster may take. A spare that takes over the vote has to catch up within
+   * How long leaving the cluster may take. A spare that receives the vote has to catch up within
    * this time. Default: 60,000 ms.
    */
   readonly leaveTimeoutMs?: number

@@ -137,7 +137,7 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     })
   }
 
-  inTurn<T>(work: () => T, nowMs: number = this.#clock.nowMs()): NowOrSoon<T> {
+  inTimeSlice<T>(work: () => T, nowMs: number = this.#clock.nowMs()): NowOrSoon<T> {
     if (this.#hasTime(nowMs)) return work()
     return new Promise((resolve, reject) => {
       this.#queued.push(() => {
@@ -188,7 +188,7 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     if (isLinearizable && !this.#hasLease(nowMs)) return 'no_lease'
     const index = isLinearizable ? this.#requiredIndex(address, statement.sql) : minimum
     const run = (): LocalAnswer | SlowPath => this.#run(address, statement)
-    if (index <= this.#databases.publishedIndex) return this.inTurn(run, nowMs)
+    if (index <= this.#databases.publishedIndex) return this.inTimeSlice(run, nowMs)
     // Only holders of a lease learn of commits at once. Other nodes do better to ask the leader.
     if (!isLinearizable && !this.#hasLease(nowMs)) return 'no_lease'
     return this.#awaitPublication(index, nowMs + WAIT_MS, run)
@@ -231,7 +231,7 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     endMs: number,
     work: () => T,
   ): NowOrSoon<T | SlowPath> {
-    if (index <= this.#databases.publishedIndex) return this.inTurn(work, nowMs)
+    if (index <= this.#databases.publishedIndex) return this.inTimeSlice(work, nowMs)
     return this.#awaitPublication(index, endMs, work)
   }
 
@@ -240,7 +240,7 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     for (;;) {
       const publication = this.#databases.watchPublications()
       const nowMs = this.#clock.nowMs()
-      if (index <= this.#databases.publishedIndex) return this.inTurn(work, nowMs)
+      if (index <= this.#databases.publishedIndex) return this.inTimeSlice(work, nowMs)
       if (nowMs >= endMs) return 'node_behind'
       await publication.wait(endMs - nowMs)
     }

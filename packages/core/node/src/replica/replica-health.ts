@@ -123,12 +123,12 @@ export class ReplicaHealth {
     if (this.#options.spare.view.confState.voters.length === 0)
       return 'the node does not know the voters yet'
     const predecessor = this.#findPredecessor()
-    return predecessor && `the node is taking over the vote of node ${predecessor.nodeId}`
+    return predecessor && `the node is receiving the vote of node ${predecessor.nodeId}`
   }
 
   /**
    * Finds the member that this machine was before it lost its disk, while that member still counts
-   * as a voter. This node is not ready until it has taken over the vote: a rolling replacement goes
+   * as a voter. This node is not ready until it has received the vote: a rolling replacement goes
    * on when a node is ready, and the loss of the next disk would then leave no majority.
    */
   #findPredecessor(): Member | undefined {

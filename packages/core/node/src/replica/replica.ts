@@ -62,7 +62,7 @@ export interface Replica {
    * replica has ended.
    */
   collectMetrics(): Promise<NodeMetrics>
-  /** Starts a turn of the Ready loop. */
+  /** Starts an iteration of the Ready loop. */
   wake(): void
   /**
    * Starts elections, checkpoints and repairs, and resolves when this node has published all

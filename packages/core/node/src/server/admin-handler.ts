@@ -38,7 +38,7 @@ export function handleAdminRequest(
     return
   }
   const respond = (): void =>
-    responder.sendInTurn(() => {
+    responder.scheduleSend(() => {
       const isBrief = body.value.withoutDatabases ?? false
       const limits = isBrief ? [] : quotas.usage()
       const caller = !isBrief && login.tokenId && { caller: encodePrincipal(login.principal) }

@@ -21,7 +21,7 @@ import { SECRET_HOLDER, type Login } from './access/login-identity.ts'
 import type { ActiveClient, ActivityHandler } from './activity-handler.ts'
 import { handleAdminRequest } from './admin-handler.ts'
 import { ClientActivity, type ClientTask } from './client-activity.ts'
-import type { ClientTurns } from './client-turns.ts'
+import type { ClientScheduler } from './client-scheduler.ts'
 import type { DatabaseLoad } from './database-load.ts'
 import type { FleetHandler } from './fleet-handler.ts'
 import { handlePurgeRequest, isPurgeComplete } from './purge-handler.ts'
@@ -56,7 +56,7 @@ export interface ClientConnectionOptions {
   readonly confirmed: ConfirmedAddresses
   readonly transactions: TransactionRegistry
   readonly quotas: ClientQuotas
-  readonly turns: ClientTurns
+  readonly scheduler: ClientScheduler
   readonly metrics: RequestMetrics | undefined
   readonly usage: Usage | undefined
   readonly load: DatabaseLoad
@@ -105,7 +105,7 @@ export class ClientConnection implements ActiveClient {
     confirmed,
     transactions,
     quotas,
-    turns,
+    scheduler,
     metrics,
     usage,
     load,
@@ -131,7 +131,7 @@ export class ClientConnection implements ActiveClient {
       login,
       isInProcess,
       clock: replica.clock,
-      turns,
+      scheduler,
       metrics,
       usage,
       load,
@@ -461,7 +461,7 @@ export class ClientConnection implements ActiveClient {
     this.#metricsInFlight++
     responder.whenAnswered(() => this.#metricsInFlight--)
     const { memory, currentMetrics } = this.#replica
-    memory.refresh(() => responder.sendInTurn(() => ({ kind: 'metrics', value: currentMetrics() })))
+    memory.refresh(() => responder.scheduleSend(() => ({ kind: 'metrics', value: currentMetrics() })))
   }
 
   /**

@@ -75,17 +75,17 @@ export class ReadHandler {
       }
       case 'waitFor': {
         const { position } = body.value
-        const done = (): void => responder.sendInTurn(() => ({ kind: 'done', value: { position } }))
-        const failInTurn = (error: unknown): void => schedule(() => fail(error))
-        return reads.waitForPosition(position, timeoutMs, done, failInTurn)
+        const done = (): void => responder.scheduleSend(() => ({ kind: 'done', value: { position } }))
+        const scheduleFailure = (error: unknown): void => schedule(() => fail(error))
+        return reads.waitForPosition(position, timeoutMs, done, scheduleFailure)
       }
       case 'listAccess': {
         const list = (): void =>
-          responder.sendInTurn(() => ({ kind: 'access', value: this.#replica.state.access.list() }))
+          responder.scheduleSend(() => ({ kind: 'access', value: this.#replica.state.access.list() }))
         return reads.wait(LINEARIZABLE, timeoutMs, list, fail, schedule)
       }
       case 'listDatabases': {
-        const send = (): void => responder.sendInTurn(() => this.#listDatabases(body.value))
+        const send = (): void => responder.scheduleSend(() => this.#listDatabases(body.value))
         // The SQL worker reports the times of databases when it measures its memory.
         const list =
           body.value.copies === 'all' && !body.value.name ? () => memory.refresh(send) : send
@@ -103,7 +103,7 @@ export class ReadHandler {
         return reads.wait(
           LINEARIZABLE,
           timeoutMs,
-          () => responder.sendInTurn(toBody),
+          () => responder.scheduleSend(toBody),
           fail,
           schedule,
         )

@@ -23,7 +23,7 @@ import type { Database } from '../replica/state-machine/database-catalog.ts'
 import type { WriteOrigin } from '../replica/writes/write-operation-types.ts'
 import type { Login } from './access/login-identity.ts'
 import { redact } from './access/redact-response.ts'
-import { type ClientTurns, StreamTasks } from './client-turns.ts'
+import { type ClientScheduler, StreamTasks } from './client-scheduler.ts'
 import type { DatabaseLoad } from './database-load.ts'
 import type { Quota } from './quotas/quota.ts'
 
@@ -112,10 +112,10 @@ export class Responder {
   }
 
   /**
-   * Builds and sends the response when the stream gets its turn. Use this for a request that has
+   * Builds and sends the response when the stream gets its quantum. Use this for a request that has
    * waited, because many such requests can become due at the same time.
    */
-  sendInTurn(build: () => ResponseBody): void {
+  scheduleSend(build: () => ResponseBody): void {
     this.stream.tasks.schedule(() => {
       try {
         if (this.stream.isClosed) throw new QuorumliteError('CLOSED', 'the stream was closed')
@@ -169,7 +169,7 @@ export interface ResponseStreamOptions {
   readonly confirmed: ConfirmedAddresses
   readonly isInProcess: boolean
   readonly clock: Clock
-  readonly turns: ClientTurns
+  readonly scheduler: ClientScheduler
   /** Undefined if requests are not measured. */
   readonly metrics: RequestMetrics | undefined
   readonly usage: Usage | undefined
@@ -205,7 +205,7 @@ export class ResponseStream implements WriteOrigin {
     this.id = options.id
     this.principal = options.login.principal.id
     this.isInProcess = options.isInProcess
-    this.tasks = new StreamTasks(options.turns, this.principal, options.channel)
+    this.tasks = new StreamTasks(options.scheduler, this.principal, options.channel)
     this.#options = options
     void options.channel.closed.then(() => (this.#isClosed = true))
   }

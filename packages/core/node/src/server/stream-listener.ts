@@ -22,7 +22,7 @@ import type { LoginRegistry } from './access/login-registry.ts'
 import { ActivityHandler } from './activity-handler.ts'
 import { ClientConnection } from './client-connection.ts'
 import { ClientRelay } from './client-relay.ts'
-import { ClientTurns } from './client-turns.ts'
+import { ClientScheduler } from './client-scheduler.ts'
 import { DatabaseLoad } from './database-load.ts'
 import { FleetHandler } from './fleet-handler.ts'
 import { ClientQuotas } from './quotas/client-quotas.ts'
@@ -47,7 +47,7 @@ export class StreamListener {
   readonly quotas: ClientQuotas
   readonly #options: StreamListenerOptions
   readonly #authenticator: Authenticator
-  readonly #turns: ClientTurns
+  readonly #scheduler: ClientScheduler
   /** The open client connections, and closed ones whose requests are still running. */
   readonly #connections = new Set<ClientConnection>()
   readonly #metrics: RequestMetrics | undefined
@@ -69,7 +69,7 @@ export class StreamListener {
     const { replica, network, logins, audit } = options
     const { sql, metrics, clock } = replica
     this.quotas = new ClientQuotas(replica, options.files)
-    this.#turns = new ClientTurns(clock)
+    this.#scheduler = new ClientScheduler(clock)
     this.#authenticator = new Authenticator(
       replica,
       network,
@@ -171,7 +171,7 @@ export class StreamListener {
       confirmed: network.confirmed,
       transactions,
       quotas,
-      turns: this.#turns,
+      scheduler: this.#scheduler,
       metrics: this.#metrics,
       usage: this.#usage,
       load: this.#load,

@@ -30,9 +30,9 @@ export class Account {
   /** The accounts from the principal (or the strangers) down to this one. Empty for the root. */
   path: readonly Account[] = []
   parent: Account | undefined
-  /** The thread time that this account may still use before one of its siblings gets a turn. */
+  /** The thread time that this account may still use before one of its siblings gets a quantum. */
   creditMs = 0
-  /** The account gets no turn before this time. Set only for a principal or the strangers. */
+  /** The account gets no quantum before this time. Set only for a principal or the strangers. */
   restsUntilMs = 0
   readonly #key: string | Account
 

@@ -8,7 +8,7 @@
 
 import { type Clock, systemClock } from '../clock.ts'
 import { Account, type Holder } from './account.ts'
-import { Turns } from './thread-turns.ts'
+import { ThreadScheduler } from './thread-scheduler.ts'
 
 /**
  * The name of the account for all clients that have not shown a valid token. No principal can have
@@ -41,14 +41,14 @@ interface ClientAddress {
 }
 
 export class Budget {
-  readonly turns: Turns
+  readonly scheduler: ThreadScheduler
   /** The most memory that one principal can hold. */
   readonly principalBytesMax: number
   readonly #root: Account
   readonly #connectionsMax: number
 
   constructor({ memoryBytesMax, connectionsMax }: BudgetLimits, clock: Clock = systemClock) {
-    this.turns = new Turns(({ path }) => path[0] === this.#strangers, clock)
+    this.scheduler = new ThreadScheduler(({ path }) => path[0] === this.#strangers, clock)
     this.#root = new Account('', memoryBytesMax)
     this.#connectionsMax = connectionsMax
     this.principalBytesMax = memoryBytesMax * PRINCIPAL_PART
@@ -81,7 +81,7 @@ export class Budget {
    * if there is no other candidate.
    */
   addConnection(holding: Holding): void {
-    this.turns.onAccepted()
+    this.scheduler.onAccepted()
     holding.add(0, 1)
     if (this.#root.connections <= this.#connectionsMax) return
     const victim = this.#findVictim(this.#root, 'connections', holding, 0)

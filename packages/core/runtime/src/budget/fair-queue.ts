@@ -4,16 +4,16 @@ import type { Account } from './account.ts'
 export const QUANTUM_MS = 1
 
 interface Level<T> {
-  /** The accounts below this one that have waiting items, in the order of their turns. */
+  /** The accounts below this one that have waiting items, in the order in which they are served. */
   readonly below: Map<Account, Level<T>>
   readonly items: T[]
-  /** The account below this one that had the last turn. */
+  /** The account below this one that had the last quantum. */
   last?: Account
 }
 
 /**
  * A queue that is fair among accounts. Each item waits under the path of its account. Principals
- * take turns, as do the addresses of each principal, and the holdings of each address. So a client
+ * are served round-robin, as are the addresses of each principal, and the holdings of each address. So a client
  * that floods the queue delays only its own items.
  */
 export class FairQueue<T> {
@@ -22,8 +22,8 @@ export class FairQueue<T> {
   readonly #usesCredit: boolean
 
   /**
-   * @param usesCredit whether the queue is a deficit round robin, in which an account keeps the
-   * turn until its `creditMs` is spent. Otherwise each turn is one item
+   * @param usesCredit whether the queue is a deficit round robin, in which an account is served
+   * until its `creditMs` is spent. Otherwise it gets one item in each round
    */
   constructor(usesCredit: boolean) {
     this.#usesCredit = usesCredit
@@ -68,7 +68,7 @@ export class FairQueue<T> {
       this.size--
       return level.items.shift()!
     }
-    // An account keeps its turn until its credit is spent. This also holds if its work is a chain
+    // An account is served until its credit is spent. This also holds if its work is a chain
     // of short steps, between which it has no item in the queue.
     const { last } = level
     const resumed = this.#usesCredit && last && last.creditMs > 0 && level.below.get(last)
@@ -81,11 +81,11 @@ export class FairQueue<T> {
     for (const [account, next] of level.below) {
       if (mayRun && !mayRun(account)) continue
       if (this.#usesCredit && account.creditMs <= 0) account.creditMs += QUANTUM_MS
-      const hasTurn = !this.#usesCredit || account.creditMs > 0
-      const item = hasTurn ? this.#takeFrom(next) : undefined
+      const isServed = !this.#usesCredit || account.creditMs > 0
+      const item = isServed ? this.#takeFrom(next) : undefined
       level.below.delete(account)
       if (!isEmpty(next)) level.below.set(account, next)
-      if (!hasTurn) continue
+      if (!isServed) continue
       level.last = account
       return item!
     }

@@ -19,7 +19,7 @@ const BURST_MS = 500
  */
 const DEFICIT_MS_MAX = 2_000
 /**
- * Writes that are shorter than this are not charged, and only end their turn in the writer's queue.
+ * Writes that are shorter than this are not charged, and only end their quantum in the writer's queue.
  * So a flood of small writes may use the whole thread.
  */
 const SLOW_WRITE_MS = 50
@@ -31,7 +31,7 @@ const CONTENDED_MS = 1_000
 
 /**
  * The deficits of a round robin over the time of the SQL worker. An account earns half of the time
- * that passes, and gets no turn while it has used more. That holds even if nothing else waits at
+ * that passes, and is not served while it has used more. That holds even if nothing else waits at
  * the moment: otherwise a client that waits for each answer would get only one request through for
  * each slow request of another client.
  */

@@ -1,4 +1,4 @@
-import type { LentVersion, StoreAddress } from '@quorumlite/sqlite'
+import type { SharedVersion, StoreAddress } from '@quorumlite/sqlite'
 import type { Statement } from '@quorumlite/wire'
 import type {
   AddressCommand,
@@ -92,11 +92,11 @@ export interface ReaderBegin extends ReaderRead {
   readonly transaction: number
   readonly time: TransactionTime | undefined
   readonly store: StoreAddress
-  readonly lent?: LentSnapshot | undefined
+  readonly shared?: SharedSnapshot | undefined
 }
 /** The snapshot on which a read-only transaction continues, with its log index. */
-export interface LentSnapshot {
-  readonly version: LentVersion
+export interface SharedSnapshot {
+  readonly version: SharedVersion
   readonly index: number
 }
 /** Ends the reads of a store that is being closed. */

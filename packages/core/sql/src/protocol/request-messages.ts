@@ -58,10 +58,10 @@ export interface Execution {
 
 /** A command that may wait for the writer of a database, or for a reader thread. */
 export interface FromStream {
-  /** The id of the client stream, from 1. Streams take turns at the writer. */
+  /** The id of the client stream, from 1. Streams get the writer round-robin. */
   readonly stream?: number | undefined
   /**
-   * The id of the stream's principal; 0 or absent for the cluster secret. Principals take turns
+   * The id of the stream's principal; 0 or absent for the cluster secret. Principals alternate
    * before their streams do.
    */
   readonly principal?: number | undefined

@@ -1,8 +1,8 @@
-import { type Connection, lendVersion, type PageStore, useVersion } from '@quorumlite/sqlite'
+import { type Connection, shareVersion, type PageStore, useVersion } from '@quorumlite/sqlite'
 import type { Failure, PinnedSnapshot } from '@quorumlite/wire'
 import { failure } from '../execution/errors.ts'
 import type { VersionHistory } from '../execution/version-history.ts'
-import type { LentSnapshot } from '../protocol/messages.ts'
+import type { SharedSnapshot } from '../protocol/messages.ts'
 import type { ConnectionSource } from './connection-pool.ts'
 
 /** A connection in a read transaction. */
@@ -16,21 +16,21 @@ export interface BegunSnapshot {
  * Opens a read transaction on the committed version, and determines its log index. That is done
  * before the query runs, because its first rows may take so long that `versions` no longer covers
  * that moment. The caller releases the connection. Throws errors that `toStatementFailure`
- * converts. With `lent`, it reads that snapshot instead of the committed version.
+ * converts. With `shared`, it reads that snapshot instead of the committed version.
  */
 export function beginSnapshot(
   versions: VersionHistory,
   pool: ConnectionSource,
-  options?: { fresh?: boolean; lent?: LentSnapshot | undefined },
+  options?: { fresh?: boolean; shared?: SharedSnapshot | undefined },
 ): BegunSnapshot {
   for (;;) {
     const mark = versions.mark()
     const connection = pool.acquire(options)
     try {
-      if (options?.lent) useVersion(connection, options.lent.version)
+      if (options?.shared) useVersion(connection, options.shared.version)
       connection.begin('deferred')
       connection.refresh()
-      if (options?.lent) return { connection, index: options.lent.index }
+      if (options?.shared) return { connection, index: options.shared.index }
       const seen = pool.stores.map((store) => ({
         id: store.address.id,
         version: store.committedVersion,
@@ -49,13 +49,13 @@ export function beginSnapshot(
  * Pins the snapshot that the thread of the application has, for the reader thread with this number
  * or else for this thread. Returns a failure if it is gone.
  */
-export function lendSnapshot(
+export function shareSnapshot(
   store: PageStore,
   snapshot: PinnedSnapshot,
   reader?: number,
-): LentSnapshot | Failure {
+): SharedSnapshot | Failure {
   const version =
-    store.address.id === snapshot.store && lendVersion(store, snapshot.version, reader)
+    store.address.id === snapshot.store && shareVersion(store, snapshot.version, reader)
   if (version) return { version, index: snapshot.index }
   return failure('SNAPSHOT_TOO_OLD', 'the snapshot of the transaction was evicted or replaced')
 }

@@ -5,7 +5,7 @@ import type { OpenTransaction } from '../execution/open-transactions.ts'
 import { encodeStepped, ResultBudget, transferable } from '../execution/result-encoding.ts'
 import { RequestTimer } from '../execution/request-timer.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
-import type { LentSnapshot } from '../protocol/messages.ts'
+import type { SharedSnapshot } from '../protocol/messages.ts'
 import type { BeginCommand, RequestOwner, TransactionTime } from '../protocol/request-messages.ts'
 import { beginSnapshot } from './begin-snapshot.ts'
 import type { ConnectionSource } from './connection-pool.ts'
@@ -18,11 +18,11 @@ export function beginReadTransaction(
   { requestId, transaction, time }: Pick<BeginCommand, 'requestId' | 'transaction' | 'time'>,
   owner: RequestOwner,
   pool: ConnectionSource,
-  lent?: LentSnapshot,
+  shared?: SharedSnapshot,
 ): void {
   const { transactions, snapshots, report } = services
   try {
-    const begun = new ReadTransaction(services, owner, transaction, time, pool, lent)
+    const begun = new ReadTransaction(services, owner, transaction, time, pool, shared)
     transactions.add(begun)
     snapshots.add(begun)
     report({ kind: 'begun', requestId, transaction, index: begun.index })
@@ -55,7 +55,7 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
     transaction: number,
     time: TransactionTime | undefined,
     pool: ConnectionSource,
-    lent: LentSnapshot | undefined,
+    shared: SharedSnapshot | undefined,
   ) {
     this.transaction = transaction
     this.time = time
@@ -63,7 +63,7 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
     this.#services = services
     this.#owner = owner
     this.#pool = pool
-    const { connection, index } = beginSnapshot(services.versions, pool, { lent })
+    const { connection, index } = beginSnapshot(services.versions, pool, { shared })
     this.index = index
     this.#connection = connection
     this.#runner = new StatementRunner(this.#connection, 'interactive')

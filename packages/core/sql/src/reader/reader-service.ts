@@ -104,12 +104,12 @@ export class ReaderService {
       case 'cancel':
         return this.#queries.cancel(command.requestId)
       case 'begin': {
-        const { requestId, owner, store, lent } = command
+        const { requestId, owner, store, shared } = command
         this.#withPool(command, (pool) => {
           this.#services.running.begin(requestId, owner.database, owner.principal)
-          beginReadTransaction(this.#services, command, owner, pool, lent)
+          beginReadTransaction(this.#services, command, owner, pool, shared)
         })
-        return lent && this.#engine.returnVersion(store, lent.version)
+        return shared && this.#engine.releaseVersion(store, shared.version)
       }
       case 'step':
         return transactions.step(command)

@@ -17,7 +17,7 @@ import type {
   ReaderReport,
   SendReaderReport,
 } from '../protocol/messages.ts'
-import { lendSnapshot } from './begin-snapshot.ts'
+import { shareSnapshot } from './begin-snapshot.ts'
 import { ReaderMemory } from './reader-memory.ts'
 import type { ReadServices } from './snapshot-registry.ts'
 import { chooseThread, type ThreadLoad } from './choose-thread.ts'
@@ -139,9 +139,9 @@ export class ReaderThreads {
     stores: ReadStores,
   ): void {
     const thread = this.#place(owner)
-    const lent = snapshot && lendSnapshot(stores.store, snapshot, thread.reader)
-    if (lent && 'code' in lent)
-      return this.#services.report({ kind: 'refused', requestId, failure: lent })
+    const shared = snapshot && shareSnapshot(stores.store, snapshot, thread.reader)
+    if (shared && 'code' in shared)
+      return this.#services.report({ kind: 'refused', requestId, failure: shared })
     thread.run(requestId, { owner, stores, begins: transaction })
     thread.hold(transaction, { owner, stores })
     thread.post({
@@ -150,7 +150,7 @@ export class ReaderThreads {
       owner: copyOf(owner),
       transaction,
       time,
-      lent,
+      shared,
       ...addressesOf(stores),
     })
   }

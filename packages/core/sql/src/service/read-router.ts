@@ -7,7 +7,7 @@ import { failure, toStatementFailure } from '../execution/errors.ts'
 import type { Attached } from '../protocol/messages.ts'
 import type { BeginCommand, QueryCommand } from '../protocol/request-messages.ts'
 import { AttachingPool } from '../reader/attaching-pool.ts'
-import { lendSnapshot } from '../reader/begin-snapshot.ts'
+import { shareSnapshot } from '../reader/begin-snapshot.ts'
 import type { ConnectionSource } from '../reader/connection-pool.ts'
 import type { QueryRunner } from '../reader/query-runner.ts'
 import { beginReadTransaction } from '../reader/read-transaction.ts'
@@ -87,10 +87,10 @@ export class ReadRouter {
       this.#allowRemote(command, { store, attached })
       return this.#threads.begin(command, command, { store, attached })
     }
-    const lent = command.snapshot && lendSnapshot(store, command.snapshot)
-    if (lent && 'code' in lent)
-      return this.#services.report({ kind: 'refused', requestId: command.requestId, failure: lent })
-    beginReadTransaction(this.#services, command, command, sourceOf(readers, attached), lent)
+    const shared = command.snapshot && shareSnapshot(store, command.snapshot)
+    if (shared && 'code' in shared)
+      return this.#services.report({ kind: 'refused', requestId: command.requestId, failure: shared })
+    beginReadTransaction(this.#services, command, command, sourceOf(readers, attached), shared)
   }
 
   /**

@@ -200,8 +200,8 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
       const isFull = this.#speculation.bytes >= this.services.limits.speculativeBytesMax
       if (!this.isSpeculative) this.long?.start()
       if (this.holder && this.#queue.first) this.#yield()
-      if (isFull || this.holder || this.long) return this.#queue.endTurn()
-      this.#queue.startTurn()
+      if (isFull || this.holder || this.long) return this.#queue.endQuantum()
+      this.#queue.startQuantum()
       const task = this.#queue.first
       if (!task || !this.#mayRun(task)) return
       if (this.services.scheduler.isSliceOver) return this.#runNextSlice()
@@ -513,7 +513,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   }
 
   #runNextSlice(): void {
-    this.#queue.endTurn()
+    this.#queue.endQuantum()
     this.#held = true
     this.services.scheduler.defer(() => {
       this.#held = false

@@ -123,7 +123,7 @@ export function executeShared(
  * Builds `SharedRules.beginNext` for the writes of these tasks. The transaction ends before a write
  * that was cancelled.
  */
-export function beginInTurn(
+export function beginInOrder(
   tasks: readonly ExecuteTask[],
   database: number,
   running: RunningRequest,

@@ -3,7 +3,7 @@ import type { ExecutedAnswer } from '../protocol/request-messages.ts'
 import { failedOutcome, type WriteOutcome } from './batch-execution.ts'
 import {
   answersOf,
-  beginInTurn,
+  beginInOrder,
   executeShared,
   SHARED_REQUESTS_MAX,
   soleStatement,
@@ -43,7 +43,7 @@ export class SharedWrites {
     const { results, failedAt, isLong, stopped } = shortWrites.limit(startedMs, () =>
       executeShared(this.#writer.connection, requests, {
         isOver: () => scheduler.isSliceOver,
-        beginNext: beginInTurn(tasks, this.#host.database, running),
+        beginNext: beginInOrder(tasks, this.#host.database, running),
         protect: () => running.protect(),
       }),
     )

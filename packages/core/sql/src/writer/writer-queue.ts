@@ -69,7 +69,7 @@ const SHORT_WRITE_BYTES_MAX = 1024 * 1024
 
 /**
  * The requests that wait for one writer, in a deficit round robin. They run in order of arrival
- * until the writer has to pause, which ends a turn. Accounts with a deficit get no turn.
+ * until the writer has to pause, which ends a quantum. Accounts with a deficit are not served.
  */
 export class WriterQueue {
   readonly #scheduler: Scheduler
@@ -97,7 +97,7 @@ export class WriterQueue {
    * undefined.
    */
   #largeStartedAtMs: number | undefined
-  #isTurnOver = false
+  #isQuantumOver = false
 
   /** `onRunnable` is called at the end of a deficit. */
   constructor(scheduler: Scheduler, deficits: Deficits, database: number, onRunnable: () => void) {
@@ -190,19 +190,19 @@ export class WriterQueue {
     tasks.push(task)
   }
 
-  /** Ends the current turn. Called when the writer pauses because of the task that ran last. */
-  endTurn(): void {
-    this.#isTurnOver = true
+  /** Ends the current quantum. Called when the writer pauses because of the task that ran last. */
+  endQuantum(): void {
+    this.#isQuantumOver = true
   }
 
   /**
-   * Decides which task is next: reorders the queue if a turn has ended, and holds back accounts
+   * Decides which task is next: reorders the queue if a quantum has ended, and holds back accounts
    * with a deficit. Called before each task, while the writer is free.
    */
-  startTurn(): void {
-    if (this.#isTurnOver) this.#rotate()
-    if (this.#isTurnOver || !this.first) this.#largeStartedAtMs = undefined
-    this.#isTurnOver = false
+  startQuantum(): void {
+    if (this.#isQuantumOver) this.#rotate()
+    if (this.#isQuantumOver || !this.first) this.#largeStartedAtMs = undefined
+    this.#isQuantumOver = false
     // After waiting for a deficit, one task runs before deficits are checked again. Otherwise the
     // writes of an account to another database could renew its deficit forever.
     if (this.first && !this.#hasWaited) this.#deficits.forEach(this.#waitFor)
@@ -260,7 +260,7 @@ export class WriterQueue {
   }
 
   /**
-   * Moves the tasks of the principal and the stream whose turn has ended behind the others. After a
+   * Moves the tasks of the principal and the stream whose quantum has ended behind the others. After a
    * long task, all long tasks move back together, so a short one waits for only one of them. New
    * tasks still join at the end, so no task starves.
    */

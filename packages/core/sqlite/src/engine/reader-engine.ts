@@ -18,7 +18,7 @@ import {
   RemotePages,
 } from './page-reader.ts'
 import type { ScratchFile } from './scratch-handles.ts'
-import type { LentVersion } from '../page-store/lend-version.ts'
+import type { SharedVersion } from '../page-store/share-version.ts'
 import { Overlay, type OverlayOptions } from '../page-store/overlay.ts'
 import type { WebAssemblyModule } from '../module/web-assembly.ts'
 import type { AttachableStore } from '../page-store/page-store-types.ts'
@@ -65,8 +65,8 @@ export interface ReaderStore extends AttachableStore, Disposable {
 export interface ReaderEngine extends EngineBase {
   /** Throws ClosedError if the store was disposed, PageStoreError STATE if it is empty. */
   open(store: StoreAddress): ReaderStore
-  /** Releases a version that was lent to this engine, unless `useVersion` has taken it over. */
-  returnVersion(store: StoreAddress, lent: LentVersion): void
+  /** Releases a version that was shared with this engine, unless `useVersion` has consumed it. */
+  releaseVersion(store: StoreAddress, shared: SharedVersion): void
 }
 
 /**
@@ -129,7 +129,7 @@ class WasmReaderEngine extends WasmEngineBase implements ReaderEngine {
     }
   }
 
-  returnVersion({ pointer }: StoreAddress, { pin, isUsed }: LentVersion): void {
+  releaseVersion({ pointer }: StoreAddress, { pin, isUsed }: SharedVersion): void {
     if (!isUsed) this.#remote.unpin(pointer, pin)
   }
 

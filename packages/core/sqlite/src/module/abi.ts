@@ -182,7 +182,7 @@ export interface Exports {
   ql_abandon(connection: Pointer): void
   ql_conn_attach(connection: Pointer, store: Pointer, alias: Pointer): number
   ql_conn_freeze(connection: Pointer): number
-  ql_conn_use_version(connection: Pointer, lent: Pointer, pin: number): number
+  ql_conn_use_version(connection: Pointer, shared: Pointer, pin: number): number
   ql_version_lend(store: Pointer, version: number, reader: number, out: Pointer): number
   ql_step(statement: Pointer): number
   ql_conn_profile(connection: Pointer, profile: number): number

@@ -255,7 +255,7 @@ class Disk implements SimulatedDisk {
         throw new DiskError('LEVEL_IO_ERROR', 'IO error: the disk has crashed')
       }
     }
-    const turn = async (): Promise<void> => {
+    const scheduled = async (): Promise<void> => {
       await new Promise<void>((resolve) => this.#schedule(resolve))
       assertAlive()
     }
@@ -266,7 +266,7 @@ class Disk implements SimulatedDisk {
       assertAlive()
     }
     const write: FileDisk['write'] = async (begin, sync = true) => {
-      await turn()
+      await scheduled()
       await step('write')
       // A concurrent write may have crashed the disk meanwhile.
       assertAlive()
@@ -279,10 +279,10 @@ class Disk implements SimulatedDisk {
       this.#throwFault()
       markDurable()
       this.#counters.syncs += 1
-      await turn()
+      await scheduled()
       await step('acknowledge')
     }
-    return { turn, assertAlive, write }
+    return { scheduled, assertAlive, write }
   }
 
   /**

@@ -56,7 +56,7 @@ export class FileStore {
 /** The disk that contains the files. */
 export interface FileDisk {
   /** Waits for the scheduler. Rejects if the disk has crashed. */
-  turn(): Promise<void>
+  scheduled(): Promise<void>
   assertAlive(): void
   /**
    * Runs all steps of a write. `begin` writes, and returns a function that makes the write durable.
@@ -75,13 +75,13 @@ export class SimulatedFiles implements JournalFiles {
   }
 
   async list(): Promise<{ number: number; size: number }[]> {
-    await this.#disk.turn()
+    await this.#disk.scheduled()
     const found = [...this.#store.contents].map(([number, { size }]) => ({ number, size }))
     return found.sort((a, b) => a.number - b.number)
   }
 
   async read(number: number): Promise<Uint8Array | undefined> {
-    await this.#disk.turn()
+    await this.#disk.scheduled()
     const content = this.#store.contents.get(number)
     return content?.bytes.subarray(0, content.size)
   }
@@ -105,7 +105,7 @@ export class SimulatedFiles implements JournalFiles {
   }
 
   async remove(number: number): Promise<void> {
-    await this.#disk.turn()
+    await this.#disk.scheduled()
     this.#store.contents.delete(number)
   }
 

@@ -19,7 +19,7 @@ export interface DiskHandle {
   /** The content of the database, including unsynced writes. */
   content(): SortedMap
   /** Waits for the scheduler. Rejects if the disk has crashed since the handle was created. */
-  turn(): Promise<void>
+  scheduled(): Promise<void>
   assertAlive(): void
   write(operations: readonly BatchOperation[], sync: boolean): Promise<void>
   release(): void
@@ -106,13 +106,13 @@ export class SimulatedLevel extends AbstractLevel<
 
   async _get(key: Uint8Array): Promise<Uint8Array | undefined> {
     const value = this._getSync(key)
-    await this.#handle().turn()
+    await this.#handle().scheduled()
     return value
   }
 
   async _getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
     const values = keys.map((key) => this._getSync(key))
-    await this.#handle().turn()
+    await this.#handle().scheduled()
     return values
   }
 
@@ -144,12 +144,12 @@ class SimulatedIterator extends AbstractIterator<SimulatedLevel, Uint8Array, Uin
   }
 
   async _next(): Promise<[Uint8Array, Uint8Array] | undefined> {
-    await this.#disk.turn()
+    await this.#disk.scheduled()
     return this.#take()
   }
 
   async _nextv(size: number): Promise<[Uint8Array, Uint8Array][]> {
-    await this.#disk.turn()
+    await this.#disk.scheduled()
     const taken: [Uint8Array, Uint8Array][] = []
     for (let entry = this.#take(); entry !== undefined; entry = this.#take()) {
       taken.push(entry)

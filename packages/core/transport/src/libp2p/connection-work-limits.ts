@@ -1,14 +1,14 @@
 // Controls the work that one connection can cause in a node. It stands between the socket and
-// libp2p, and again between yamux and libp2p, and passes everything on in the turns of the
-// connection (connection-turns.ts):
+// libp2p, and again between yamux and libp2p, and passes everything on in the quanta of the
+// connection (connection-scheduler.ts):
 //
-// - While the peer has proven nothing, all its bytes and each step of its streams wait for turns.
+// - While the peer has proven nothing, all its bytes and each step of its streams wait for a quantum.
 //   The connection is closed when it has used up a fixed allowance of bytes, frames and streams.
-// - Once the peer has proven a token, the same work waits for turns, but there is no allowance.
+// - Once the peer has proven a token, the same work waits for a quantum, but there is no allowance.
 // - Once the peer has proven the secret, only the steps of a stream whose own handshake has not
-//   succeeded yet wait for turns.
+//   succeeded yet wait for a quantum.
 //
-// A connection is not read while it waits for its turn, so TCP slows its sender down.
+// A connection is not read while it waits for its quantum, so TCP slows its sender down.
 
 import type { Socket } from 'node:net'
 import { freeBuffer } from '@quorumlite/runtime'
@@ -25,11 +25,11 @@ import {
 } from '../limits.ts'
 import type { YamuxStream } from '../yamux/yamux-stream.ts'
 import type { BufferedInput } from './buffered-input.ts'
-import type { ConnectionTurns, TaskQueue } from './connection-turns.ts'
+import type { ConnectionScheduler, TaskQueue } from './connection-scheduler.ts'
 
 /** What a guard needs to know and to report about the other connections of its node. */
 export interface GuardHost {
-  readonly turns: ConnectionTurns
+  readonly scheduler: ConnectionScheduler
   readonly bufferedInput: BufferedInput
   /** Whether a peer at this IP address has proven a secret or token before. */
   isKnown(address: string): boolean
@@ -80,8 +80,8 @@ export class ConnectionGuard implements TaskQueue {
   #receive: ((bytes: Uint8Array) => void) | undefined
   #upgradeBytes = 0
   #isReadDue = false
-  /** Whether the data that the socket emits was asked for by `#read`, in a turn. */
-  #isInTurn = false
+  /** Whether the data that the socket emits was asked for by `#read`, in a quantum. */
+  #isInQuantum = false
 
   constructor(socket: Socket, host: GuardHost) {
     this.socket = socket
@@ -93,7 +93,7 @@ export class ConnectionGuard implements TaskQueue {
     return this.#provenStreams > 0
   }
 
-  // Turns
+  // Scheduling
 
   get groups(): readonly string[] {
     const { address } = this
@@ -112,13 +112,13 @@ export class ConnectionGuard implements TaskQueue {
 
   #schedule(task: () => void): void {
     this.#tasks.push(task)
-    this.#host.turns.add(this)
+    this.#host.scheduler.add(this)
   }
 
   // Bytes
 
   /**
-   * In the connection's next turn, calls `accept`, which gives the paused socket to libp2p. From
+   * In the connection's next quantum, calls `accept`, which gives the paused socket to libp2p. From
    * then on it lets libp2p read the socket in small steps.
    */
   upgrade(accept: (socket: Socket) => void): void {
@@ -142,16 +142,16 @@ export class ConnectionGuard implements TaskQueue {
   readonly #onData = (chunk: Buffer): void => {
     const { socket } = this
     const receive = this.#receive!
-    if (this.#isInTurn || this.#secretStreams > 0) {
+    if (this.#isInQuantum || this.#secretStreams > 0) {
       receive(chunk)
     } else {
-      const { turns } = this.#host
+      const { scheduler } = this.#host
       let at = 0
-      while (at < chunk.length && turns.isFree) {
+      while (at < chunk.length && scheduler.isFree) {
         const step =
           chunk.length > READ_STEP_BYTES ? chunk.subarray(at, at + READ_STEP_BYTES) : chunk
         at += step.length
-        turns.runAtOnce(() => receive(step))
+        scheduler.runAtOnce(() => receive(step))
       }
       if (at < chunk.length) {
         // The rest goes back into the socket, which could otherwise report its end before these
@@ -176,9 +176,9 @@ export class ConnectionGuard implements TaskQueue {
 
   #read(): void {
     const { socket } = this
-    this.#isInTurn = true
+    this.#isInQuantum = true
     socket.read(Math.min(socket.readableLength, READ_STEP_BYTES))
-    this.#isInTurn = false
+    this.#isInQuantum = false
     if (socket.readableLength > 0 && this.#secretStreams === 0) this.#scheduleRead()
     else socket.resume()
   }
@@ -215,8 +215,8 @@ export class ConnectionGuard implements TaskQueue {
   }
 
   /**
-   * The peer has opened a stream. `start` passes it to libp2p, unless it is reset before its turn.
-   * Until `onProven`, each piece of its input waits for a turn as well.
+   * The peer has opened a stream. `start` passes it to libp2p, unless it is reset before its quantum.
+   * Until `onProven`, each piece of its input waits for a quantum as well.
    */
   onStream(stream: YamuxStream, start: () => void): void {
     let isStarted = false

@@ -42,7 +42,7 @@ interface TcpStream extends MessageStream {
 }
 
 /**
- * Takes over an encrypted connection. `secured` is what Noise has returned for a TCP connection,
+ * Becomes the only user of an encrypted connection. `secured` is what Noise has returned for a TCP connection,
  * and nothing else may use it afterwards. With `strangers`, the connection has a guard, which
  * decides when its socket is read.
  */

@@ -7,12 +7,12 @@ import type { Clock, Timer } from '@quorumlite/runtime'
 import { KNOWN_ADDRESSES_MAX, type StrangerLimits } from '../limits.ts'
 import { BufferedInput } from './buffered-input.ts'
 import { ConnectionGuard, type GuardHost } from './connection-work-limits.ts'
-import { ConnectionTurns } from './connection-turns.ts'
+import { ConnectionScheduler } from './connection-scheduler.ts'
 
 /** The strangers at one IP address. All collections have the oldest first. */
 interface StrangersAtAddress {
   readonly timers: Map<ConnectionGuard, Timer>
-  /** The connections that libp2p has, or gets in their next turn. */
+  /** The connections that libp2p has, or gets in their next quantum. */
   readonly admitted: Set<ConnectionGuard>
   /**
    * The connections that wait for a place among the admitted ones, each with the function that
@@ -22,7 +22,7 @@ interface StrangersAtAddress {
 }
 
 export class StrangerConnections implements GuardHost {
-  readonly turns: ConnectionTurns
+  readonly scheduler: ConnectionScheduler
   readonly bufferedInput: BufferedInput = new BufferedInput()
   readonly #limits: StrangerLimits
   readonly #clock: Clock
@@ -33,7 +33,7 @@ export class StrangerConnections implements GuardHost {
   readonly #known = new Set<string>()
 
   constructor(limits: StrangerLimits, clock: Clock) {
-    this.turns = new ConnectionTurns(clock)
+    this.scheduler = new ConnectionScheduler(clock)
     this.#limits = limits
     this.#clock = clock
   }
@@ -48,7 +48,7 @@ export class StrangerConnections implements GuardHost {
 
   /**
    * Called when the peer of a paused socket has sent libp2p's greeting. Calls `accept` once the
-   * address is below `perAddressMax`, and the connection has its turn.
+   * address is below `perAddressMax`, and the connection has its quantum.
    */
   admit(socket: Socket, accept: (socket: Socket) => void): void {
     const guard = this.guardOf(socket)

@@ -21,7 +21,7 @@ export interface StreamHost {
   sendUpdate(streamId: number, flags: number, creditBytes: number): void
   /**
    * Reports that the stream has bytes to send and credit for them. The session calls `takeUnsent`
-   * when it is the stream's turn.
+   * when the stream is next in its round robin.
    */
   schedule(stream: YamuxStream): void
   remove(stream: YamuxStream): void

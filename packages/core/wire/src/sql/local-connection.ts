@@ -69,7 +69,7 @@ export interface LocalTransactions {
     minimum: number | 'linearizable',
   ): NowOrSoon<LocalSnapshot | SlowPath>
   /** Calls `work` now, or in a later turn of the event loop if SQL has had its time in this one. */
-  inTurn<T>(work: () => T): NowOrSoon<T>
+  inTimeSlice<T>(work: () => T): NowOrSoon<T>
   /** The tables on which the result of a query depends. Undefined if they are not known. */
   tablesOf(database: string, sql: string): readonly string[] | undefined
 }

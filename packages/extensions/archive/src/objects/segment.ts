@@ -29,7 +29,7 @@ import {
 export type LogEvent = Moment &
   (
     | { readonly kind: 'created' | 'dropped'; readonly database: StoredDatabase }
-    /** The database has taken over the pages of `sourceId`. For `adopted`, that is a draft. */
+    /** The database has received the pages of `sourceId`. For `adopted`, that is a draft. */
     | {
         readonly kind: 'copied' | 'adopted'
         readonly database: StoredDatabase

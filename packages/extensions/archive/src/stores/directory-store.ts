@@ -50,7 +50,7 @@ export class DirectoryStore implements ObjectStore {
   readonly #signal: AbortSignal
   readonly #isSingleArchiver: boolean
   #hasSwept = false
-  /** Renames take turns, so that at least the calls of this store cannot overwrite each other. */
+  /** Renames run serially, so that at least the calls of this store cannot overwrite each other. */
   #lastRename: Promise<unknown> = Promise.resolve()
 
   constructor(root: string, signal: AbortSignal, options: WriterOptions) {

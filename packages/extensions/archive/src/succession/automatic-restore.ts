@@ -120,7 +120,7 @@ export class AutomaticRestore {
       throw interrupted('another cluster has written to the archive during the restore')
     }
     if (!(await holdsClaim(store, this.#claim)))
-      throw interrupted('another node has taken over the restore')
+      throw interrupted('another node has claimed the restore')
     const layout = this.#firstFolderOf(newClusterId)
     await writeLink(layout, linkTo(predecessor, 'follows', restored.index))
     await linkToUnfinished(layout, lineage.open)

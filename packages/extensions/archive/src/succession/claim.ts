@@ -1,5 +1,5 @@
 // A claim is the right to begin the next history at a URL. It is a heartbeat with a number, and only
-// the one with the highest number counts. A node takes over by creating the next number, which the
+// the one with the highest number counts. A node replaces it by creating the next number, which the
 // store lets only one node do.
 
 import { systemClock } from '@quorumlite/runtime'

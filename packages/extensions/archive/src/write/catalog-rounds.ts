@@ -253,7 +253,7 @@ export class Rounds {
    */
   #defer({ databases }: Catalog, filesMax: number): Set<number> {
     // Databases that are due for a snapshot come first. The base index of an unchanged database
-    // advances with each catalog, so by that index its turn would never come.
+    // advances with each catalog, so by that index it would never be next.
     const rank = ({ id }: StoredDatabase): number =>
       this.#renewed.has(id) ? 0 : this.#bases.get(id)!.index
     const waiting = databases

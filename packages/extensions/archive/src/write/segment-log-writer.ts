@@ -65,8 +65,8 @@ export class LogWriter {
   #gapEnd = 0
   #gaps = 0
   #isFollowing = false
-  /** The last task queued by `#inTurn`, which lets only one task at a time change the chain. */
-  #turn: Promise<unknown> = Promise.resolve()
+  /** The last task queued by `#runSerially`, which lets only one task at a time change the chain. */
+  #lastTask: Promise<unknown> = Promise.resolve()
 
   constructor(context: TimelineContext) {
     this.#context = context
@@ -133,7 +133,7 @@ export class LogWriter {
   async follow(onEvent: () => void): Promise<never> {
     const { client, layout, signal, changes, source } = this.#context
     const timelineId = Buffer.from(layout.timelineId, 'hex')
-    if (!this.#isFollowing) await this.#inTurn(() => this.#resume())
+    if (!this.#isFollowing) await this.#runSerially(() => this.#resume())
     if (this.#end.index === 0) await this.bridge()
     for (;;) {
       try {
@@ -161,7 +161,7 @@ export class LogWriter {
 
   /** Uploads the commits that have been received, as one or more segments. */
   flush(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#runSerially(async () => {
       const { index } = this.#read
       const isDue = (): boolean =>
         this.#end.index < index && (this.#pending.length > 0 || this.isUrgent)
@@ -200,7 +200,7 @@ export class LogWriter {
 
   /** Continues the chain with a gap up to the present, unless another writer has continued it. */
   bridge(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#runSerially(async () => {
       const { index } = this.#read
       await this.#resume()
       if (this.#read.index > index) return
@@ -223,7 +223,7 @@ export class LogWriter {
    */
   skipTo(state: Catalog): Promise<void> {
     const point = pointOf(state)
-    return this.#inTurn(async () => {
+    return this.#runSerially(async () => {
       await this.#resume()
       while (this.#end.index < point.index) await this.#append(point, [], true)
     })
@@ -360,9 +360,9 @@ export class LogWriter {
     this.#context.changes.notify()
   }
 
-  #inTurn(task: () => Promise<void>): Promise<void> {
-    const result = this.#turn.then(task)
-    this.#turn = result.catch(() => undefined)
+  #runSerially(task: () => Promise<void>): Promise<void> {
+    const result = this.#lastTask.then(task)
+    this.#lastTask = result.catch(() => undefined)
     return result
   }
 }

@@ -1,5 +1,5 @@
 // Decides when a process looks into which outbox: into all at the start, and later into those that
-// a notice names. Each database with messages has a task, and the tasks take turns.
+// a notice names. Each database with messages has a task, and the tasks run round-robin.
 //
 // Processes need no lease, because a race is harmless (see deliver-oldest.ts). To save the work of
 // racing, a process that has lost its last race gives the others a head start.
@@ -135,9 +135,9 @@ class Delivery implements MessageDelivery {
   readonly #onError: MessageDeliveryOptions['onError']
   readonly #clock: Clock
   readonly #lifetime: Deadline
-  readonly #turns = new Semaphore(CONCURRENCY)
-  /** Repeated attempts have their own turns, because each may last until its time limit. */
-  readonly #retryTurns = new Semaphore(CONCURRENCY)
+  readonly #slots = new Semaphore(CONCURRENCY)
+  /** Repeated attempts have their own slots, because each may last until its time limit. */
+  readonly #retrySlots = new Semaphore(CONCURRENCY)
   readonly #tasks = new Map<string, Promise<void>>()
   /** The databases that may have a message which their task has not seen. */
   readonly #due = new Set<string>()
@@ -178,9 +178,9 @@ class Delivery implements MessageDelivery {
 
   async backlog(): Promise<number> {
     this.#lifetime.throwIfEnded()
-    const turns = new Semaphore(CONCURRENCY)
+    const slots = new Semaphore(CONCURRENCY)
     const count = (name: string): Promise<number> =>
-      turns.run(() => countWaiting(this.#parts.database(name)), this.#lifetime)
+      slots.run(() => countWaiting(this.#parts.database(name)), this.#lifetime)
     const counts = await Promise.all([...this.#tasks.keys()].filter((it) => it !== SCAN).map(count))
     return counts.reduce((sum, each) => sum + each, 0)
   }
@@ -218,8 +218,8 @@ class Delivery implements MessageDelivery {
       try {
         if (failures > 0) await this.#lifetime.sleep(backoffMs(failures, BACKOFF))
         else if (shouldWait) await this.#lifetime.sleep(HEAD_START_MS)
-        const turns = failures > 0 ? this.#retryTurns : this.#turns
-        shouldWait = await turns.run(() => this.#takeTurn(name, batch), this.#lifetime)
+        const slots = failures > 0 ? this.#retrySlots : this.#slots
+        shouldWait = await slots.run(() => this.#runRound(name, batch), this.#lifetime)
         failures = 0
       } catch (cause) {
         if (this.#lifetime.reason) break
@@ -243,7 +243,7 @@ class Delivery implements MessageDelivery {
    * Delivers one batch, and sets the limit of the next one. Resolves with whether another process
    * was faster.
    */
-  async #takeTurn(name: string, batch: { limit: number }): Promise<boolean> {
+  async #runRound(name: string, batch: { limit: number }): Promise<boolean> {
     this.#due.delete(name)
     if (name === SCAN) return this.scan().then(() => false)
     const endMs = this.#clock.nowMs() + BATCH_MS

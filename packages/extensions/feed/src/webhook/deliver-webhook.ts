@@ -57,7 +57,7 @@ const READER_OPTIONS = { exactlyOnce: false, reloadRows: true, integers: 'bigint
 
 /**
  * Sends the changes of a database to a URL: in order, at least once, and signed as Standard
- * Webhooks specifies. Call it in every process of a service: one sends, and another takes over if
+ * Webhooks specifies. Call it in every process of a service: one sends, and another replaces it if
  * that dies. It needs the role `write`. Resolves when the webhook is stored, and delivers until it
  * is closed.
  *
@@ -185,7 +185,7 @@ class Delivery implements WebhookDelivery {
     return text !== earlier
   }
 
-  /** Sends messages until another process changes the state, and so takes over. */
+  /** Sends messages until another process changes the state, and so becomes the sender. */
   async #deliver(): Promise<void> {
     const { reloadRows = true, bodyBytesMax = BODY_BYTES } = this.#options
     using reader = new ChangeReader(this.#source, {
@@ -211,7 +211,7 @@ class Delivery implements WebhookDelivery {
 
   /**
    * Sends a message until the receiver accepts it. Resolves with true once that is stored, or with
-   * false if another process has taken over.
+   * false if another process has become the sender.
    */
   async #send(message: WebhookMessage): Promise<boolean> {
     const { timeoutMs = TIMEOUT_MS } = this.#options
@@ -312,7 +312,7 @@ class Delivery implements WebhookDelivery {
       const noted = isLost && {
         error: { code: error.code, message: (cause as Error).message, attempts: 0, timeMs },
       }
-      // If this fails, others take over when the lease ends.
+      // If this fails, another process sends when the lease ends.
       await this.#write({ holder: undefined, ...noted }).catch(() => undefined)
     }
     if (!error) return

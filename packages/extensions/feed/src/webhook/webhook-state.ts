@@ -19,7 +19,7 @@ export interface WebhookState {
    */
   readonly holder?: string | undefined
   /**
-   * Other processes take over if there is something to deliver, and the state stays the same for
+   * Another process sends if there is something to deliver, and the state stays the same for
    * this long.
    */
   readonly leaseMs: number

@@ -99,7 +99,7 @@ class Agent {
       if (!isUnderway(copy.placement.state) || this.#moving.has(copy.id)) continue
       const run = (): Promise<void> => new Mover(this.#parts, copy).run()
       this.#moving.add(copy.id)
-      // Writes wait for a sealed copy, and a caller for a new database. Neither waits for a turn.
+      // Writes wait for a sealed copy, and a caller for a new database. Neither waits for a slot.
       void (copy.placement.state === 'arriving' ? this.#movers.run(run, scope) : run())
         .catch(this.#onProblem)
         .finally(() => this.#moving.delete(copy.id))

@@ -393,7 +393,7 @@ export class Clusters implements FleetKnowledge {
     for (let round = 0; !this.lifetime.reason; round++) {
       try {
         await this.lifetime.sleep(REFRESH_MS)
-        // The clusters take turns, so that one that is down does not keep the news away. The home
+        // The clusters alternate, so that one that is down does not keep the news away. The home
         // is spared, because it would get a request from every client of the fleet.
         const all = [...this.#links.values()]
         const links = all.length > 1 ? all.filter(({ name }) => name !== this.homeName) : all

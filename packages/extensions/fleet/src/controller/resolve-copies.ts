@@ -60,7 +60,7 @@ export function resolveCopies(
   const latest = complete.filter(
     (it) => it === complete.find((other) => identityOf(other) === identityOf(it)),
   )
-  // A latest copy that a confirmed cluster has taken over was dropped there, or is arriving there.
+  // A latest copy that a confirmed cluster has received was dropped there, or is arriving there.
   const isHandedOver = (it: PlacedCopy): boolean =>
     stateOf(it) === 'released' && (!hasDoubtedPeer(it) || it.copy.placement.superseded === true)
   // A former database must not take the name of a later one, even if that one is missing.

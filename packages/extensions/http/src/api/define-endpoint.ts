@@ -122,7 +122,7 @@ export function endpoint<
       gateway,
     })
     if (result instanceof Response) return result
-    if (exchange.isDue) await exchange.turn()
+    if (exchange.isDue) await exchange.nextQuantum()
     const text = JSON.stringify(result)
     // The text counts twice, because a `Response` copies it. Only GET requests are charged: the
     // others have had their effect already, and must not be refused now.

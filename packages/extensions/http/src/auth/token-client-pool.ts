@@ -23,7 +23,7 @@ const ENDED_DRAIN_MS = 1000
 const LOGIN_TIMEOUT_MS = 10_000
 /**
  * At most this many logins run at once, because each costs a key exchange at both ends. The
- * addresses of waiting logins take turns.
+ * addresses of waiting logins are served round-robin.
  */
 const LOGINS_MAX = 8
 /**

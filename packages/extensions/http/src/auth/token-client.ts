@@ -254,7 +254,7 @@ export class TokenClient {
   }
 
   #createMeter(): ResultMeter {
-    const { principalBytesMax, turns } = this.#budget
+    const { principalBytesMax, scheduler } = this.#budget
     return {
       hold: (bytes, totalBytes) => {
         if (totalBytes <= SMALL_RESULT_BYTES) return this.#results.add(bytes * ROW_COPIES, 0)
@@ -269,7 +269,7 @@ export class TokenClient {
         throw new ResultRefusal('TOO_MANY_REQUESTS', message, { hint, retryable: false })
       },
       release: (bytes) => this.#results.release(bytes * ROW_COPIES),
-      awaitTurn: () => (turns.isDue(this.#results) ? turns.turn(this.#results) : undefined),
+      awaitQuantum: () => (scheduler.isDue(this.#results) ? scheduler.nextQuantum(this.#results) : undefined),
     }
   }
 }

@@ -18,7 +18,7 @@ import type { GatewayLimits } from '../options.ts'
  */
 export const BODY_COPIES = 3
 /**
- * A body up to this size is parsed with `JSON.parse`, which then takes less than one turn of the
+ * A body up to this size is parsed with `JSON.parse`, which then takes less than one quantum of the
  * thread, and at most `SMALL_BODY_COPIES` times the body's size in memory.
  */
 const SMALL_BODY_BYTES = 8 * 1024
@@ -101,7 +101,7 @@ export class BodyReader {
     const exchange = this.#exchange
     let [bytes, heldBytes] = [0, 0]
     for await (const chunk of chunks) {
-      if (exchange.isDue) await exchange.turn()
+      if (exchange.isDue) await exchange.nextQuantum()
       bytes += chunk.length
       const keptBytes = bytes > UPLOAD_KEPT_BYTES_MAX ? 0 : heldBytes + chunk.length + 256
       if (keptBytes > 0) exchange.hold(keptBytes - heldBytes)
@@ -195,7 +195,7 @@ export async function parseBody<Schema extends v.GenericSchema>(
   exchange: Exchange,
 ): Promise<v.InferOutput<Schema>> {
   if (bytes.length > SMALL_BODY_BYTES) return exchange.run(parseInSteps(schema, bytes, exchange))
-  if (exchange.isDue) await exchange.turn()
+  if (exchange.isDue) await exchange.nextQuantum()
   exchange.hold(bytes.length * SMALL_BODY_COPIES)
   return validate(schema, parseSmall(checkUtf8(bytes).toString()))
 }

@@ -4,7 +4,7 @@ import type { ClientAddress } from '../server/client-address.ts'
 import { HttpError, tooLittleMemory } from './http-error.ts'
 
 /**
- * Work that can be paused at each `yield`. `Exchange.run` pauses it when the request's turn on the
+ * Work that can be paused at each `yield`. `Exchange.run` pauses it when the request's quantum on the
  * thread is over.
  */
 export type Steps<T> = Generator<void, T, void>
@@ -66,24 +66,24 @@ export class Exchange implements Holder {
     return this.isReceiving || this.#carrier.hasUnread
   }
 
-  /** Whether the work has to wait for a `turn`. Check this before each step that takes time. */
+  /** Whether the work has to wait for `nextQuantum`. Check this before each step that takes time. */
   get isDue(): boolean {
-    return this.#budget.turns.isDue(this.holding)
+    return this.#budget.scheduler.isDue(this.holding)
   }
 
-  turn(): Promise<void> {
-    return this.#budget.turns.turn(this.holding)
+  nextQuantum(): Promise<void> {
+    return this.#budget.scheduler.nextQuantum(this.holding)
   }
 
   /**
-   * Runs `steps` to their end, and waits for a turn between them whenever that is due.
+   * Runs `steps` to their end, and waits for a quantum between them whenever that is due.
    *
    * @throws what `steps` throws; QuorumliteError ABORTED if the client has gone
    */
   async run<T>(steps: Steps<T>): Promise<T> {
     for (;;) {
       if (this.isDue) {
-        await this.turn()
+        await this.nextQuantum()
         if (this.signal.aborted) throw gone()
       }
       const next = steps.next()

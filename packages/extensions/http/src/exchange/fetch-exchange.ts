@@ -18,7 +18,7 @@ export async function answerFetch(
   const exchange = new Exchange(budget, carrier, forwarded || toClientAddress(), request.url.length)
   let response: Response | undefined
   try {
-    if (exchange.isDue) await exchange.turn()
+    if (exchange.isDue) await exchange.nextQuantum()
     response = await answer(exchange)
   } finally {
     if (!response?.body) exchange.end()

@@ -80,7 +80,7 @@ function takeText(pieces: Iterator<string, void>, chars: number): string {
 }
 
 /**
- * Returns a response body whose chunks are produced in the turns of the exchange, and whose memory
+ * Returns a response body whose chunks are produced in the quanta of the exchange, and whose memory
  * is charged to it. The iterator `chunks` is closed when the exchange ends. If the iterator fails,
  * the connection is closed in the middle of the body.
  */
@@ -102,7 +102,7 @@ export function toBodyStream(
   let isCancelled = false
   const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
     try {
-      if (exchange.isDue) await exchange.turn()
+      if (exchange.isDue) await exchange.nextQuantum()
       const next = await chunks.next()
       if (isCancelled) return
       if (next.done) controller.close()

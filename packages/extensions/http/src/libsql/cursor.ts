@@ -73,7 +73,7 @@ export class Cursor {
     yield* joined(encodeOutcomes(outcomes))
     if (this.#error) return yield `{"type":"error","error":${encodeError(this.#error)}}\n`
     for (let index = outcomes.length; index < this.#steps.length; index++) {
-      if (exchange.isDue) await exchange.turn()
+      if (exchange.isDue) await exchange.nextQuantum()
       const step = this.#steps[index]!
       if (!this.#runner.holds(step.condition)) outcomes.push(undefined)
       else if (!isProbe(step)) outcomes.push(yield* this.#stream(step, index))
@@ -103,7 +103,7 @@ export class Cursor {
       yield encodeBegin(index, await rows.head())
       for await (const batch of rows.batches()) {
         holdOnly(measureRows(batch).memoryBytes)
-        if (exchange.isDue) await exchange.turn()
+        if (exchange.isDue) await exchange.nextQuantum()
         if (step.wantsRows) yield* joined(encodeRows(batch, LINE_SYNTAX))
       }
       yield encodeEnd(NO_RESULT)

@@ -82,7 +82,7 @@ export class Pipeline {
   async run(scope: RequestScope): Promise<void> {
     const { exchange, signal } = scope
     for (const request of this.#requests) {
-      if (exchange.isDue) await exchange.turn()
+      if (exchange.isDue) await exchange.nextQuantum()
       if (signal.aborted) throw gone()
       try {
         this.#answers.push({ type: request.type, fields: await this.#run(request, scope) })

@@ -49,7 +49,7 @@ export function createHranaRoutes(context: GatewayContext): Hono<GatewayEnv> {
 }
 
 /** One HTTP request on a Hrana stream. */
-interface Turn {
+interface StreamCall {
   readonly stream: Stream
   readonly scope: RequestScope
   /** Reserves the memory that the stream may keep after these steps. Call it before they run. */
@@ -73,11 +73,11 @@ class HranaEndpoints {
   async pipeline(c: RequestContext): Promise<Response> {
     const database = await authorizedDatabase(c, this.#context, 'read')
     const { baton, requests } = await c.get('body').json(PIPELINE_BODY)
-    return this.#withStream(c, database, baton, async (turn) => {
-      const pipeline = await c.env.exchange.run(Pipeline.plan(requests, turn.stream, turn.scope))
-      if (!pipeline.closesStream) turn.prepare(pipeline.steps)
-      await pipeline.run(turn.scope)
-      const next = pipeline.closesStream ? '"baton":null,"base_url":null' : turn.keepStream()
+    return this.#withStream(c, database, baton, async (call) => {
+      const pipeline = await c.env.exchange.run(Pipeline.plan(requests, call.stream, call.scope))
+      if (!pipeline.closesStream) call.prepare(pipeline.steps)
+      await pipeline.run(call.scope)
+      const next = pipeline.closesStream ? '"baton":null,"base_url":null' : call.keepStream()
       return respondPieces(c, pipeline.encode(next))
     })
   }
@@ -104,12 +104,12 @@ class HranaEndpoints {
   async cursor(c: RequestContext): Promise<Response> {
     const database = await authorizedDatabase(c, this.#context, 'read')
     const { baton, batch } = await c.get('body').json(CURSOR_BODY)
-    return this.#withStream(c, database, baton, async (turn) => {
-      const steps = await c.env.exchange.run(turn.stream.toSteps(batch, turn.scope))
-      turn.prepare(steps)
-      const cursor = new Cursor(steps, turn.stream.session, turn.scope)
+    return this.#withStream(c, database, baton, async (call) => {
+      const steps = await c.env.exchange.run(call.stream.toSteps(batch, call.scope))
+      call.prepare(steps)
+      const cursor = new Cursor(steps, call.stream.session, call.scope)
       await cursor.start()
-      return respondChunks(c, `{${turn.keepStream()}}\n`, cursor.lines())
+      return respondChunks(c, `{${call.keepStream()}}\n`, cursor.lines())
     })
   }
 
@@ -121,7 +121,7 @@ class HranaEndpoints {
     c: RequestContext,
     database: string,
     baton: string | null | undefined,
-    work: (turn: Turn) => Promise<Response>,
+    work: (call: StreamCall) => Promise<Response>,
   ): Promise<Response> {
     const { exchange } = c.env
     const owner: Owner = { caller: c.get('caller'), database }

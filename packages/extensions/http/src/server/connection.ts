@@ -99,10 +99,10 @@ export class Connection implements Carrier, Holder {
   }
 
   async #answerAll(answer: Answer): Promise<void> {
-    const { turns } = this.#budget
+    const { scheduler } = this.#budget
     this.#isAnswering = true
     while (this.#waiting.length > 0) {
-      if (turns.isDue(this.holding)) await turns.turn(this.holding)
+      if (scheduler.isDue(this.holding)) await scheduler.nextQuantum(this.holding)
       const next = this.#waiting.shift()
       if (!next) break
       const { request, response } = next

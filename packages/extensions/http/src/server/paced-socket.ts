@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import type { Turns } from '@quorumlite/runtime'
+import type { ThreadScheduler } from '@quorumlite/runtime'
 import type { Connection } from './connection.ts'
 
 /**
@@ -21,13 +21,13 @@ type Done = (error?: Error | null) => void
 /**
  * A stream between a socket and Node's HTTP parser, which limits how long parsing can block the
  * thread. The parser would otherwise work through all input of all connections before the event
- * loop continues. This stream gives it small pieces, each in a turn of the connection, and none
+ * loop continues. This stream gives it small pieces, each in a quantum of the connection, and none
  * while a pipelined request waits.
  */
 export class PacedSocket extends Duplex {
   readonly connection: Connection
   readonly #socket: Socket
-  readonly #turns: Turns
+  readonly #scheduler: ThreadScheduler
   /** The input that has been received, and not given to the parser yet. */
   #input: Buffer | undefined
   #heldBytes = 0
@@ -42,11 +42,11 @@ export class PacedSocket extends Duplex {
   #isFeeding = false
   #hasInputEnded = false
 
-  constructor(socket: Socket, connection: Connection, turns: Turns, firstInput: Buffer) {
+  constructor(socket: Socket, connection: Connection, scheduler: ThreadScheduler, firstInput: Buffer) {
     super({ decodeStrings: false, readableHighWaterMark: 1 })
     this.#socket = socket
     this.connection = connection
-    this.#turns = turns
+    this.#scheduler = scheduler
     connection.onCaughtUp = () => this.#feed()
     socket.on('data', (input: Buffer) => {
       this.#input = input
@@ -111,7 +111,7 @@ export class PacedSocket extends Duplex {
     done(error)
   }
 
-  #feed(hasTurn: boolean = false): void {
+  #feed(hasQuantum: boolean = false): void {
     if (this.#isFeeding || this.destroyed) return
     this.#isFeeding = true
     const { connection } = this
@@ -119,14 +119,14 @@ export class PacedSocket extends Duplex {
     while (this.#input && !connection.hasWaitingRequests) {
       if (connection.signal.aborted) return
       if (!this.#isWanted) break
-      mustWait = !hasTurn && this.#turns.isDue(connection.holding)
+      mustWait = !hasQuantum && this.#scheduler.isDue(connection.holding)
       if (mustWait) break
-      hasTurn = false
+      hasQuantum = false
       this.#isWanted = false
       if (this.push(this.#takePiece(this.#input))) this.#isWanted = true
     }
     this.#isFeeding = mustWait
-    if (mustWait) void this.#turns.turn(connection.holding).then(() => this.#resume())
+    if (mustWait) void this.#scheduler.nextQuantum(connection.holding).then(() => this.#resume())
     this.#holdInput()
     if (!this.#input && this.#hasInputEnded) this.push(null)
   }

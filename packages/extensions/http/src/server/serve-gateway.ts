@@ -202,7 +202,7 @@ function paceConnections(
     socket.once('data', (input: Buffer) => {
       silent.delete(connection)
       socket.off('timeout', abort).off('end', abort)
-      parse.call(server, new PacedSocket(socket, connection, budget.turns, input))
+      parse.call(server, new PacedSocket(socket, connection, budget.scheduler, input))
     })
   }
   // Node has no public way to get from a TLS socket to its TCP socket, so the two are matched by

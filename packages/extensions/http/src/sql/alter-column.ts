@@ -105,7 +105,7 @@ async function rebuild(
   )
   await tx.execute(`DROP TABLE ${SCRATCH}`)
   for (const sql of dependents) {
-    if (exchange.isDue) await exchange.turn()
+    if (exchange.isDue) await exchange.nextQuantum()
     await tx.execute(sql)
   }
   if (counter === undefined) return

@@ -1,5 +1,5 @@
 // Parses SQL as `parseSql` and `parseScript` of the driver do, but in steps between which the thread
-// can serve other requests. This matters for texts that are too long to parse in one turn.
+// can serve other requests. This matters for texts that are too long to parse in one quantum.
 
 import {
   addKnownText,

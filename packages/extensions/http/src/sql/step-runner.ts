@@ -115,7 +115,7 @@ export class StepRunner {
   async run(end: number = this.#steps.length): Promise<void> {
     const { exchange, signal } = this.#scope
     for (let i = this.outcomes.length; i < end; i = this.outcomes.length) {
-      if (exchange.isDue) await exchange.turn()
+      if (exchange.isDue) await exchange.nextQuantum()
       if (signal.aborted) throw gone()
       const step = this.#steps[i]!
       if (!this.holds(step.condition)) this.outcomes.push(undefined)

@@ -1,6 +1,6 @@
 // The migrators of Knex, Sequelize, TypeORM and MikroORM assume that one process owns the file: they
 // look at what is missing, and apply it later. A scope puts all their statements into one
-// transaction, whichever of the tool's connections they use, so that processes take turns.
+// transaction, whichever of the tool's connections they use, so that processes migrate one at a time.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Database, OpenTransaction, OperationOptions } from '@quorumlite/client'
@@ -97,7 +97,7 @@ export class MigrationScope {
     roundsIntegers: boolean,
   ): Promise<RunResult<object>> {
     const result = Promise.resolve(this.#lastOf.get(connection)).then(async () => {
-      const outcome = await this.#executeInTurn(connection, sql, params)
+      const outcome = await this.#executeSerially(connection, sql, params)
       return { ...outcome, rows: fromDriverRows([...outcome.rows], roundsIntegers) }
     })
     const last: Promise<unknown> = result
@@ -107,7 +107,7 @@ export class MigrationScope {
     return result
   }
 
-  async #executeInTurn(
+  async #executeSerially(
     connection: object,
     sql: string,
     params: SqlParameters,

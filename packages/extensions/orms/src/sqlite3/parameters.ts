@@ -58,7 +58,7 @@ function toParameter(value: unknown): SqlParameter | undefined {
   if (typeof value === 'number' && (value | 0) === value) return value | 0
   if (value === undefined || typeof value === 'string') return value
   if (isRegExp(value)) return String(value)
-  // The caller may change its buffer while the statement waits for its turn.
+  // The caller may change its buffer while the statement waits in the queue.
   if (ArrayBuffer.isView(value)) return new Uint8Array(toDriverParameters([value])[0] as Uint8Array)
   if (isDate(value)) return toDriverParameters([value.getTime()])[0]
   return Object(value) === value ? '[object Object]' : toDriverParameters([value])[0]

@@ -55,12 +55,12 @@ export class HttpProxy {
     })
     // Node silently drops headers beyond its default count, even the length of the body.
     this.server.maxHeadersCount = 0
-    this.server.on('request', (request, response) => this.#serveInTurn(request, response))
+    this.server.on('request', (request, response) => this.#serveInOrder(request, response))
     this.server.on('upgrade', (request, _, head) => void this.#serveWebSocket(request, head))
   }
 
   /** A pipelined request waits for the answer before it, so that it cannot overtake a write. */
-  #serveInTurn(request: IncomingMessage, response: ServerResponse): void {
+  #serveInOrder(request: IncomingMessage, response: ServerResponse): void {
     if (response.socket) return void this.#serveRequest(request, response)
     const pipelined = this.#pipelined.get(request.socket) ?? { count: 0 }
     this.#pipelined.set(request.socket, pipelined)

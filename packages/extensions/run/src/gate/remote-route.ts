@@ -97,8 +97,8 @@ export class RemoteRoute {
   async #getTunnel(): Promise<Tunnel | undefined> {
     const idle = this.#takeIdle()
     if (idle) return idle
-    const turn = this.#attempts.length < HANDSHAKES_MAX ? undefined : this.#attempts.shift()
-    const attempt = Promise.resolve(turn).then(() =>
+    const predecessor = this.#attempts.length < HANDSHAKES_MAX ? undefined : this.#attempts.shift()
+    const attempt = Promise.resolve(predecessor).then(() =>
       this.#isUsable ? (this.#takeIdle() ?? this.#openTunnel()) : undefined,
     )
     this.#attempts.push(attempt)

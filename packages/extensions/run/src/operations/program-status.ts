@@ -17,7 +17,7 @@ export interface ProgramStatus {
   readonly primary: number | null
   readonly machines: readonly MachineStatus[]
   readonly activity: Activity | undefined
-  /** Empty if the program serves, and all other machines could take it over. */
+  /** Empty if the program serves, and all other machines could become the primary. */
   readonly problems: readonly string[]
 }
 
@@ -50,7 +50,7 @@ export async function readProgramStatus(
     machines.push({ nodeId, name, state })
     if (report.problem) problems.push(`node ${nodeId}: ${report.problem}`)
     else if (nodeId !== primary && state !== 'standby' && !(status && state === 'stopped'))
-      problems.push(`node ${nodeId} cannot take the program over now: it is ${state}`)
+      problems.push(`node ${nodeId} cannot become the primary now: it is ${state}`)
   }
   if (!machines.some(({ state }) => state === 'serving'))
     problems.unshift('the program does not serve')

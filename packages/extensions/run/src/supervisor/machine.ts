@@ -138,7 +138,7 @@ export class Machine {
     if (step.kind === 'claim' && this.#copy.isVerified) {
       const claimed = await store.claim(state, { nodeId, address, challenge: step.challenge })
       if (!claimed) return
-      log('info', `this machine takes the program over, because ${step.reason}`)
+      log('info', `this machine becomes the primary, because ${step.reason}`)
       return this.#serve(claimed)
     }
     const isDue = !this.#copy.isAt(state) && nowMs - this.#followedMs >= FOLLOW_MS

@@ -1,4 +1,4 @@
-// The engine of a device. It gives its callers and its session with the server turns at the files.
+// The engine of a device. Its callers and its session with the server use the files one at a time.
 
 import type { Device, DeviceEvent, SyncOptions } from '../api/device.ts'
 import type { Row, SqlParameters } from '../api/mutations.ts'

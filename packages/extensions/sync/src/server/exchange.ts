@@ -11,8 +11,8 @@ const READERS_MAX = 4
 /** Awaited between two steps of work. It returns a promise only if others have to come first. */
 export type Pace = () => Promise<void> | undefined
 
-export function paceOf({ turns }: Budget, holding: Holding): Pace {
-  return () => (turns.isDue(holding) ? turns.turn(holding) : undefined)
+export function paceOf({ scheduler }: Budget, holding: Holding): Pace {
+  return () => (scheduler.isDue(holding) ? scheduler.nextQuantum(holding) : undefined)
 }
 
 export class Exchange implements Disposable {
@@ -59,7 +59,7 @@ export class Exchange implements Disposable {
   }
 }
 
-/** Lets a few pulls at a time read the database by themselves. Databases take turns, and so do their users. */
+/** Lets a few pulls at a time read the database by themselves. Databases are served round-robin, as are their users. */
 export class ReaderSlots {
   readonly #waiting = new FairQueue<() => void>(false)
   #free = READERS_MAX

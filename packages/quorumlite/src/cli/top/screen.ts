@@ -14,7 +14,7 @@ const RED = '\x1b[31m'
  */
 const QUIT_KEYS = ['q', '\x03', '\x04']
 
-/** Takes over a terminal until it is disposed. */
+/** Controls a terminal until it is disposed. */
 export class Screen implements Disposable {
   readonly #output: CommandStreams['output']
   readonly #keyboard: ReadStream | undefined

@@ -81,7 +81,7 @@ export class Scrubber {
 
   /**
    * Repairs corrupt pages on disk. Pages that are in memory need no peer: they are written again,
-   * after their hashes are checked. If any is not in memory, `Repair` takes over.
+   * after their hashes are checked. If any is not in memory, that is left to `Repair`.
    */
   async rewrite(pages: readonly PagePosition[]): Promise<void> {
     const { clock, repair, checkpointer } = this.#options

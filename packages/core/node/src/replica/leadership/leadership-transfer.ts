@@ -23,7 +23,7 @@ export interface LeadershipTransferOptions {
 }
 
 /**
- * How long to wait for the target to take over. This is longer than an election timeout, after
+ * How long to wait for the target to become leader. This is longer than an election timeout, after
  * which the Raft node gives the transfer up.
  */
 const TRANSFER_TIMEOUT_MS = 3_000
@@ -110,11 +110,11 @@ export class LeadershipTransfer {
     const isOver = (): boolean =>
       !leads() || raft.status().transferTarget !== nodeId || !network.isConnected(nodeId)
     await adminQueue.waitUntil(isOver, TRANSFER_TIMEOUT_MS)
-    return leads() ? 'the target did not take over in time' : undefined
+    return leads() ? 'the target did not become leader in time' : undefined
   }
 
   /**
-   * Returns the connected voters that could take over, the best first. Those that are stopping are
+   * Returns the connected voters that could become leader, the best first. Those that are stopping are
    * left out if there is another one. Empty on a follower.
    */
   #successors(): number[] {
@@ -124,7 +124,7 @@ export class LeadershipTransfer {
     return staying.length > 0 ? staying : connected
   }
 
-  /** Whether this node leads, and a voter that is not stopping could take over. */
+  /** Whether this node leads, and a voter that is not stopping could become leader. */
   get hasStayingSuccessor(): boolean {
     return this.#successors().some((id) => !this.#options.messages.isStopping(id))
   }

@@ -66,7 +66,7 @@ export class StepDown {
     const isDiskHung = this.#isDiskHung()
     if (isDiskHung || this.#isStalledAndReplaceable() || this.#options.databases.corruption)
       this.transferNow()
-    else if (this.#options.diskSpace.isLow) this.#transferInTurn()
+    else if (this.#options.diskSpace.isLow) this.#transferRoundRobin()
   }
 
   /**
@@ -122,7 +122,7 @@ export class StepDown {
    * Transfers the leadership because the disk is nearly full, each time to another voter. They are
    * tried in turn, because only the next leader knows whether its own disk has space.
    */
-  #transferInTurn(): void {
+  #transferRoundRobin(): void {
     const { writes, clock, transfers } = this.#options
     if (!writes.isOpen || this.#isTransferring) return
     if (clock.nowMs() < this.#nextLowDiskTransferMs) return

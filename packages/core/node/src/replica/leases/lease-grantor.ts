@@ -13,7 +13,7 @@ export interface LeaseGrantorOptions {
   /** Whether the state of the cluster allows this member to hold a lease. */
   readonly mayHold: (nodeId: number) => boolean
   readonly send: (to: number, message: LeaseMessage) => void
-  /** Starts a turn of the Ready loop. */
+  /** Starts an iteration of the Ready loop. */
   readonly wake: () => void
 }
 
@@ -72,7 +72,7 @@ export class LeaseGrantor {
     registry.expire()
   }
 
-  /** Begins to watch a commit that leases hold back. Called in each turn of the Ready loop. */
+  /** Begins to watch a commit that leases hold back. Called in each iteration of the Ready loop. */
   watchCommits(): void {
     const { raft, clock } = this.#options
     const index = raft.heldBackIndex

@@ -290,7 +290,7 @@ export class MembershipChanges {
       if (findSuccessor()) await this.#proposer.put({ ...member, ...toRoleFields(fixedRole) })
     })
     if (await adminQueue.waitUntil(() => !findSuccessor(), WAIT_TIMEOUT_MS)) return
-    const message = `node ${findSuccessor()} is catching up, to take over the vote of node ${nodeId}`
+    const message = `node ${findSuccessor()} is catching up, to receive the vote of node ${nodeId}`
     throw new QuorumliteError('UNAVAILABLE', message)
   }
 

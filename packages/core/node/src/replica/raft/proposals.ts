@@ -55,7 +55,7 @@ export class Proposals {
   #fragmented: Proposal | undefined
   readonly #appended = new SequentialIdMap<AppendedProposal>()
 
-  /** `wake` starts a turn of the Ready loop, which calls `flush`. */
+  /** `wake` starts an iteration of the Ready loop, which calls `flush`. */
   constructor(raft: RawNode, wake: () => void) {
     this.#raft = raft
     this.#wake = wake

@@ -36,10 +36,10 @@ const APPEND_HALF_LIFE_MS = 120_000
 
 type LogStorage = Pick<ReplicaStorage, 'initialState' | 'append'>
 
-/** What the replica does for the Raft node. Every call is made within a turn of the loop. */
+/** What the replica does for the Raft node. Every call is made within an iteration of the loop. */
 export interface ReadyHandlers {
   /**
-   * Called at the beginning of a turn: hands waiting proposals and read requests to the Raft node.
+   * Called at the beginning of an iteration: hands waiting proposals and read requests to the Raft node.
    */
   propose(): void
   /** Returns whether pending requests will probably become entries. */
@@ -82,7 +82,7 @@ export class ReadyLoop {
   readonly #onFailure: (cause: unknown) => void
   /** Undefined until `start`. */
   #handlers: ReadyHandlers | undefined
-  #turn: Timer | undefined
+  #iteration: Timer | undefined
   #stopped = false
   #hardState: HardState
   #committed = 0
@@ -120,21 +120,21 @@ export class ReadyLoop {
   }
 
   /**
-   * Schedules one turn of the loop with `setImmediate`. Called when the state of the Raft node has
+   * Schedules one iteration of the loop with `setImmediate`. Called when the state of the Raft node has
    * changed, or there is something to propose.
    */
   wake(): void {
     const handlers = this.#handlers
-    if (!handlers || this.#turn || this.#stopped) return
-    this.#turn = this.#clock.setImmediate(() => {
-      this.#turn = undefined
+    if (!handlers || this.#iteration || this.#stopped) return
+    this.#iteration = this.#clock.setImmediate(() => {
+      this.#iteration = undefined
       this.#guard(() => this.#run(handlers))
     })
   }
 
   stop(): void {
     this.#stopped = true
-    this.#turn?.cancel()
+    this.#iteration?.cancel()
     this.#shareTimer?.cancel()
   }
 

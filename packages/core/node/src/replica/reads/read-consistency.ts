@@ -74,22 +74,22 @@ export class ReadConsistency {
     const { readIndexes, lease } = this.#options
     this.#assertReplicates()
     this.#assertAdvances()
-    const runInTurn = (): void => schedule(() => this.#runOrFail(run, onError))
+    const scheduleRun = (): void => schedule(() => this.#runOrFail(run, onError))
     const fail = (error: unknown): void => schedule(() => onError(error))
     if (consistency === 'linearizable') {
       const deadlineMs = this.#deadlineMs(timeoutMs)
       const onConfirmed = (index: number): void =>
-        this.#whenPublished(index, deadlineMs, runInTurn, fail)
+        this.#whenPublished(index, deadlineMs, scheduleRun, fail)
       const leasedIndex = lease.readIndex()
       if (leasedIndex !== undefined) return onConfirmed(leasedIndex)
       return readIndexes.enqueue(onConfirmed, fail)
     }
     if (consistency === 'session' && minimum && minimum.index > 0) {
-      return this.waitForPosition(minimum, timeoutMs, runInTurn, fail)
+      return this.waitForPosition(minimum, timeoutMs, scheduleRun, fail)
     }
     this.#assertJoined()
     if (consistency === 'stale') this.#assertNotStale(stalenessMaxMs)
-    runInTurn()
+    scheduleRun()
   }
 
   /**

@@ -65,7 +65,7 @@ export class ReadIndexBatcher {
   }
 
   /**
-   * Begins a round for all waiting reads, unless one has just begun. Called in each turn of the
+   * Begins a round for all waiting reads, unless one has just begun. Called in each iteration of the
    * Ready loop.
    */
   flush(): void {

@@ -28,7 +28,7 @@ export interface CommitProposerOptions {
   readonly sql: SqlClient
   readonly clock: Clock
   readonly limits: NodeLimits
-  /** Starts a turn of the Ready loop. */
+  /** Starts an iteration of the Ready loop. */
   readonly wake: () => void
 }
 

@@ -8,7 +8,7 @@ import type {
   PutCommitRequest,
 } from '@quorumlite/wire'
 
-/** The client stream on which a write arrived. Streams take turns at the writer of a database. */
+/** The client stream on which a write arrived. Streams get the writer of a database round-robin. */
 export interface WriteOrigin {
   /** The id of the stream, which is unique on this node. */
   readonly id: number

@@ -1,6 +1,6 @@
 // A WebSocket under the budget of the gateway. The package `ws` does the handshake and the frames.
 // It would parse all input as it arrives, so it does not get the real socket: this file feeds it
-// small pieces, in turns, and only when the messages before them have been taken.
+// small pieces, in time slices, and only when the messages before them have been taken.
 
 import type { IncomingMessage } from 'node:http'
 import { Duplex } from 'node:stream'
@@ -140,7 +140,7 @@ export class MessageSocket {
       for await (const input of inputs) {
         exchange.count(input.length)
         for (let at = 0; at < input.length; at += PIECE_BYTES) {
-          if (exchange.isDue) await exchange.turn()
+          if (exchange.isDue) await exchange.nextQuantum()
           if (exchange.signal.aborted) return
           this.#feed(input.subarray(at, at + PIECE_BYTES))
           this.#isPaused = true
@@ -167,7 +167,7 @@ export class MessageSocket {
 
   async #write(texts: Generator<string, void>, exchange: Exchange): Promise<void> {
     for (let text = texts.next().value; text && !this.#isClosing;) {
-      if (exchange.isDue) await exchange.turn()
+      if (exchange.isDue) await exchange.nextQuantum()
       const [fragment, next] = [text, texts.next().value]
       await new Promise<void>((resolve, reject) =>
         this.#webSocket.send(fragment, { fin: !next }, (error) =>

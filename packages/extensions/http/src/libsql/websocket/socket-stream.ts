@@ -81,7 +81,7 @@ export class SocketStream {
     let isDone = false
     for (let chars = 0; cursor.entries.length < countMax && !isDone;) {
       if (chars > FETCH_CHARS && cursor.entries.length > 0) break
-      if (exchange.isDue) await exchange.turn()
+      if (exchange.isDue) await exchange.nextQuantum()
       const { value: text } = await cursor.lines.next()
       isDone = text === undefined || text === CURSOR_END
       if (!text || isDone) continue

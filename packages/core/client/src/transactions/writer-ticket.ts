@@ -14,15 +14,15 @@ export interface WriterHolder {
   awaitEarlier(sql: string | undefined): Promise<unknown> | undefined
 }
 
-/** What the users of a turn need from its `WriterQueue`, which describes these members. */
-export interface TurnQueue {
+/** What the users of a ticket need from its `WriterQueue`, which describes these members. */
+export interface TicketQueue {
   readonly database: string
-  readonly active: WriterTurn | undefined
+  readonly active: WriterTicket | undefined
   readonly isWriterWanted: boolean
-  afterEarlier(turn: WriterTurn): Promise<void>
-  failCallsDuring(turn: WriterTurn, why: string): void
-  endReading(turn: WriterTurn): void
-  onTurnChanged(turn: WriterTurn): void
+  afterEarlier(ticket: WriterTicket): Promise<void>
+  failCallsDuring(ticket: WriterTicket, why: string): void
+  endReading(ticket: WriterTicket): void
+  onTicketChanged(ticket: WriterTicket): void
 }
 
 /**
@@ -30,17 +30,17 @@ export interface TurnQueue {
  * - `explicit`: one of `begin()`. Its code may be waiting for any call that was made during it.
  * - `deferred`: an explicit one that may give up the writer while it only reads.
  */
-export type TurnKind = 'function' | 'explicit' | 'deferred'
+export type TicketKind = 'function' | 'explicit' | 'deferred'
 
 /**
  * - `waiting` for earlier transactions of the client.
- * - `active`: it holds the writer, or has asked the leader for it. A queue has at most one such turn.
+ * - `active`: it holds the writer, or has asked the leader for it. A queue has at most one such ticket.
  * - `yielded`: it has given up the writer, and may ask for it again.
  * - `ending`: it waits for the outcome of its COMMIT or ROLLBACK, and may still have to run again.
  */
-type TurnState = 'waiting' | 'active' | 'yielded' | 'ending' | 'ended'
+type TicketState = 'waiting' | 'active' | 'yielded' | 'ending' | 'ended'
 
-const TRANSITIONS: Readonly<Record<TurnState, readonly TurnState[]>> = {
+const TRANSITIONS: Readonly<Record<TicketState, readonly TicketState[]>> = {
   waiting: ['active', 'ended'],
   active: ['yielded', 'ending', 'ended'],
   yielded: ['waiting', 'ended'],
@@ -49,32 +49,32 @@ const TRANSITIONS: Readonly<Record<TurnState, readonly TurnState[]>> = {
 }
 
 /** The place of one transaction in a `WriterQueue`. */
-export class WriterTurn {
-  readonly queue: TurnQueue
-  readonly kind: TurnKind
+export class WriterTicket {
+  readonly queue: TicketQueue
+  readonly kind: TicketKind
   /** Set when the transaction has got the writer, and until it gives that up. */
   holder: WriterHolder | undefined
   /** Whether the client has read the database outside of the transaction since that began. */
   hasReadBeside = false
   /** The queues of other databases in which calls from the code of the transaction wait. */
-  readonly awaited: TurnQueue[] = []
-  #state: TurnState = 'waiting'
+  readonly awaited: TicketQueue[] = []
+  #state: TicketState = 'waiting'
 
-  constructor(queue: TurnQueue, kind: TurnKind) {
+  constructor(queue: TicketQueue, kind: TicketKind) {
     this.queue = queue
     this.kind = kind
   }
 
-  get state(): TurnState {
+  get state(): TicketState {
     return this.#state
   }
 
-  /** Does nothing after the end of the turn, which a time limit can cause at any moment. */
-  become(next: TurnState): void {
+  /** Does nothing after the end of the ticket, which a time limit can cause at any moment. */
+  become(next: TicketState): void {
     if (this.#state === 'ended') return
-    assert(TRANSITIONS[this.#state].includes(next), 'the turn may change to this state')
+    assert(TRANSITIONS[this.#state].includes(next), 'the ticket may change to this state')
     this.#state = next
     if (next === 'yielded') this.holder = undefined
-    this.queue.onTurnChanged(this)
+    this.queue.onTicketChanged(this)
   }
 }

@@ -10,24 +10,24 @@ import type { Channel } from '@quorumlite/transport'
  */
 const SLICE_MS = 5
 /**
- * The length of one stream's turn. It is a time instead of a number of requests, because requests
+ * The length of one stream's quantum. It is a time instead of a number of requests, because requests
  * differ in cost by a factor of 1,000.
  */
-const TURN_MS = 1
+const QUANTUM_MS = 1
 /** A stream is not read while its waiting tasks hold more than this many bytes. */
 const BACKLOG_BYTES_MAX = 256 * 1024
 /** Each waiting task counts as this many bytes, in addition to its frame. */
 const TASK_BYTES = 1024
 
 /**
- * Shares the thread between the client streams of a node. When a slice is used up, principals take
- * turns, and so do the streams of each.
+ * Shares the thread between the client streams of a node. When a slice is used up, principals are
+ * served round-robin, and so are the streams of each.
  */
-export class ClientTurns {
+export class ClientScheduler {
   readonly #clock: Clock
   /**
    * The streams that have waiting tasks, by principal. Both the principals and the streams of each
-   * are in the order of their next turns.
+   * are in the order in which they run next.
    */
   readonly #waiting = new Map<number, Set<StreamTasks>>()
   /**
@@ -45,7 +45,7 @@ export class ClientTurns {
     return this.#waiting.size === 0 && this.#hasTime()
   }
 
-  /** Gives the stream a turn, after those that wait already. */
+  /** Gives the stream a quantum, after those that wait already. */
   add(stream: StreamTasks): void {
     const streams = this.#waiting.get(stream.principal) ?? new Set()
     this.#waiting.set(stream.principal, streams.add(stream))
@@ -66,14 +66,14 @@ export class ClientTurns {
   readonly #runWaiting = (): void => {
     this.#sliceEndMs = undefined
     // The iterator of a Map also visits entries that are added during the loop, so a principal that
-    // is added again gets another turn.
+    // is added again gets another quantum.
     for (const [principal, streams] of this.#waiting) {
       if (!this.#hasTime()) return
       const stream = streams.values().next().value!
       streams.delete(stream)
       this.#waiting.delete(principal)
       if (streams.size > 0) this.#waiting.set(principal, streams)
-      const endMs = this.#clock.nowMs() + TURN_MS
+      const endMs = this.#clock.nowMs() + QUANTUM_MS
       do stream.runNext()
       while (stream.hasNext && this.#clock.nowMs() < endMs)
       if (stream.hasNext) this.add(stream)
@@ -84,7 +84,7 @@ export class ClientTurns {
 /** The work for one client stream, in the order in which it became due. */
 export class StreamTasks {
   readonly principal: number
-  readonly #turns: ClientTurns
+  readonly #scheduler: ClientScheduler
   readonly #channel: Pick<Channel, 'pause' | 'resume'>
   readonly #tasks: { readonly run: () => void; readonly bytes: number }[] = []
   #backlogBytes = 0
@@ -92,8 +92,8 @@ export class StreamTasks {
   #isHeld = false
   #isPaused = false
 
-  constructor(turns: ClientTurns, principal: number, channel: Pick<Channel, 'pause' | 'resume'>) {
-    this.#turns = turns
+  constructor(scheduler: ClientScheduler, principal: number, channel: Pick<Channel, 'pause' | 'resume'>) {
+    this.#scheduler = scheduler
     this.principal = principal
     this.#channel = channel
   }
@@ -103,15 +103,15 @@ export class StreamTasks {
   }
 
   /**
-   * Runs `task` at once if the thread has time, otherwise in a turn of this stream. `bytes` is the
+   * Runs `task` at once if the thread has time, otherwise in a quantum of this stream. `bytes` is the
    * memory that it holds.
    */
   readonly schedule = (task: () => void, bytes: number = 0): void => {
-    if (this.#isRunning || (this.#tasks.length === 0 && this.#turns.isFree)) return task()
+    if (this.#isRunning || (this.#tasks.length === 0 && this.#scheduler.isFree)) return task()
     this.#tasks.push({ run: task, bytes: TASK_BYTES + bytes })
     this.#backlogBytes += TASK_BYTES + bytes
     this.#adjustFlow()
-    if (this.hasNext) this.#turns.add(this)
+    if (this.hasNext) this.#scheduler.add(this)
   }
 
   /** Like `schedule`, but resolves with the result of `task`. */
@@ -123,12 +123,12 @@ export class StreamTasks {
 
   /**
    * Holds or releases the stream. It is held while the client does not read its responses: its
-   * requests are then not read, and it gets no turns.
+   * requests are then not read, and it gets no quantum.
    */
   setHeld(isHeld: boolean): void {
     this.#isHeld = isHeld
     this.#adjustFlow()
-    if (this.hasNext) this.#turns.add(this)
+    if (this.hasNext) this.#scheduler.add(this)
   }
 
   runNext(): void {

@@ -7,23 +7,23 @@ import { READER_MARK_BYTES, SQLITE_OK } from '../module/abi.ts'
 import type { AttachableStore } from './page-store-types.ts'
 
 /** It can be posted to the thread of the reader. */
-export interface LentVersion {
+export interface SharedVersion {
   readonly mark: Uint8Array
   readonly pin: number
-  /** Whether a connection has taken over the pin. */
+  /** Whether a connection owns the pin now. */
   isUsed: boolean
 }
 
 /**
  * Pins a version of a store for the reader engine with this number, which has to call `useVersion`
- * or `returnVersion`. Without a number, a connection of the store itself has to use it at once.
+ * or `releaseVersion`. Without a number, a connection of the store itself has to use it at once.
  * Returns undefined if the version is not readable any more.
  */
-export function lendVersion(
+export function shareVersion(
   { handle }: AttachableStore,
   version: number,
   reader: number = -1,
-): LentVersion | undefined {
+): SharedVersion | undefined {
   const { exports, heap } = handle.runtime
   const pin = exports.ql_version_lend(handle.usePointer(), version, reader, heap.out)
   if (pin < 0) return undefined
@@ -32,12 +32,12 @@ export function lendVersion(
 }
 
 /** Makes a connection read this version until `resetRequestState`. Throws SqliteError, ClosedError. */
-export function useVersion(connection: Connection, lent: LentVersion): void {
+export function useVersion(connection: Connection, shared: SharedVersion): void {
   assert(connection instanceof WasmConnection, 'a store has opened the connection')
   const pointer = connection.usePointer()
   const { exports, heap } = connection.runtime
-  const mark = heap.writeBytes(lent.mark)
-  lent.isUsed = true
-  const code = exports.ql_conn_use_version(pointer, mark, lent.pin)
+  const mark = heap.writeBytes(shared.mark)
+  shared.isUsed = true
+  const code = exports.ql_conn_use_version(pointer, mark, shared.pin)
   if (code !== SQLITE_OK) throw connection.error(code)
 }

@@ -1,4 +1,4 @@
-// Client streams take turns at the writer of a database.
+// Client streams get the writer of a database round-robin.
 
 import type { Client } from '@quorumlite/client'
 import { encodeStatement } from '@quorumlite/wire'

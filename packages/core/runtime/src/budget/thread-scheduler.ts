@@ -1,6 +1,6 @@
 // Divides the time of a server's thread among its clients.
 //
-// Code that works for a client calls `isDue` between its steps, and awaits `turn` if that returns
+// Code that works for a client calls `isDue` between its steps, and awaits `nextQuantum` if that returns
 // true. The time from one such call until the next one, or until no microtask is left, is charged
 // to that client. So the event loop runs again after about `SLICE_MS`, however many requests have
 // work to do.
@@ -10,7 +10,7 @@ import { type Clock, queueMicrotask, type Timer } from '../clock.ts'
 import type { Account } from './account.ts'
 import { FairQueue, QUANTUM_MS } from './fair-queue.ts'
 
-/** The work for all clients together may take this long in one iteration of the event loop. */
+/** The work for all clients together may take this long in one turn of the event loop. */
 const SLICE_MS = 5
 /**
  * An account's credit falls at most this far below zero, because a measured time can include pauses
@@ -19,7 +19,7 @@ const SLICE_MS = 5
 const DEBT_MS_MAX = 50
 /**
  * Some steps cannot be divided, such as the driver's inspection of one long statement. After a step
- * that took longer than this, its principal gets no turn for the duration of that step, so that the
+ * that took longer than this, its principal gets no quantum for the duration of that step, so that the
  * requests of others can complete.
  */
 const LONG_STEP_MS = 30
@@ -34,14 +34,14 @@ interface Waiter {
   readonly resume: () => void
 }
 
-export class Turns {
+export class ThreadScheduler {
   readonly #isStranger: (account: Account) => boolean
   readonly #clock: Clock
   readonly #queue = new FairQueue<Waiter>(true)
   /** The account for which the thread works now. */
   #current: Account | undefined
   #startMs = 0
-  /** The time spent for clients in the current iteration of the event loop. */
+  /** The time spent for clients in the current turn of the event loop. */
   #spentMs = 0
   #sliceStartMs = 0
   #hasAccepted = false
@@ -55,7 +55,7 @@ export class Turns {
     this.#isStranger = isStranger
   }
 
-  /** Whether work for this account has to wait for its `turn` before it goes on. */
+  /** Whether work for this account has to wait for `nextQuantum` before it goes on. */
   isDue(account: Account): boolean {
     const nowMs = this.#clock.nowMs()
     const party = account.path[0]!
@@ -69,7 +69,7 @@ export class Turns {
     return false
   }
 
-  turn(account: Account): Promise<void> {
+  nextQuantum(account: Account): Promise<void> {
     this.#awaitTick()
     return new Promise((resume) => this.#queue.add(account.path, { account, resume }))
   }

@@ -5,7 +5,7 @@
 
 import { callbackify, promisify } from 'node:util'
 import type { Clock } from '@quorumlite/runtime'
-import { CONNECTION_SLICE_MS, CONNECTION_TURN_MS } from '../limits.ts'
+import { CONNECTION_SLICE_MS, CONNECTION_QUANTUM_MS } from '../limits.ts'
 
 /**
  * Resolves when no other microtask is left. `callbackify` calls back through `process.nextTick`
@@ -18,17 +18,17 @@ const afterMicrotasks = promisify(callbackify(async () => undefined))
 export interface TaskQueue {
   /**
    * The groups that the connection belongs to, the widest first, such as a token and an address.
-   * The members of a group share its turns, so more connections do not get a peer more time.
+   * The members of a group share its time, so more connections do not get a peer more time.
    */
   readonly groups: readonly string[]
   readonly hasNext: boolean
   runNext(): void
 }
 
-export class ConnectionTurns {
+export class ConnectionScheduler {
   readonly #clock: Clock
   readonly #rotation = new Rotation()
-  /** The queues that are in the rotation, or have their turn at the moment. */
+  /** The queues that are in the rotation, or are running at the moment. */
   readonly #waiting = new Set<TaskQueue>()
   #spentMs = 0
   #isSliceDue = false
@@ -42,7 +42,7 @@ export class ConnectionTurns {
     return !this.#isSliceDue
   }
 
-  /** Runs synchronous work outside of any turn, and charges its time to the current slice. */
+  /** Runs synchronous work outside of any quantum, and charges its time to the current slice. */
   runAtOnce(work: () => void): void {
     const startMs = this.#clock.nowMs()
     work()
@@ -50,7 +50,7 @@ export class ConnectionTurns {
     if (this.#spentMs >= CONNECTION_SLICE_MS) this.#requestSlice()
   }
 
-  /** Gives the queue turns until it is empty. */
+  /** Schedules the queue until it is empty. */
   add(queue: TaskQueue): void {
     if (this.#waiting.has(queue)) return
     this.#waiting.add(queue)
@@ -69,13 +69,13 @@ export class ConnectionTurns {
     const sliceEndMs = clock.nowMs() + CONNECTION_SLICE_MS
     while (this.#waiting.size > 0 && clock.nowMs() < sliceEndMs) {
       const queue = this.#rotation.take()
-      const turnEndMs = clock.nowMs() + CONNECTION_TURN_MS
+      const quantumEndMs = clock.nowMs() + CONNECTION_QUANTUM_MS
       do {
         queue.runNext()
         // libp2p and the handshake do most of their work in promise callbacks, which have to be
         // charged too.
         await afterMicrotasks()
-      } while (queue.hasNext && clock.nowMs() < turnEndMs)
+      } while (queue.hasNext && clock.nowMs() < quantumEndMs)
       this.#waiting.delete(queue)
       if (queue.hasNext) this.add(queue)
     }
@@ -87,7 +87,7 @@ export class ConnectionTurns {
 
 /** Round robin between groups, and within each group between its members. */
 class Rotation {
-  /** The groups or queues at this level, in the order of their next turns. */
+  /** The groups or queues at this level, in the order in which they run next. */
   readonly #members = new Map<string | TaskQueue, Rotation | TaskQueue>()
 
   add([group, ...subgroups]: readonly string[], queue: TaskQueue): void {
@@ -97,7 +97,7 @@ class Rotation {
     rotation.add(subgroups, queue)
   }
 
-  /** Removes and returns the queue whose turn is next. The rotation must not be empty. */
+  /** Removes and returns the queue that runs next. The rotation must not be empty. */
   take(): TaskQueue {
     const [key, member] = this.#members.entries().next().value!
     this.#members.delete(key)
