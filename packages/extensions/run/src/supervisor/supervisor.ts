@@ -38,7 +38,10 @@ export interface SupervisorOptions {
 
 /** The node that a supervisor embeds. */
 export interface SupervisorNode {
-  /** Its calls must wait for a majority. Their time limit is how long the program outlives one. */
+  /**
+   * The calls of this client must wait while the cluster has no majority, and not fail at once.
+   * Their time limit is how long the program keeps running without a majority.
+   */
   readonly client: Client
   readonly nodeId: number
   /** How many machines the options name. The first start waits for all of them. */
