@@ -59,7 +59,9 @@ describe('the examples of README and docs', () => {
   })
 
   test.each(['README.md', USERS_PACKAGE])('print the output that %s shows', async (page) => {
-    const first = examples.find(({ name, info }) => name.startsWith(page) && info === '')
+    const first = runnable.find(
+      ({ name, source }) => name.startsWith(page) && source.includes('open({'),
+    )
     const shown = /console\.log\(.*\) \/\/ (.*)$/m.exec(first?.source ?? '')?.[1]
     const empty = mkdtempSync(join(directory, 'again-'))
     expect((await run(first!, empty, '')).trim()).toBe(shown)
