@@ -18,8 +18,7 @@ interface Manifest {
   readonly dependencies?: Record<string, string>
   readonly devDependencies?: Record<string, string>
   readonly peerDependencies?: Record<string, string>
-  readonly exports: Record<string, { readonly types?: string }>
-  readonly typesVersions?: { readonly '*': Record<string, string[]> }
+  readonly private?: boolean
 }
 
 const manifestOf = (name: string): Manifest =>
@@ -120,13 +119,8 @@ describe.each([...table])('%s', (name, allowed) => {
     expect(strangers).toEqual([])
   })
 
-  // With `moduleResolution: node10`, TypeScript ignores `exports`.
-  test('repeats the types of its entry points in typesVersions', () => {
-    const { exports, typesVersions } = manifestOf(name)
-    for (const [entry, { types }] of Object.entries(exports)) {
-      if (entry === '.' || entry.startsWith('./vendor/') || !types) continue
-      expect(typesVersions?.['*'][entry.slice(2)], entry).toEqual([types])
-    }
+  test('is private, because only the tarball of `npm run pack` is published', () => {
+    expect(manifestOf(name).private).toBe(true)
   })
 
   test('imports its own files with their extension', () => {

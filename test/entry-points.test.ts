@@ -35,7 +35,7 @@ test.each([
   ['quorumlite/archive', ['archive']],
   ['quorumlite/changes', ['changes']],
   ['quorumlite/fleet', ['changes', 'fleet']],
-  ['@quorumlite/duckdb', ['changes', 'duckdb']],
+  ['quorumlite/duckdb', ['changes', 'duckdb']],
 ])("importing '%s' loads only %j", async (entryPoint, features) => {
   expect(await featuresLoadedBy(`import '${entryPoint}'`)).toEqual(features)
 })

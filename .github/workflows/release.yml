@@ -1,4 +1,4 @@
-# Publishes all packages to npm, with provenance. CONTRIBUTING.md describes the steps of a release.
+# Publishes the package to npm, with provenance. CONTRIBUTING.md describes the steps of a release.
 # Unless a version tag started the run and the variable PUBLISH_TO_NPM is 'true', it is a dry run.
 name: Release
 
@@ -29,13 +29,13 @@ jobs:
         with:
           node-version: 24
           package-manager-cache: false
-      - name: Check that the tag names the version of the packages
+      - name: Check that the tag names the version of the package
         if: github.ref_type == 'tag'
         run: test "$GITHUB_REF_NAME" = "v$(node --print 'require("./packages/quorumlite/package.json").version')"
       - run: npm install --global "$(node --print 'require("./package.json").packageManager')"
       - run: npm ci
       - run: npm run pack -- build/packages
-      - run: node scripts/publish.mjs build/packages --dry-run
+      - run: npm publish ./build/packages/quorumlite-*.tgz --dry-run
       - uses: actions/upload-artifact@v4
         with:
           name: packages
@@ -69,7 +69,7 @@ jobs:
         run: |
           registry=$(npm config get registry)
           echo "${registry#*:}:_authToken=\${NODE_AUTH_TOKEN}" >> ~/.npmrc
-      - run: node scripts/publish.mjs build/packages
+      - run: npm publish ./build/packages/quorumlite-*.tgz --provenance --access=public
         env:
           # Only the first release needs a token. Later ones can use npm's trusted publishing.
           NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}

@@ -33,13 +33,7 @@ export function summaryOf(page: string): string | undefined {
 /** Lists the pages that `npm run docs:api` has written. */
 export function apiSidebar(): Item[] {
   const packages = JSON.parse(read('../reference/api/typedoc-sidebar.json')) as Item[]
-  // TypeDoc lists quorumlite/archive as "archive" among the groups of quorumlite. Only it has a link.
-  const items = packages.flatMap(({ items: children = [], ...entry }) => [
-    { ...entry, items: children.filter(({ link }) => !link) },
-    ...children
-      .filter(({ link }) => link)
-      .map((child) => ({ ...child, text: `${entry.text}/${child.text}` })),
-  ])
+  const items = packages.flatMap(withSubpaths)
   const mostUsed = [
     { text: 'open()', link: '/reference/api/quorumlite/functions/open' },
     { text: 'connect()', link: '/reference/api/quorumlite/functions/connect' },
@@ -49,4 +43,12 @@ export function apiSidebar(): Item[] {
     { text: 'Begin with', items: mostUsed },
     { text: 'Entry points', link: '/reference/api/', items },
   ]
+}
+
+/** TypeDoc lists quorumlite/archive as "archive" among the groups of quorumlite. Only it has a link. */
+function withSubpaths({ items = [], ...entry }: Item): Item[] {
+  const subpaths = items
+    .filter(({ link }) => link)
+    .map((child) => ({ ...child, text: `${entry.text}/${child.text}` }))
+  return [{ ...entry, items: items.filter(({ link }) => !link) }, ...subpaths.flatMap(withSubpaths)]
 }

@@ -1,6 +1,6 @@
 // One process of the service. It embeds a node of the cluster, and can answer any request.
 
-import { QuorumliteDialect } from '@quorumlite/orms/kysely'
+import { QuorumliteDialect } from 'quorumlite/orms/kysely'
 import Fastify from 'fastify'
 import { CamelCasePlugin, Kysely } from 'kysely'
 import { migrate, open, QuorumliteError } from 'quorumlite'

@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import { serve } from '@hono/node-server'
 import { serveStatic } from '@hono/node-server/serve-static'
-import { createSyncHandler } from '@quorumlite/sync/server'
+import { createSyncHandler } from 'quorumlite/sync/server'
 import { Hono } from 'hono'
 import { migrate, open } from 'quorumlite'
 import { mutations } from './src/mutations.js'

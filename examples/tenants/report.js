@@ -1,7 +1,7 @@
 // A copy of all teams in DuckDB. Each process has its own file, and continues it after a restart.
 
 import { DuckDBInstance } from '@duckdb/node-api'
-import { syncToDuckDB } from '@quorumlite/duckdb'
+import { syncToDuckDB } from 'quorumlite/duckdb'
 import { isTeam, teamOf } from './teams.js'
 
 const TASKS_BY_TEAM = `

@@ -11,18 +11,10 @@
 
 import { execFileSync, spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { listPackages } from '../../scripts/packages.mjs'
+import { writeTarball } from '../../scripts/write-tarball.mjs'
 import { installAddon } from '../support/install-addon.mjs'
 
 const root = join(import.meta.dirname, '../..')
@@ -52,8 +44,9 @@ try {
     '--no-audit',
     '--no-fund',
     '--loglevel=error',
+    writeTarball(project),
   )
-  installQuorumlite()
+  exposeWorkspaces('runtime', 'transport')
   console.log(`QUORUMLITE_SEED=${env.QUORUMLITE_SEED} repeats this run.`)
   TESTS_OF_PROJECT[projectName]()
 } finally {
@@ -91,16 +84,13 @@ function testOrms() {
   }
 }
 
-/** The adapters are copied, so that they import the tools of this project. */
-function installQuorumlite() {
-  mkdirSync(join(project, 'node_modules/@quorumlite'))
-  for (const { folder, manifest } of listPackages()) {
-    const from = join(root, folder)
-    const to = join(project, 'node_modules', manifest.name)
-    if (manifest.name !== '@quorumlite/orms') symlinkSync(from, to)
-    else
-      for (const part of ['package.json', 'dist'])
-        cpSync(join(from, part), join(to, part), { recursive: true })
+/** Lets the tests import internal parts of the installed package by the names of their workspaces. */
+function exposeWorkspaces(...names) {
+  for (const name of names) {
+    const folder = join(project, 'node_modules/@quorumlite', name)
+    mkdirSync(folder, { recursive: true })
+    const main = `../../quorumlite/workspaces/${name}/lib/index.js`
+    writeFileSync(join(folder, 'package.json'), JSON.stringify({ main }))
   }
 }
 

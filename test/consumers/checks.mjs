@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { freeAddresses } from 'quorumlite'
 import { checkOfflineGuide } from './offline.mjs'
 import { checkPm2 } from './pm2.mjs'
-import { blocksOf } from './project.mjs'
-import { checkContents, ROOT } from './tarballs.mjs'
+import { blocksOf, ROOT } from './project.mjs'
 
 const TOOLS = {
+  bun: 'bun@1.5.0',
+  duckdb: '@duckdb/node-api@1.5.6-r.1',
   esbuild: 'esbuild@0.28.2',
   jest: 'jest@30.5.2',
   linters: 'publint@0.3.25 @arethetypeswrong/cli@0.18.5',
@@ -18,8 +19,10 @@ const TOOLS = {
   nodeTypes: '@types/node@20.19.25',
   oldestTypescript: 'typescript@5.7.3',
   kysely: 'kysely@0.28.18',
-  pnpm: 'pnpm@10.34.10',
+  pnpm: 'pnpm@12.31.0',
+  pnpm10: 'pnpm@10.34.10',
   tsx: 'tsx@4.23.16',
+  untestedPeers: 'kysely@0.27.6 drizzle-orm@0.30.10 @prisma/driver-adapter-utils@6.0.0',
   valibot: 'valibot@1.6.0',
   vite: 'vite@8.3.8',
   vitePwa: 'vite-plugin-pwa@2.0.0',
@@ -30,9 +33,10 @@ const TOOLS = {
 }
 
 const RECIPES = 'docs/guides/recipes.md'
+const LEVELDB = 'node_modules/quorumlite/node_modules/classic-level'
 const NOT_BUNDLED = /quorumlite cannot be bundled/
 
-/** Each check gets a new `Project`, and the result of `pack`. */
+/** Each check gets a new `Project`. */
 export const CHECKS = {
   /** The only check that runs for every change. */
   services(project) {
@@ -41,46 +45,49 @@ export const CHECKS = {
     works(project, 'node services.js')
   },
 
-  tarballs(project, packages) {
-    project.install(TOOLS.linters)
-    for (const each of packages) {
-      checkContents(each)
-      project.run(`node_modules/.bin/publint --strict ${each.tarball}`)
-      project.run(`node_modules/.bin/attw ${each.tarball} --ignore-rules cjs-resolves-to-esm`)
+  tarball(project) {
+    const paths = project.run(`tar -tzf ${project.tarball}`).split('\n')
+    for (const path of paths.filter((each) => !each.includes('/node_modules/'))) {
+      assert.doesNotMatch(path, /\.test\.|tsbuildinfo|\.partial|\.turbo/)
+      if (/\/bundle\/.*\.js$/.test(path))
+        assert.ok(paths.includes(`${dirname(path)}/sbom.cdx.json`), `${path} has no SBOM`)
     }
+    project.install(TOOLS.linters)
+    project.run(`node_modules/.bin/publint --strict ${project.tarball}`)
+    project.run(`node_modules/.bin/attw ${project.tarball} --ignore-rules cjs-resolves-to-esm`)
   },
 
   /** From a fresh clone and an empty project beside it, by the commands of the README alone. */
-  readme(project, [{ manifest }]) {
+  readme(project) {
     project.run('rm package.json && mkdir my-service && cd my-service && npm init --yes')
     project.copyRepository('clone')
-    // Packing has to remove the tarballs of an earlier release. npm would fail on these.
-    project.run('mkdir -p my-service/vendor/quorumlite/adapters')
-    for (const name of ['quorumlite', 'quorumlite-wire', 'adapters/quorumlite-orms'])
-      project.write(`my-service/vendor/quorumlite/${name}-0.1.0.tgz`, 'outdated')
+    // Packing has to remove the tarball of an earlier release. npm would fail on this one.
+    project.write('my-service/vendor/quorumlite-0.1.0.tgz', 'outdated')
     const commands = blocksOf('README.md', 'Install it').map(({ code }) => code)
     project.run(`set -e\ncd clone\n${commands.join('')}`)
     project.run('rm -r clone && mv my-service/* . && npm ci')
     project.configure({ type: 'module' })
-    const { code } = blocksOf('README.md', 'Use it').find(({ language }) => language === 'js')
+    const { code } = blocksOf('README.md', 'Try it').find(({ language }) => language === 'js')
     project.write('readme.js', code)
     assert.equal(project.run('node readme.js').trim(), /console\.log.* \/\/ (.*)/.exec(code)[1])
-    assert.equal(project.run('npx --no-install quorumlite --version').trim(), manifest.version)
-    project.run(`node --eval "import('@quorumlite/orms')"`)
+    const version = project.run('npx --no-install quorumlite --version').trim()
+    assert.deepEqual(JSON.parse(project.read('package.json')).dependencies, {
+      quorumlite: `file:vendor/quorumlite-${version}.tgz`,
+    })
+    project.run(`node --eval "import('quorumlite/orms')"`)
     assert.doesNotMatch(project.read('package-lock.json'), /modules\/.*(drizzle|prisma|duckdb)/)
   },
 
   npm(project) {
-    project.configure(settingOf('npm'))
     assert.doesNotMatch(project.install(), /warn/i)
     const { packages } = JSON.parse(project.read('package-lock.json'))
     const scripted = Object.keys(packages).filter((path) => packages[path].hasInstallScript)
-    assert.deepEqual(scripted, ['node_modules/classic-level'])
+    assert.deepEqual(scripted, [LEVELDB])
     // Workers inherit the options of the process.
     works(project, `node --input-type=module --eval "import './server.js'"`)
-    project.run('rm -r node_modules/classic-level/prebuilds')
-    project.fails('node server.js', /allow the install script of classic-level/)
-    project.run('rm -r node_modules/@quorumlite/node/bundle')
+    project.run(`rm -r ${LEVELDB}/prebuilds`)
+    project.fails('node server.js', /node-gyp rebuild/)
+    project.run('rm -r node_modules/quorumlite/workspaces/node/bundle')
     project.fails('node server.js', NOT_BUNDLED)
   },
 
@@ -95,27 +102,31 @@ export const CHECKS = {
     project.run(`node --eval "require('./service.cjs').count('data/cjs')"`)
   },
 
-  duckdb(project, packages) {
-    project.install(packages.find(({ name }) => name === '@quorumlite/duckdb').tarball)
+  /** A project may use any version of an ORM for another database. */
+  peers(project) {
+    assert.doesNotMatch(project.install(TOOLS.untestedPeers), /warn/i)
+    works(project, 'node server.js')
+  },
+
+  duckdb(project) {
+    project.install(TOOLS.duckdb)
     works(project, 'node duckdb.js')
   },
 
   sync(project) {
-    // npm refuses a dependency that is not spelled like its override.
-    const { dependencies, overrides } = JSON.parse(project.read('package.json'))
-    const name = '@quorumlite/sync'
-    project.configure({ dependencies: { ...dependencies, [name]: overrides[name] } })
     project.install()
     works(project, 'node sync.js')
   },
 
-  pnpm(project) {
-    project.configure(settingOf('pnpm 10'))
-    assert.doesNotMatch(
-      project.run(`npx --yes ${TOOLS.pnpm} install --no-hoist`),
-      /warning|deprecated|unsupported|ignored/i,
-    )
-    works(project, 'node server.js')
+  pnpm: (project) => checkPnpm(project, TOOLS.pnpm),
+
+  'pnpm-10': (project) => checkPnpm(project, TOOLS.pnpm10),
+
+  bun(project) {
+    const bun = `npx --yes ${TOOLS.bun}`
+    project.run(`${bun} install --registry "$(npm config get registry)" --cache-dir .cache`)
+    works(project, 'node services.js')
+    works(project, `${bun} server.js`)
   },
 
   'yarn-classic'(project) {
@@ -124,7 +135,7 @@ export const CHECKS = {
     works(project, 'node server.js')
   },
 
-  'yarn-pnp'(project, packages) {
+  'yarn-pnp'(project) {
     const yarn = `npx --yes --package ${TOOLS.yarn} -- yarn`
     const registry = project.run('npm config get registry').trim()
     const settings = {
@@ -133,16 +144,14 @@ export const CHECKS = {
       pnpFallbackMode: 'none',
     }
     project.write('.yarnrc.yml', JSON.stringify(settings))
-    project.configure(settingOf('Yarn 4'))
-    // Missing peer dependencies, and packages that have to be built.
-    assert.doesNotMatch(project.run(`${yarn} install`), /YN0002|YN0004|YN0007|YN0086/)
+    // These codes report missing peer dependencies.
+    assert.doesNotMatch(project.run(`${yarn} install`), /YN0002|YN0086/)
     works(project, `${yarn} node server.js`)
     works(project, `${yarn} node services.js`)
     // The adapters have optional peers, and each entry point needs only its own.
-    const { tarball } = packages.find(({ name }) => name === '@quorumlite/orms')
-    const added = project.run(`${yarn} add @quorumlite/orms@file:${tarball} ${TOOLS.kysely}`)
+    const added = project.run(`${yarn} add ${TOOLS.kysely}`)
     assert.doesNotMatch(added, /YN0002|YN0086/)
-    const imports = "await import('@quorumlite/orms'); await import('@quorumlite/orms/kysely')"
+    const imports = "await import('quorumlite/orms'); await import('quorumlite/orms/kysely')"
     project.write('adapters.js', imports)
     project.run(`${yarn} node adapters.js`)
   },
@@ -157,7 +166,7 @@ export const CHECKS = {
     works(project, 'node out/server.js')
     for (const [format, file] of Object.entries({ esm: 'client.mjs', cjs: 'client.cjs' })) {
       project.run(
-        `npx esbuild @quorumlite/client --bundle --platform=node --format=${format} --outfile=${file}`,
+        `npx esbuild quorumlite/client --bundle --platform=node --format=${format} --outfile=${file}`,
       )
       works(project, `node bundled-client.js ./${file}`)
     }
@@ -178,8 +187,8 @@ export const CHECKS = {
     project.fails('npx vite build --ssr server.js', NOT_BUNDLED)
   },
 
-  offline(project, packages) {
-    return checkOfflineGuide(project, packages, [TOOLS.valibot, TOOLS.vite, TOOLS.vitePwa])
+  offline(project) {
+    return checkOfflineGuide(project, [TOOLS.valibot, TOOLS.vite, TOOLS.vitePwa])
   },
 
   async next(project) {
@@ -203,10 +212,7 @@ export const CHECKS = {
     works(project, 'node deployed/all.js')
   },
 
-  nest(project, packages) {
-    const orms = packages.find(({ name }) => name === '@quorumlite/orms')
-    const { dependencies } = JSON.parse(project.read('package.json'))
-    project.configure({ dependencies: { ...dependencies, [orms.name]: `file:${orms.tarball}` } })
+  nest(project) {
     project.install(TOOLS.nest, TOOLS.nodeTypes)
     project.copy('nest')
     const guide = readFileSync(join(ROOT, 'docs/guides/nestjs.md'), 'utf8')
@@ -268,11 +274,11 @@ export const CHECKS = {
   },
 }
 
-/** The field of package.json that the recipes give for a package manager. */
-function settingOf(manager) {
-  const rows = readFileSync(join(ROOT, RECIPES), 'utf8').split('\n')
-  const [, field] = rows.find((row) => row.startsWith(`| ${manager} |`)).split('`')
-  return JSON.parse(`{ ${field} }`)
+function checkPnpm(project, pnpm) {
+  const output = project.run(`npx --yes --loglevel=error ${pnpm} install --config.hoist=false`)
+  assert.doesNotMatch(output, /warn|deprecated|unsupported|ignored/i)
+  works(project, 'node server.js')
+  works(project, 'node services.js')
 }
 
 /** The command runs a program of shared/ to its end, and prints no warning. */

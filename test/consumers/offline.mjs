@@ -8,16 +8,14 @@ import { blocksOf } from './project.mjs'
 const GUIDE = 'docs/guides/offline.md'
 
 /** @param versions the pinned form of each package that the guide installs by its name */
-export async function checkOfflineGuide(project, packages, versions) {
+export async function checkOfflineGuide(project, versions) {
   const [api, site] = (await freeAddresses(2)).map((address) => new URL(`http://${address}`))
-  const { tarball } = packages.find(({ name }) => name === '@quorumlite/sync')
-  // npm refuses an override of a direct dependency.
-  const { '@quorumlite/sync': _, ...overrides } = JSON.parse(project.read('package.json')).overrides
   // `npm init --yes` writes this type.
-  project.configure({ overrides, type: 'commonjs' })
+  project.configure({ type: 'commonjs' })
   const follow = (heading) => {
     for (const { language, code } of blocksOf(GUIDE, heading)) {
-      if (language === 'sh') project.run(code.replace(/\S+\.tgz/, tarball).replace(/\S+$/gm, pin))
+      if (language === 'sh')
+        project.run(code.replace(/\S+\.tgz/, project.tarball).replace(/\S+$/gm, pin))
       else project.write(/^\S+ (\S+)/.exec(code)[1], code.replaceAll('3000', api.port))
     }
   }
@@ -58,6 +56,7 @@ export async function checkOfflineGuide(project, packages, versions) {
     follow('Open the page without a network')
     assert.doesNotMatch(project.run('npx vite build'), /warn|externalized/i)
     assert.match(project.run('ls dist/assets/*.wasm'), /^[^\n]+\n$/, 'only one build of SQLite')
+    assert.doesNotMatch(project.run('cat dist/assets/*.js'), /libp2p|["'`]node:/, 'no server code')
     let page
     await project.serve(`npx vite preview ${listen}`, async (nextLine) => {
       await nextLine(/Local:/)

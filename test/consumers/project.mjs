@@ -4,12 +4,13 @@ import { once } from 'node:events'
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { ROOT } from './tarballs.mjs'
 
+export const ROOT = join(import.meta.dirname, '../..')
 const TIMEOUT_MS = 300_000
 const ENVIRONMENT = {
   ...process.env,
   NO_COLOR: '1',
+  DO_NOT_TRACK: '1',
   NEXT_TELEMETRY_DISABLED: '1',
   YARN_ENABLE_TELEMETRY: '0',
   // Yarn refuses to create a lockfile if CI is set.
@@ -20,28 +21,17 @@ const ENVIRONMENT = {
   npm_config_update_notifier: 'false',
 }
 
-/** A project in an empty folder. It depends on `quorumlite` only; our other packages resolve to their tarballs. */
+/** A project in an empty folder, which depends only on the tarball of `quorumlite`. */
 export class Project {
-  constructor(folder, packages) {
+  constructor(folder, tarball) {
     this.folder = folder
-    // Yarn 1 installs every resolution, and would miss the tools that the adapters need.
-    const needed = packages.filter(
-      ({ manifest: { peerDependencies = {}, peerDependenciesMeta } }) =>
-        Object.keys(peerDependencies).every((name) => peerDependenciesMeta?.[name]?.optional),
-    )
-    const tarballs = Object.fromEntries(
-      needed.map(({ name, tarball }) => [name, `file:${tarball}`]),
-    )
+    this.tarball = tarball
     mkdirSync(folder)
     this.run('npm init --yes')
-    const { quorumlite, ...others } = tarballs
-    // npm reads `overrides`; Yarn and pnpm read `resolutions`.
     this.configure({
       name: 'service',
       type: 'module',
-      dependencies: { quorumlite },
-      overrides: others,
-      resolutions: others,
+      dependencies: { quorumlite: `file:${tarball}` },
     })
     this.copy('shared')
   }

@@ -3,9 +3,9 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { writeTarball } from '../../scripts/write-tarball.mjs'
 import { CHECKS } from './checks.mjs'
 import { Project } from './project.mjs'
-import { pack } from './tarballs.mjs'
 
 const all = Object.keys(CHECKS)
 const names = process.argv.length > 2 ? process.argv.slice(2) : all
@@ -15,12 +15,12 @@ if (!names.every((name) => all.includes(name))) {
 }
 
 const directory = mkdtempSync(join(tmpdir(), 'quorumlite-consumers-'))
-const packages = pack(directory)
+const tarball = writeTarball(directory)
 for (const name of names) {
   const beganMs = performance.now()
-  const project = new Project(join(directory, name), packages)
+  const project = new Project(join(directory, name), tarball)
   try {
-    await CHECKS[name](project, packages)
+    await CHECKS[name](project)
     rmSync(project.folder, { recursive: true })
     console.log(`${name}: ok (${Math.round((performance.now() - beganMs) / 1000)} s)`)
   } catch (error) {

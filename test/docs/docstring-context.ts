@@ -10,10 +10,10 @@ import type { Cluster } from 'quorumlite/admin'
 import type { Archive } from 'quorumlite/archive'
 import type { ChangesetTarget, Cursor } from 'quorumlite/changes'
 import type { Fleet } from 'quorumlite/fleet'
-import type { DuckDBSync } from '@quorumlite/duckdb'
-import type { PrismaQuorumlite } from '@quorumlite/orms/prisma'
-import type { MutationFunction, SyncedDatabase } from '@quorumlite/sync'
-import type { SyncHandler } from '@quorumlite/sync/server'
+import type { DuckDBSync } from 'quorumlite/duckdb'
+import type { PrismaQuorumlite } from 'quorumlite/orms/prisma'
+import type { MutationFunction, SyncedDatabase } from 'quorumlite/sync'
+import type { SyncHandler } from 'quorumlite/sync/server'
 
 declare global {
   // Objects of quorumlite.
@@ -49,7 +49,7 @@ declare global {
   const DatabaseSync: new (path: string, options: object) => ChangesetTarget
   const DuckDBInstance: typeof import('@duckdb/node-api').DuckDBInstance
   const v: typeof import('valibot')
-  const Worker: new (url: URL, options: { type: 'module' }) => import('@quorumlite/sync/browser').WorkerHandle
+  const Worker: new (url: URL, options: { type: 'module' }) => import('quorumlite/sync/browser').WorkerHandle
   const Kysely: typeof import('kysely').Kysely
   const createKnex: (config: object) => { migrate: { latest(): Promise<unknown> } }
   const knex: ReturnType<typeof createKnex>
@@ -66,5 +66,5 @@ export const DRIZZLE_CONTEXT = [
   "import * as sqlite from 'drizzle-orm/sqlite-core'",
   "const users = sqlite.sqliteTable('users', { name: sqlite.text() })",
   'const schema = { users }',
-  "declare const db: import('@quorumlite/orms/drizzle').QuorumliteDatabase<typeof schema>; ",
+  "declare const db: import('quorumlite/orms/drizzle').QuorumliteDatabase<typeof schema>; ",
 ].join('; ')

@@ -18,7 +18,7 @@ function withImports(code: string, { entryPoint }: PublicDeclaration): string {
       .filter((name) => words.delete(name))
       .map((name) => `import { ${name} } from '${from}'; `),
   )
-  const context = entryPoint === '@quorumlite/orms/drizzle' ? DRIZZLE_CONTEXT : ''
+  const context = entryPoint === 'quorumlite/orms/drizzle' ? DRIZZLE_CONTEXT : ''
   // In a block, the example may declare a variable with the name of an import.
   const body = /^export /m.test(code) ? code : `{ ${code}\n}`
   return `${imports.join('')}${context}${body}\nexport {}\n`
@@ -29,8 +29,8 @@ test("'quorumlite' exports at most 100 names, types included", () => {
   expect(names.get('quorumlite')!.length).toBeLessThanOrEqual(100)
 })
 
-test('no name is exported by two entry points of quorumlite', () => {
-  const all = [...names].flatMap(([from, each]) => (from.startsWith('quorumlite') ? each : []))
+test('no name is exported by two entry points, except for the adapters and sync', () => {
+  const all = [...names].flatMap(([from, each]) => (/\/(orms|sync)/.test(from) ? [] : each))
   expect(all.filter((name, i) => all.indexOf(name) !== i)).toEqual([])
 })
 

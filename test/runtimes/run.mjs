@@ -7,19 +7,13 @@
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import {
-  copyFileSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { freeAddresses } from 'quorumlite'
 import { NodeProcess } from '../../packages/quorumlite/dist/cli/demo/node-process.js'
+import { writeTarball } from '../../scripts/write-tarball.mjs'
 
 const RUNTIMES = {
   bun: { version: '1.5.0', args: [] },
@@ -33,7 +27,9 @@ const project = kept ?? mkdtempSync(join(tmpdir(), 'quorumlite-runtimes-'))
 const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(RUNTIMES)
 const env = { ...process.env, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1', NO_COLOR: '1' }
 const readme = readFileSync(join(root, 'README.md'), 'utf8')
-const [embedding, connecting] = [...readme.matchAll(/```js\n([^]*?)```/g)].map(([, code]) => code)
+const programs = [...readme.matchAll(/```js\n([^]*?)```/g)].map(([, code]) => code)
+const embedding = programs.find((code) => code.includes('open({'))
+const connecting = programs.find((code) => code.includes('connect({'))
 
 /** Each check gets an empty directory, and a function that runs a script there. */
 const CHECKS = {
@@ -42,7 +38,7 @@ const CHECKS = {
     const code = embedding.replaceAll(/localhost:410([1-3])/g, (_, i) => addresses[i - 1])
     writeFileSync(join(directory, 'main.js'), code)
     // Each runtime prints objects in its own layout.
-    assert.match((await run('main.js')).replaceAll(/\s/g, ''), /id:1,balance:70.*id:2,balance:30/)
+    assert.match((await run('main.js')).replaceAll(/\s/g, ''), /text:.hello./)
   },
 
   async "the README's client, of a node under Node"(directory, run) {
@@ -52,7 +48,7 @@ const CHECKS = {
       copyFileSync(join(data, 'cluster.secret'), join(directory, 'cluster.secret'))
       const code = connecting.replaceAll(/db-\d:4100/g, node.ready.addresses[0])
       writeFileSync(join(directory, 'main.js'), code)
-      assert.match(await run('main.js'), /^1 \d+ 1\n$/)
+      assert.match(await run('main.js'), /^70\n$/)
     } finally {
       await node.stop()
     }
@@ -79,22 +75,13 @@ try {
 }
 
 async function install() {
-  const tarballs = join(project, 'tarballs')
-  for (const old of [
-    'tarballs',
-    'package-lock.json',
-    'node_modules/quorumlite',
-    'node_modules/@quorumlite',
-  ])
+  for (const old of ['package-lock.json', 'node_modules/quorumlite'])
     rmSync(join(project, old), { recursive: true, force: true })
-  await execute('npm', ['run', 'pack', '--', tarballs], root)
   // The install script of each runtime puts its program in place.
   const manifest = { private: true, type: 'module', allowScripts: { bun: true, deno: true } }
   writeFileSync(join(project, 'package.json'), JSON.stringify(manifest))
   const packages = [
-    ...readdirSync(tarballs)
-      .filter((file) => file.endsWith('.tgz'))
-      .map((file) => join(tarballs, file)),
+    writeTarball(project),
     ...chosen.map((runtime) => `${runtime}@${RUNTIMES[runtime].version}`),
   ]
   await execute(

@@ -1,6 +1,6 @@
 // The page. It reads and writes only the copy in the browser, and never waits for the network.
 
-import { openSynced } from '@quorumlite/sync/browser'
+import { openSynced } from 'quorumlite/sync/browser'
 
 const $ = (id) => document.getElementById(id)
 const user = new URLSearchParams(location.search).get('user') === 'Bob' ? 'Bob' : 'Ann'

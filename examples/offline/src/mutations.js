@@ -1,7 +1,7 @@
 // The writes that a browser may make. Each runs there at once, and later again on the server, whose
 // result counts.
 
-import { defineMutations, mutation } from '@quorumlite/sync'
+import { defineMutations, mutation } from 'quorumlite/sync'
 import * as v from 'valibot'
 
 const PRICE = 20

@@ -9,7 +9,7 @@ import {
   inMigration,
   knexOptions,
   sequelizeOptions,
-} from '@quorumlite/orms'
+} from 'quorumlite/orms'
 import createKnex from 'knex'
 import { createTestCluster } from 'quorumlite/testing'
 import { DataTypes, Sequelize } from 'sequelize'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { QuorumliteDialect } from '@quorumlite/orms/kysely'
+import { QuorumliteDialect } from 'quorumlite/orms/kysely'
 import { Kysely, sql } from 'kysely'
 import { createTestDatabase } from 'quorumlite/testing'
 

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { mkdtempSync } from 'node:fs'
 import { test } from 'node:test'
-import { inMigration, knexOptions } from '@quorumlite/orms'
+import { inMigration, knexOptions } from 'quorumlite/orms'
 import { RunningFunction, withResolvers } from '@quorumlite/runtime'
 import createKnex from 'knex'
 import { open } from 'quorumlite'

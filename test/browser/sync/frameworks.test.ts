@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createSyncHandler } from '@quorumlite/sync/server'
+import { createSyncHandler } from 'quorumlite/sync/server'
 import { open } from 'quorumlite'
 import { type Plugin, preview } from 'vite'
 import { expect, onTestFinished, test } from 'vitest'
@@ -23,11 +23,11 @@ const FILES = {
     }
     const define = { __VUE_OPTIONS_API__: false, __VUE_PROD_DEVTOOLS__: false, __VUE_PROD_HYDRATION_MISMATCH_DETAILS__: false }
     export default { define, logLevel: 'error', plugins: [{ name: 'components', transform }] }`,
-  'db.js': `import { openSynced } from '@quorumlite/sync/browser'
+  'db.js': `import { openSynced } from 'quorumlite/sync/browser'
     const worker = () => new Worker(new URL('./worker.js', import.meta.url), { type: 'module' })
     export const db = await openSynced({ url: '/sync', name: 'theatre', worker })`,
-  'worker.js': `import { opfs } from '@quorumlite/sync/opfs'
-    import { serveSynced } from '@quorumlite/sync/worker'
+  'worker.js': `import { opfs } from 'quorumlite/sync/opfs'
+    import { serveSynced } from 'quorumlite/sync/worker'
     serveSynced({ mutations: {}, storage: opfs() })`,
   'main.js': `import { createElement, StrictMode } from 'react'
     import { createRoot } from 'react-dom/client'

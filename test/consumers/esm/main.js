@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { open, sql } from 'quorumlite'
-import { clusterOf } from '@quorumlite/cluster'
-import { QuorumliteError } from '@quorumlite/wire'
+// All entry points have to share their classes.
+import { QuorumliteError } from 'quorumlite/client'
 
 const service = await open({
   dataDir: process.argv[2],
@@ -14,7 +14,7 @@ await service.db.execute('create table job (id integer primary key, state text u
 await service.db.execute(sql`insert into job (state) values (${'new'})`)
 assert.deepEqual([...(await service.db.query('select * from job'))], [{ id: 1, state: 'new' }])
 await assert.rejects(service.db.execute("insert into job (state) values ('new')"), QuorumliteError)
-const { healthy } = await clusterOf(service.client).status()
+const { healthy } = await service.cluster.status()
 assert.equal(healthy, true)
 await service.cluster.access.grant('reports', 'read', 'main')
 const { token } = await service.cluster.access.createToken('reports')

@@ -4,14 +4,17 @@ import {
   connect,
   open,
   QuorumliteError,
+  type Client,
   type Database,
+  type ExecuteResult,
   type OpenOptions,
   type Quorumlite,
+  type Rows,
   type SqlValue,
 } from 'quorumlite'
 import { createGateway, type Gateway } from 'quorumlite/http'
-import { openCluster, type Cluster } from '@quorumlite/cluster'
-import { sql, type Client, type ExecuteResult, type Rows } from '@quorumlite/client'
+import { openCluster, type Cluster } from 'quorumlite/admin'
+import { sql } from 'quorumlite/client'
 
 interface Job {
   readonly id: number

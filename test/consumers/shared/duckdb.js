@@ -1,8 +1,8 @@
-// The package for DuckDB, whose peer npm installs with it.
+// A copy in DuckDB, which the project has installed itself.
 
 import assert from 'node:assert/strict'
 import { DuckDBInstance } from '@duckdb/node-api'
-import { syncToDuckDB } from '@quorumlite/duckdb'
+import { syncToDuckDB } from 'quorumlite/duckdb'
 import { open } from 'quorumlite'
 import { enableChanges } from 'quorumlite/changes'
 

@@ -24,6 +24,8 @@ try {
     body: JSON.stringify(['create table city (name)', "insert into city values ('Oslo')"]),
   })
   assert.equal(response.status, 200, await response.text())
+  assert.match(await (await fetch(`${ql.http.url}/console/`)).text(), /<html/)
+  assert.match(await (await fetch(`${ql.http.url}/version`)).text(), /^quorumlite \d/)
   // The first WebSocket loads the package `ws`, without its optional native peers.
   const headers = {
     connection: 'upgrade',

@@ -1,9 +1,9 @@
 // The package for devices that work offline, with the wa-sqlite that npm installs for it.
 
 import assert from 'node:assert/strict'
-import { defineMutations } from '@quorumlite/sync'
-import { file, openSynced } from '@quorumlite/sync/node'
-import { createSyncHandler } from '@quorumlite/sync/server'
+import { defineMutations } from 'quorumlite/sync'
+import { file, openSynced } from 'quorumlite/sync/node'
+import { createSyncHandler } from 'quorumlite/sync/server'
 import { open } from 'quorumlite'
 
 const mutations = defineMutations({

@@ -1,7 +1,7 @@
 /**
  * Keeps a copy of quorumlite databases in DuckDB, for reports. See docs/guides/duckdb.md.
  *
- * @module @quorumlite/duckdb
+ * @module quorumlite/duckdb
  */
 
 export type {

@@ -1,7 +1,7 @@
 /**
  * Connects Knex, Sequelize, TypeORM and MikroORM to quorumlite.
  *
- * @module @quorumlite/orms
+ * @module quorumlite/orms
  */
 
 export { inMigration } from './in-migration.ts'

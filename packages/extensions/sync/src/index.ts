@@ -2,7 +2,7 @@
  * What the devices and the server of an application that works offline share: the definitions of
  * mutations, errors and types. Nothing here imports from Node.
  *
- * @module @quorumlite/sync
+ * @module quorumlite/sync
  */
 
 export type { SyncOptions } from './api/device.ts'

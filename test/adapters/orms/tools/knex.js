@@ -1,4 +1,4 @@
-import { inMigration, knexOptions } from '@quorumlite/orms'
+import { inMigration, knexOptions } from 'quorumlite/orms'
 import createKnex from 'knex'
 import { below } from '../values.js'
 import { CHOICES, defineAuthors, draw, someId, sometimesFailing } from './author.js'

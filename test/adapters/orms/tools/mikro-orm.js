@@ -1,8 +1,8 @@
 import { EntitySchema, types as TYPES } from '@mikro-orm/core'
 import { Migration, Migrator } from '@mikro-orm/migrations'
 import { MikroORM, NodeSqliteDialect, SqliteDriver } from '@mikro-orm/sql'
-import { QuorumliteDialect } from '@quorumlite/orms/kysely'
-import { inMigration } from '@quorumlite/orms'
+import { QuorumliteDialect } from 'quorumlite/orms/kysely'
+import { inMigration } from 'quorumlite/orms'
 import { CHOICES, defineAuthors, draw, someId, sometimesFailing } from './author.js'
 
 const { types, someAuthor, someFields } = defineAuthors([

@@ -1,4 +1,4 @@
-import { inMigration, sequelizeOptions } from '@quorumlite/orms'
+import { inMigration, sequelizeOptions } from 'quorumlite/orms'
 import { DataTypes, Op, Sequelize } from 'sequelize'
 import { SequelizeStorage, Umzug } from 'umzug'
 import { oneOf } from '../values.js'

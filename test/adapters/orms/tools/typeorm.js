@@ -1,4 +1,4 @@
-import { createDataSource } from '@quorumlite/orms'
+import { createDataSource } from 'quorumlite/orms'
 import { DataSource, EntitySchema, LessThan, QueryFailedError, Table, TableColumn } from 'typeorm'
 import { CHOICES, defineAuthors, draw, someId, sometimesFailing } from './author.js'
 

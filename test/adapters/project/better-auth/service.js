@@ -1,6 +1,6 @@
 // One process of a service: Better Auth on an embedded node. The test sends its requests over IPC.
 
-import { QuorumliteDialect } from '@quorumlite/orms/kysely'
+import { QuorumliteDialect } from 'quorumlite/orms/kysely'
 import { betterAuth } from 'better-auth'
 import { getMigrations } from 'better-auth/db/migration'
 import { open } from 'quorumlite'

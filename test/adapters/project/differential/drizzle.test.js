@@ -1,5 +1,5 @@
 import { test } from 'node:test'
-import { drizzle } from '@quorumlite/orms/drizzle'
+import { drizzle } from 'quorumlite/orms/drizzle'
 import Database from 'better-sqlite3'
 import { avg, count, eq, gte, lt, max, min, ne, sql, sum } from 'drizzle-orm'
 import { drizzle as drizzleNative } from 'drizzle-orm/better-sqlite3'

@@ -1,5 +1,5 @@
 import { test } from 'node:test'
-import { QuorumliteDialect } from '@quorumlite/orms/kysely'
+import { QuorumliteDialect } from 'quorumlite/orms/kysely'
 import Database from 'better-sqlite3'
 import { Kysely, sql, SqliteDialect } from 'kysely'
 import { compare, openDatabase } from './compare.js'

@@ -1,7 +1,7 @@
 import { test } from 'node:test'
 import { PrismaBetterSqlite3 } from '@prisma/adapter-better-sqlite3'
 import { Prisma, PrismaClient } from '@prisma/client'
-import { PrismaQuorumlite } from '@quorumlite/orms/prisma'
+import { PrismaQuorumlite } from 'quorumlite/orms/prisma'
 import Database from 'better-sqlite3'
 import { compare, openDatabase } from './compare.js'
 import * as draw from './values.js'

@@ -1,4 +1,4 @@
-import { drizzle } from '@quorumlite/orms/drizzle'
+import { drizzle } from 'quorumlite/orms/drizzle'
 import { eq } from 'drizzle-orm'
 import { integer, sqliteTable } from 'drizzle-orm/sqlite-core'
 

@@ -1,4 +1,4 @@
-import { knexOptions } from '@quorumlite/orms'
+import { knexOptions } from 'quorumlite/orms'
 import createKnex from 'knex'
 
 export function openKnex(database, options) {

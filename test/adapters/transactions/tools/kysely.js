@@ -1,4 +1,4 @@
-import { QuorumliteDialect } from '@quorumlite/orms/kysely'
+import { QuorumliteDialect } from 'quorumlite/orms/kysely'
 import { Kysely, sql } from 'kysely'
 
 export function openKysely(database, options) {

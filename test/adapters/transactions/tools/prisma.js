@@ -1,5 +1,5 @@
 import { PrismaClient } from '@prisma/client'
-import { PrismaQuorumlite } from '@quorumlite/orms/prisma'
+import { PrismaQuorumlite } from 'quorumlite/orms/prisma'
 
 export function openPrisma(database, options) {
   const open = (readOnly) =>

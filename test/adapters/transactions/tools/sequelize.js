@@ -1,4 +1,4 @@
-import { sequelizeOptions } from '@quorumlite/orms'
+import { sequelizeOptions } from 'quorumlite/orms'
 import { DataTypes, Sequelize } from 'sequelize'
 
 /** With this level, Sequelize sends a pragma after its BEGIN. */

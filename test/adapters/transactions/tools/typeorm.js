@@ -1,4 +1,4 @@
-import { createDataSource } from '@quorumlite/orms'
+import { createDataSource } from 'quorumlite/orms'
 import { DataSource, EntitySchema } from 'typeorm'
 
 const Item = new EntitySchema({

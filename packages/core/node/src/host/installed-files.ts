@@ -1,12 +1,12 @@
 // Explains the errors of an incomplete installation. Workers, WebAssembly and LevelDB are loaded
-// from files of the installed packages, so they are missing if a service bundles quorumlite.
+// from files of the installed package, so they are missing if a service bundles quorumlite.
 
 // This import never runs, but a bundler cannot know that, so it does not remove it as dead code. It
 // cannot resolve it either, so it fails and prints the path, which tells the user what to do.
 if (process.pid < 0) {
   void import(
     // @ts-expect-error -- there is no such file
-    './ quorumlite cannot be bundled. Mark quorumlite and the @quorumlite packages as external, by serverExternalPackages in Next.js'
+    './ quorumlite cannot be bundled. Mark it as external, by serverExternalPackages in Next.js'
   )
 }
 
@@ -30,7 +30,7 @@ export function installationFault(
   }
   if (cause.code === 'ERR_DLOPEN_FAILED' || cause.message.includes('No native build')) {
     const hint =
-      'LevelDB has no binary for this system. Install a C++ compiler, allow the install script of classic-level, and install again.'
+      "LevelDB has no binary for this system. Install Python, make and a C++ compiler, and run 'npx node-gyp rebuild' in the folder of classic-level: see docs/guides/recipes.md."
     return { hint, retryable: false }
   }
   return undefined

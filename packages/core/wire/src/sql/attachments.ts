@@ -20,7 +20,7 @@ export function checkAttachments(attachments: readonly Attachment[]): void {
   if (attachments.length > ATTACHED_DATABASES_MAX) {
     const message = `a read attaches ${attachments.length} databases, more than ${ATTACHED_DATABASES_MAX}`
     const hint =
-      'Read them in groups, or copy them to one place with syncToDuckDB() of @quorumlite/duckdb.'
+      'Read them in groups, or copy them to one place with syncToDuckDB() of quorumlite/duckdb.'
     throw limitExceeded('INVALID_ARGUMENT', 'attachedDatabasesMax', message, { hint })
   }
   // SQLite compares the names of schemas without case.

@@ -1,7 +1,7 @@
 /**
  * Runs the queries of Drizzle on quorumlite. See docs/guides/drizzle.md.
  *
- * @module @quorumlite/orms/drizzle
+ * @module quorumlite/orms/drizzle
  */
 
 export { drizzle, type QuorumliteDrizzleConfig, QuorumliteDatabase } from './database.ts'

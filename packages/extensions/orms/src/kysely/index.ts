@@ -1,7 +1,7 @@
 /**
  * A dialect that runs the queries of Kysely on quorumlite. See docs/guides/kysely.md.
  *
- * @module @quorumlite/orms/kysely
+ * @module quorumlite/orms/kysely
  */
 
 export { QuorumliteDialect, type QuorumliteDialectConfig } from './dialect.ts'

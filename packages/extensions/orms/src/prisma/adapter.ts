@@ -40,7 +40,7 @@ export interface PrismaQuorumliteOptions extends Omit<AdapterOptions, 'integers'
   readonly readOnly?: boolean
 }
 
-const ADAPTER_NAME = '@quorumlite/orms/prisma'
+const ADAPTER_NAME = 'quorumlite/orms/prisma'
 
 /**
  * The Prisma driver adapter for quorumlite. Prisma's `$disconnect()` does not close the database.

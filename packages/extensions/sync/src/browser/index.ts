@@ -1,7 +1,7 @@
 /**
  * A device in a browser, as its page uses it.
  *
- * @module @quorumlite/sync/browser
+ * @module quorumlite/sync/browser
  */
 
 export { type BrowserSyncOptions, openSynced } from './open-synced.ts'

@@ -60,7 +60,7 @@ function toAbsolute(url: string): string {
 
 function requireBrowser(): void {
   if (!('document' in platform))
-    throw new SyncError('UNSUPPORTED', "this is not a page: in Node, use '@quorumlite/sync/node'")
+    throw new SyncError('UNSUPPORTED', "this is not a page: in Node, use 'quorumlite/sync/node'")
   if (!platform.isSecureContext)
     throw new SyncError('UNSUPPORTED', 'the page is not a secure context: use HTTPS or localhost')
   if (!platform.navigator.locks || !platform.BroadcastChannel)

@@ -1,7 +1,7 @@
 /**
  * A device in Node, and its storages.
  *
- * @module @quorumlite/sync/node
+ * @module quorumlite/sync/node
  */
 
 import type { SyncOptions } from '../api/device.ts'

@@ -1,7 +1,7 @@
 /**
  * The handler through which devices reach a cluster.
  *
- * @module @quorumlite/sync/server
+ * @module quorumlite/sync/server
  */
 
 export { createSyncHandler, type SyncHandler } from './create-sync-handler.ts'

@@ -1,7 +1,7 @@
 /**
  * A browser's storage in IndexedDB.
  *
- * @module @quorumlite/sync/indexed-db
+ * @module quorumlite/sync/indexed-db
  */
 
 import createModule from 'wa-sqlite/dist/wa-sqlite-async.mjs'

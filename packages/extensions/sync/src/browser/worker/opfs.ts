@@ -1,7 +1,7 @@
 /**
  * A browser's storage in the Origin Private File System.
  *
- * @module @quorumlite/sync/opfs
+ * @module quorumlite/sync/opfs
  */
 
 // oxlint-disable-next-line typescript/triple-slash-reference

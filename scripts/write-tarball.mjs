@@ -1,0 +1,147 @@
+// Joins the built workspaces into the one package that users install. The files of the workspace
+// `quorumlite` lie at its root, and those of the others in `workspaces/NAME`.
+
+import assert from 'node:assert/strict'
+import { execSync } from 'node:child_process'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { createRequire } from 'node:module'
+import { tmpdir } from 'node:os'
+import { dirname, join, posix, relative } from 'node:path'
+import { globSync } from 'tinyglobby'
+import { listPackages } from './packages.mjs'
+
+const ROOT = join(import.meta.dirname, '..')
+const PRODUCT = 'quorumlite'
+const SCOPE = '@quorumlite/'
+/** The name of another workspace in an import, an export or a call of `resolve`. */
+const WORKSPACE_IMPORT = /(?<=\b(?:from |import |import\(|resolve\()["'])@quorumlite\/[^"']+/g
+/**
+ * The tarball includes this library with its binaries. As an ordinary dependency, its install
+ * script makes pnpm refuse the installation until the user has allowed or forbidden that script.
+ */
+const BUNDLED_LIBRARY = 'classic-level'
+
+const workspaces = new Map(listPackages().map((each) => [each.manifest.name, each]))
+
+/** Writes `quorumlite-VERSION.tgz` to the folder `destination`, and returns its path. */
+export function writeTarball(destination) {
+  const staging = mkdtempSync(join(tmpdir(), 'quorumlite-package-'))
+  try {
+    for (const workspace of workspaces.values()) copyWorkspace(workspace, staging)
+    for (const file of ['README.md', 'LICENSE']) cpSync(join(ROOT, file), join(staging, file))
+    copyLibrary(BUNDLED_LIBRARY, ROOT, staging)
+    const manifest = joinManifests()
+    writeManifest(staging, manifest)
+
+    execSync('npm pack --loglevel=error', { cwd: staging })
+    const file = `${PRODUCT}-${manifest.version}.tgz`
+    cpSync(join(staging, file), join(destination, file))
+    return join(destination, file)
+  } finally {
+    rmSync(staging, { recursive: true })
+  }
+}
+
+/** The folder of a workspace within the package. */
+function placeOf(name) {
+  return name === PRODUCT ? '.' : name.replace(SCOPE, 'workspaces/')
+}
+
+function copyWorkspace(workspace, staging) {
+  const { name, files, version, type, sideEffects } = workspace.manifest
+  const folder = join(ROOT, workspace.folder)
+  for (const file of globSync(files, { cwd: folder, ignore: '**/*.map' })) {
+    if (!isShipped(file, workspace)) continue
+    const path = posix.join(placeOf(name), file)
+    const bytes = readFileSync(join(folder, file))
+    const isCode = /\.(js|d\.ts)$/.test(file)
+    mkdirSync(dirname(join(staging, path)), { recursive: true })
+    writeFileSync(join(staging, path), isCode ? link(bytes.toString(), path) : bytes)
+  }
+  // Bundlers read `sideEffects` from the manifest that is nearest to a file.
+  writeManifest(join(staging, placeOf(name)), { version, type, sideEffects })
+}
+
+function isShipped(file, { folder, manifest }) {
+  const [, module, extension] = /^dist\/(.*)\.(js|d\.ts)$/.exec(file) ?? []
+  if (!module) return true
+  // The compiler does not delete the output of a source that was renamed or removed.
+  if (!existsSync(join(ROOT, folder, 'src', `${module}.ts`))) return false
+  // A workspace with bundled entry points runs from `lib`. Only the command line runs from `dist`.
+  return extension === 'd.ts' || !manifest.files.includes('lib') || manifest.name === PRODUCT
+}
+
+/**
+ * Replaces the names of workspaces by relative paths. Every tool follows those, whereas TypeScript
+ * ignores the field `imports` of a manifest with `moduleResolution: node10`.
+ */
+function link(code, path) {
+  const linked = code.replaceAll(WORKSPACE_IMPORT, (specifier) => {
+    const [, name, entry] = /^([^/]+\/[^/]+)(.*)/.exec(specifier)
+    const conditions = workspaces.get(name)?.manifest.exports[`.${entry}`]
+    assert.ok(conditions, `${path} imports ${specifier}, which no workspace exports`)
+    const file = path.endsWith('.d.ts')
+      ? conditions.types.replace(/\.d\.ts$/, '.js')
+      : conditions.default
+    const target = posix.relative(posix.dirname(path), posix.join(placeOf(name), file))
+    return target.startsWith('.') ? target : `./${target}`
+  })
+  return linked.replace(/^\/\/# sourceMappingURL=.*/m, '')
+}
+
+/** Copies an installed library and all that it needs, in the versions of our lockfile. */
+function copyLibrary(name, importerFolder, staging) {
+  const candidates = createRequire(join(importerFolder, 'index.js')).resolve.paths(`${name}/`)
+  const folder = candidates.map((each) => join(each, name)).find((each) => existsSync(each))
+  cpSync(folder, join(staging, relative(ROOT, folder)), { recursive: true })
+  const { dependencies = {} } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  for (const needed of Object.keys(dependencies)) copyLibrary(needed, folder, staging)
+}
+
+function joinManifests() {
+  const manifest = structuredClone(workspaces.get(PRODUCT).manifest)
+  for (const field of ['private', 'files', 'scripts']) delete manifest[field]
+
+  // With `moduleResolution: node10`, TypeScript ignores `exports`, and reads `typesVersions`.
+  manifest.typesVersions = { '*': {} }
+  for (const [entry, { types, default: code }] of Object.entries(manifest.exports)) {
+    manifest.exports[entry] = { types, default: code }
+    if (entry === '.') Object.assign(manifest, { main: code, types })
+    else manifest.typesVersions['*'][entry.slice('./'.length)] = [types]
+  }
+
+  manifest.dependencies = librariesIn('dependencies')
+  manifest.bundleDependencies = [BUNDLED_LIBRARY]
+  // npm refuses to install beside a peer of another version, even if that peer is optional, and
+  // the project uses it for something else. So the guides name the versions that are tested.
+  for (const peer of Object.keys(librariesIn('peerDependencies'))) {
+    manifest.peerDependencies[peer] = '*'
+    manifest.peerDependenciesMeta[peer] = { optional: true }
+  }
+  return manifest
+}
+
+/** The libraries that any workspace lists in this field of its manifest, with their versions. */
+function librariesIn(field) {
+  const versions = {}
+  for (const { manifest } of workspaces.values()) {
+    for (const [name, version] of Object.entries(manifest[field] ?? {})) {
+      if (workspaces.has(name)) continue
+      versions[name] ??= version
+      assert.equal(version, versions[name], `The workspaces need different versions of ${name}.`)
+    }
+  }
+  return versions
+}
+
+function writeManifest(folder, manifest) {
+  writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`)
+}
