@@ -224,7 +224,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
   },
   '@quorumlite/client': {
     'packages/core/client/src/connect.ts': ['systemClock', 'systemRandom'],
-    'packages/core/client/src/sql-session/sql-session.ts': ['systemClock'],
+    'packages/core/client/src/sql-session/session-transaction.ts': ['systemClock'],
   },
 }
 

@@ -24,12 +24,12 @@ const SIMULATED = mutantsOf('fleet', {
   ],
   'a copy takes pages after its seal': [
     [
-      'node/src/replica/writes/write-service.ts',
+      'node/src/replica/writes/write-runner.ts',
       'state.databases.findCopy(name, revision)',
       'state.databases.findCopy(name, revision) ?? state.databases.find(name)',
     ],
     [
-      'node/src/replica/writes/write-service.ts',
+      'node/src/replica/writes/write-runner.ts',
       'PLACEMENT_STATES[stateOf(copy)].takesPages',
       "(PLACEMENT_STATES[stateOf(copy)].takesPages || stateOf(copy) === 'active')",
     ],

@@ -3,6 +3,7 @@
 import { type Mutant, mutantsOf } from './mutant.ts'
 
 const WRITES = 'node/src/replica/writes/write-service.ts'
+const RUNNER = 'node/src/replica/writes/write-runner.ts'
 const PROPOSER = 'node/src/replica/writes/commit-proposer.ts'
 const IF_COMPLETED =
   "if (state.sessions.lookup(session, sequenceNumber).kind === 'completed') pending.complete(write)"
@@ -130,14 +131,14 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
     [STATE, APPLY_UNSETTLED, 'const { commitId } = commit'],
   ],
   'the outcome notExecuted is not recorded': [
-    [WRITES, '  failureToError,\n', '  encodeRecordedResult,\n  failureToError,\n'],
+    [RUNNER, '  failureToError,\n', '  encodeRecordedResult,\n  failureToError,\n'],
     [
-      WRITES,
+      RUNNER,
       '      default:\n        return this.#changeMetadata(',
       `      case 'outcome': {
         const { pending, state } = this.#options
         const waiters = write.waiters.splice(0)
-        pending.fail(write, transactionLost())
+        pending.fail(write, streamClosed())
         const result = encodeRecordedResult({ kind: 'notExecuted' })
         for (const { respond } of waiters)
           respond({ kind: 'recorded', index: state.appliedIndex, result })

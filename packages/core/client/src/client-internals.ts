@@ -12,7 +12,8 @@ import {
   type JobListing,
   RemoteClient,
 } from './remote-client.ts'
-import { type ClientContext, RemoteDatabase } from './remote-database.ts'
+import type { ClientContext } from './client-context.ts'
+import { RemoteDatabase } from './remote-database.ts'
 import type { Deadline } from './timing/deadline.ts'
 import { isConcurrent } from './transactions/transaction-runner.ts'
 

@@ -31,13 +31,8 @@ export {
   type RemoteClientOptions,
   toDatabaseInfo,
 } from './remote-client.ts'
-export {
-  type ClientContext,
-  type DatabaseRouter,
-  RemoteDatabase,
-  type RoutedOptions,
-  sendCaptureRequest,
-} from './remote-database.ts'
+export type { ClientContext, DatabaseRouter, RoutedOptions } from './client-context.ts'
+export { RemoteDatabase, sendCaptureRequest } from './remote-database.ts'
 export {
   type SplitStatement,
   splitStatements,

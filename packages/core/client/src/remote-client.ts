@@ -42,12 +42,8 @@ import { toWriteOutcome } from './encoding/decode-result.ts'
 import { type FeedContext, openCommitStream, openPageStream } from './page-streams/open-streams.ts'
 import { OpenCalls } from './open-calls.ts'
 import { CLOSE_OUTCOMES_MS, CLOSE_SESSIONS_MS, IMPORT_TIMEOUT_MS } from './limits.ts'
-import {
-  type ClientContext,
-  type DatabaseRouter,
-  inBackground,
-  RemoteDatabase,
-} from './remote-database.ts'
+import { type ClientContext, type DatabaseRouter, inBackground, routeWrite } from './client-context.ts'
+import { RemoteDatabase } from './remote-database.ts'
 import { Deadline } from './timing/deadline.ts'
 import type { ExactlyOnceRequests } from './writes/exactly-once-requests.ts'
 import type { OutcomeResolver } from './writes/outcome-resolver.ts'
@@ -206,7 +202,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     const { timeoutMs = IMPORT_TIMEOUT_MS } = options
     const send = toSendImport(name, content, options)
     using deadline = this.createDeadline({ ...options, timeoutMs })
-    await this.routeWrite(name, deadline, (writes) => writes.run(send, deadline, name))
+    await routeWrite(this.context, name, deadline, (writes) => writes.run(send, deadline, name))
   }
 
   commits(options: CommitStreamOptions & { readonly pages: false }): CommitStream<CommitNotice>
@@ -368,7 +364,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
   async #write(operation: WriteOperation, options: OperationOptions, name = ''): Promise<void> {
     using deadline = this.createDeadline(options)
     if (name === '') await this.context.writes.write(operation, deadline)
-    else await this.routeWrite(name, deadline, (writes) => writes.write(operation, deadline))
+    else await routeWrite(this.context, name, deadline, (writes) => writes.write(operation, deadline))
   }
 
   async #close(drainMs: number): Promise<void> {

@@ -1,4 +1,3 @@
-import type { Clock } from '@quorumlite/runtime'
 import {
   BATCH_STATEMENTS_MAX,
   type CaptureRequest,
@@ -14,21 +13,7 @@ import {
 import { callError } from './api/call-error.ts'
 import { checkCallOptions } from './api/check-options.ts'
 import type { Database } from './api/database.ts'
-import type {
-  AttachOptions,
-  BeginOptions,
-  ChunkedReadOptions,
-  DescribeOptions,
-  ExecuteManyOptions,
-  ExecuteOptions,
-  ExportOptions,
-  OperationOptions,
-  QueryOptions,
-  ReadOptions,
-  RowOptions,
-  StreamOptions,
-  TransactionOptions,
-} from './api/options.ts'
+import type { AttachOptions, BeginOptions, ChunkedReadOptions, DescribeOptions, ExecuteManyOptions, ExecuteOptions, ExportOptions, OperationOptions, QueryOptions, RowOptions, StreamOptions, TransactionOptions } from './api/options.ts'
 import type {
   ExecuteManyResult,
   ExecuteResult,
@@ -39,23 +24,15 @@ import type {
 import type { RowSource, StatementInput } from './api/sql-template.ts'
 import type { ExportStream, RowStream } from './api/stream-types.ts'
 import type { OpenTransaction, Transaction } from './api/transaction.ts'
-import { WriteError } from './api/write-error.ts'
+import { type ClientContext, routeCall, type RoutedOptions, routeWrite } from './client-context.ts'
 import { expectAnswer } from './connections/node-connection.ts'
-import {
-  decodeInSteps,
-  decodeStatementResult,
-  needsSteps,
-  type RowFormat,
-  toDescription,
-} from './encoding/decode-result.ts'
+import { type RowFormat, toDescription } from './encoding/decode-result.ts'
 import { encodeQuery, encodeStatement, withRowsLimit } from './encoding/encode-statement.ts'
 import { ChunkJoiner, type QueryFormat } from './encoding/row-assembler.ts'
-import type { ResultMeter } from './gateway-hooks.ts'
 import { STREAM_WINDOW } from './limits.ts'
-import type { OpenCalls } from './open-calls.ts'
 import { toAttachments } from './reads/attachments.ts'
 import { ChunkStream, type ChunkStreamOptions } from './reads/chunk-stream.ts'
-import { type EmbeddedReads, toWorkerOptions } from './reads/embedded-reads.ts'
+import { toWorkerOptions } from './reads/embedded-reads.ts'
 import type { ReadRequests, StreamTimeouts } from './reads/read-requests.ts'
 import { RemoteExportStream, RemoteRowStream } from './reads/remote-streams.ts'
 import { checkCounters } from './sql-text/check-counters.ts'
@@ -68,83 +45,11 @@ import {
 import type { SettingChange } from './sql-text/parse-sql.ts'
 import { Deadline } from './timing/deadline.ts'
 import { type CallSpan, CallTracer, traced } from './tracing/open-telemetry-tracer.ts'
-import {
-  isConcurrent,
-  type TransactionDefaults,
-  type TransactionRunner,
-} from './transactions/transaction-runner.ts'
-import type {
-  ExactlyOnceRequests,
-  ExecutedWrite,
-  SendWrite,
-} from './writes/exactly-once-requests.ts'
-import { endedWrite } from './writes/outcome-resolver.ts'
+import { isConcurrent, type TransactionDefaults } from './transactions/transaction-runner.ts'
+import { decodeWriteResults } from './writes/decode-write-results.ts'
+import type { ExecutedWrite, SendWrite } from './writes/exactly-once-requests.ts'
 import { executeMany } from './writes/execute-many.ts'
 import { toSendBatch } from './writes/send-batch.ts'
-
-/** What all databases of a client share. */
-export interface ClientContext {
-  readonly clock: Clock
-  readonly reads: ReadRequests
-  /** Set in a process that embeds a node. */
-  readonly embedded?: EmbeddedReads | undefined
-  readonly writes: ExactlyOnceRequests
-  readonly transactions: TransactionRunner
-  readonly calls: OpenCalls
-  readonly timeoutMs: number
-  readonly integers: IntegerMode
-  readonly rowsBytesMax: number
-  readonly concurrent: boolean
-  readonly pipelined: boolean
-  readonly paramsInErrors: boolean
-  readonly tracing: boolean
-  /** Both are set only in a gateway. */
-  readonly meter?: ResultMeter | undefined
-  readonly forwardedFor?: string | undefined
-  /** Set in a client of several clusters. Each call then uses the context that this finds for it. */
-  readonly routing?: DatabaseRouter | undefined
-  /** True in a context from `inBackground`. */
-  readonly isBackground?: boolean
-}
-
-export type RoutedOptions = ReadOptions & AttachOptions
-
-/** Finds the cluster of a database, for a client of several clusters. */
-export interface DatabaseRouter {
-  /** The context of the database's cluster, if that is known and the options fit it as they are. */
-  find(name: string, options: RoutedOptions): ClientContext | undefined
-  /**
-   * Makes a call in the cluster of the database, with options that fit that cluster. It makes the
-   * call again only after an error which shows that nothing was executed.
-   */
-  run<Options extends RoutedOptions, T>(
-    name: string,
-    options: Options,
-    deadline: Deadline,
-    call: (cluster: ClientContext, options: Options) => Promise<T>,
-  ): Promise<T>
-  /**
-   * Returns the client of the cluster that has the database now.
-   *
-   * @throws QuorumliteError DATABASE_NOT_FOUND
-   */
-  clientOf(name: string, deadline: Deadline): Promise<Database>
-  close(): Promise<void>
-}
-
-const NO_OPTIONS: RoutedOptions = {}
-const BACKGROUNDS = new WeakMap<ClientContext, ClientContext>()
-
-/** Returns a context for reads that the application does not await: see `BackgroundReads`. */
-export function inBackground(context: ClientContext): ClientContext {
-  const known = BACKGROUNDS.get(context)
-  if (known) return known
-  const reads = context.reads.inBackground()
-  const transactions = context.transactions.withReads(reads)
-  const background = { ...context, reads, transactions, isBackground: true }
-  BACKGROUNDS.set(context, background)
-  return background
-}
 
 /**
  * Implements {@link Database}: it validates and encodes each call, gives it a deadline, and passes
@@ -195,7 +100,7 @@ export class RemoteDatabase implements Database {
     const { name, context } = database
     context.transactions.checkOutsideTransaction(name)
     using deadline = database.createDeadline(options)
-    const { results } = await database.routeWrite(name, deadline, (writes) =>
+    const { results } = await routeWrite(context, name, deadline, (writes) =>
       writes.write(request, deadline, name),
     )
     return results[0]?.changes === 1
@@ -362,45 +267,13 @@ export class RemoteDatabase implements Database {
     await this.context.reads.waitFor(position, deadline)
   }
 
-  /** Makes a write in the cluster that has the database with this name. */
-  protected routeWrite<T>(
-    name: string,
-    deadline: Deadline,
-    write: (writes: ExactlyOnceRequests) => Promise<T>,
-  ): Promise<T> {
-    const { routing, writes } = this.context
-    if (!routing) return write(writes)
-    const routed = routing.run(name, NO_OPTIONS, deadline, (cluster) => {
-      deadline.endWith(cluster.calls.callParent(true))
-      return write(cluster.writes)
-    })
-    return routed.catch((error: QuorumliteError) => {
-      // A cluster reports the end of a write as a WriteError. So this one ended between two
-      // clusters, where no attempt can be executed any more.
-      const { reason } = deadline
-      if (error instanceof WriteError || reason?.code !== error.code) throw error
-      throw endedWrite(reason, 'not-executed', error.cause)
-    })
-  }
-
-  #route<Options extends RoutedOptions, T>(
-    options: Options,
-    deadline: Deadline,
-    call: (cluster: ClientContext, options: Options) => Promise<T>,
-  ): Promise<T> {
-    const { routing, isBackground } = this.context
-    if (!routing) return call(this.context, options)
-    const inCluster: typeof call = (cluster, routed) => call(inBackground(cluster), routed)
-    return routing.run(this.name, options, deadline, isBackground ? inCluster : call)
-  }
-
   #sendQuery(
     statement: Statement,
     options: RoutedOptions,
     format: QueryFormat,
     deadline: Deadline,
   ): Promise<Rows> {
-    return this.#route(options, deadline, ({ reads, calls }, routed) => {
+    return routeCall(this.context, this.name, options, deadline, ({ reads, calls }, routed) => {
       if (this.context.routing) deadline.endWith(calls.callParent(routed.consistency !== 'stale'))
       return reads.query(this.name, statement, routed, format, deadline)
     })
@@ -424,7 +297,7 @@ export class RemoteDatabase implements Database {
       tryNodes: async (scope, attempt) => {
         const wait = this.context.transactions.beforeRead(this.name, options)
         if (wait) await scope.race(wait)
-        await this.#route(options, scope, (cluster, routed) => {
+        await routeCall(this.context, this.name, options, scope, (cluster, routed) => {
           reads = cluster.reads
           return start(reads, routed, scope, attempt)
         })
@@ -527,14 +400,14 @@ export class RemoteDatabase implements Database {
         return until.race(earlier).then(() => sendBatch(to, key, until, onSent))
       }
       executed = await queue.write(deadline, () =>
-        this.routeWrite(this.name, deadline, (writes) => writes.run(send, deadline, this.name)),
+        routeWrite(this.context, this.name, deadline, (writes) => writes.run(send, deadline, this.name)),
       )
       if (executed.results.some(({ columns }) => columns.length > 0)) queue.onRows(undefined)
     } finally {
       deadline[Symbol.dispose]()
     }
     settings.remember(changes)
-    return decodeResults(executed, statements.length, this.#format(options))
+    return decodeWriteResults(executed, statements.length, this.#format(options))
   }
 
   /**
@@ -580,7 +453,7 @@ export class RemoteDatabase implements Database {
       tracer: this.#tracer,
       paramsInErrors: this.context.paramsInErrors,
       pragmas: toPragmas(this.#settingsOf(options).takeChanged()),
-      route: (...call) => this.#route(...call),
+      route: (...call) => routeCall(this.context, this.name, ...call),
     }
   }
 
@@ -600,37 +473,3 @@ export class RemoteDatabase implements Database {
 
 export const sendCaptureRequest: typeof RemoteDatabase.sendCaptureRequest =
   RemoteDatabase.sendCaptureRequest
-
-/**
- * Decodes the results of a committed write. If that fails, the error states that the write was
- * executed.
- */
-function decodeResults(
-  { results, position }: ExecutedWrite,
-  count: number,
-  format: RowFormat,
-): ExecuteResult[] | Promise<ExecuteResult[]> {
-  try {
-    if (results.length !== count) {
-      const message = `received ${results.length} results for ${count} statements`
-      throw new QuorumliteError('MALFORMED', message)
-    }
-    const { meter } = format
-    if (meter && needsSteps(results))
-      return decodeInSteps(results, position, format, meter).catch(throwExecuted)
-    return results.map((result) => decodeStatementResult(result, position, format))
-  } catch (error) {
-    return throwExecuted(error)
-  }
-}
-
-function throwExecuted(cause: unknown): never {
-  if (!(cause instanceof QuorumliteError)) throw cause
-  const { code, message, hint } = cause
-  // These are the refusals of a gateway's meter.
-  if (code === 'RESULT_TOO_LARGE' || code === 'TOO_MANY_REQUESTS') {
-    const text = `the write is committed, but ${message}`
-    throw new WriteError('RESULT_NOT_KEPT', 'executed', text, { cause })
-  }
-  throw new WriteError(code, 'executed', `${message} (the write was executed)`, { cause, hint })
-}

@@ -1,34 +1,17 @@
 // The driver has methods for transactions, but the shell, the HTTP gateway and migrations get BEGIN,
-// COMMIT, savepoints and pragmas as text. This file is the one place that turns such text into
+// COMMIT, savepoints and pragmas as text. SqlSession is the one place that turns such text into
 // calls of the driver. docs/reference/pragmas.md#sql-sessions lists how the result differs from SQLite.
 
-import { onAbort, systemClock } from '@quorumlite/runtime'
 import { parsePragma, QuorumliteError, type SqlParameters } from '@quorumlite/wire'
 import assert from 'node:assert'
-import type { BeginOptions, QueryOptions, StreamOptions } from '../api/options.ts'
+import type { BeginOptions, StreamOptions } from '../api/options.ts'
 import type { Row, StatementDescription } from '../api/result.ts'
 import type { StatementInput } from '../api/sql-template.ts'
 import type { RowStream } from '../api/stream-types.ts'
 import type { OpenTransaction } from '../api/transaction.ts'
 import { mayBeCommitted } from '../api/write-error.ts'
-import {
-  HANDLE_SETTINGS,
-  HandleSettings,
-  keepingForeignKeys,
-  settingsAfterScript,
-  settingsIn,
-  toPragmas,
-} from '../sql-text/handle-settings.ts'
-import {
-  type BeginMode,
-  type ParsedSql,
-  parseScript,
-  type SettingChange,
-} from '../sql-text/parse-sql.ts'
-import { RemoteDatabase } from '../remote-database.ts'
-import { ExplicitTransaction } from '../transactions/explicit-transaction.ts'
-import { DEFERRED, type InternalBeginOptions } from '../transactions/transaction-runner.ts'
-import { DeferredTransaction } from './deferred-transaction.ts'
+import { settingsAfterScript } from '../sql-text/handle-settings.ts'
+import type { BeginMode, ParsedSql, SettingChange } from '../sql-text/parse-sql.ts'
 import {
   countersAfter,
   countersAfterError,
@@ -52,48 +35,8 @@ import {
   type SessionStatement,
   type SqlSessionOptions,
 } from './session-options.ts'
-
-/** A transaction of the driver. */
-interface Open {
-  readonly kind: 'open'
-  /** The transaction with which it has begun. `txOf` returns the present one. */
-  readonly first: OpenTransaction
-  readonly controller?: AbortController
-  /** Lets the signal of `beginOptions` abort the transaction, also between its statements. */
-  readonly abortListener?: Disposable
-  readonly isReadOnly?: boolean
-  readonly isConcurrent?: boolean
-  /** Set from a plain BEGIN that has become a concurrent one until its first statement. */
-  mayBeDenied?: boolean
-  /** Set after a plain BEGIN with `yieldsWhileReading`. It may replace the transaction. */
-  readonly deferred?: DeferredTransaction
-  /** Whether it outlasts the COMMIT of its block. */
-  isHeld?: boolean
-  /** Only a held transaction can be without a block. */
-  block?: Block | undefined
-}
-
-/** A transaction as the SQL text sees it, from its BEGIN or first SAVEPOINT to its end. */
-interface Block {
-  /** Whether it has begun within a held transaction, where a savepoint stands for it. */
-  readonly isNested: boolean
-  readonly isReadOnly: boolean
-  /** If SAVEPOINT has begun it, the names of its savepoints: releasing the first one commits. */
-  readonly savepoints: string[] | undefined
-}
-
-/** A transaction has ended, and the sender of the statements may not know. */
-interface Failed {
-  readonly kind: 'failed'
-  readonly error: CodedError
-  /**
-   * What ends this state. ROLLBACK and COMMIT always do. After a failed BEGIN, so do another BEGIN
-   * and the end of the `request`.
-   */
-  readonly until: 'rollback' | 'request'
-  /** ROLLBACK must not report success, because a COMMIT may have taken effect. */
-  readonly isInDoubt: boolean
-}
+import { KEEP_CHILD_ROWS, SessionSettings } from './session-settings.ts'
+import { abortingWith, type Failed, type Open, openTransaction, txOf } from './session-transaction.ts'
 
 const BLOCK_SAVEPOINT = 'quorumlite_block'
 
@@ -116,21 +59,18 @@ const BLOCK_SAVEPOINT = 'quorumlite_block'
  */
 export class SqlSession<T = Row> {
   readonly #options: SqlSessionOptions
-  readonly #settings = new HandleSettings()
+  readonly #settings: SessionSettings
   #transaction: Open | Failed | undefined
-  /** Whether DROP TABLE leaves child rows alone although foreign keys are on. */
-  #keepsChildRows = false
   #counters: Counters | undefined
   /** Set until the statement after a failed COMMIT, because many clients send a ROLLBACK then. */
   #failedCommit: { readonly doubt?: CodedError } | undefined
 
   constructor(options: SqlSessionOptions) {
-    const { statementOptions, settings = [], within, memory } = options
+    const { within, memory } = options
     this.#options = options
+    this.#settings = new SessionSettings(options)
     this.#counters = memory ? memory.counters : INITIAL_COUNTERS
     this.#failedCommit = memory?.isAfterFailedCommit ? {} : undefined
-    for (const change of [...(settingsIn(statementOptions)?.changed ?? []), ...settings])
-      this.#remember(change)
     this.#transaction = within && { kind: 'open', first: within, isHeld: true }
   }
 
@@ -146,7 +86,7 @@ export class SqlSession<T = Row> {
   }
 
   get hasForeignKeys(): boolean {
-    return !this.settings.some(({ name }) => name === 'foreign_keys')
+    return this.#settings.hasForeignKeys
   }
 
   /** As `sqlite3_get_autocommit`. False after a failure, too: some clients skip COMMIT otherwise. */
@@ -171,7 +111,7 @@ export class SqlSession<T = Row> {
 
   /** The options with which a transaction of the driver begins with the settings of this session. */
   get beginOptions(): BeginOptions {
-    return this.#withSettings(this.#options.beginOptions)
+    return this.#settings.toOptions(this.#options.beginOptions)
   }
 
   /** Runs one statement, or a script that ends all transactions that it begins. */
@@ -199,7 +139,7 @@ export class SqlSession<T = Row> {
     options?: StreamOptions,
   ): Promise<RowStream<T>> {
     const database = await this.#options.database(options?.signal)
-    return database.stream<T>(sql, params, { ...this.#statementOptions({}), ...options })
+    return database.stream<T>(sql, params, { ...this.#settings.statementOptions({}), ...options })
   }
 
   /**
@@ -216,15 +156,15 @@ export class SqlSession<T = Row> {
     this.#failedCommit = undefined
     let known = this.#counters
     const substituted = statements.map(({ parsed, params = [] }) => {
-      const each = substituteCounters(this.#textInTransaction(parsed), known)
+      const each = substituteCounters(this.#settings.textInTransaction(parsed), known)
       if (known && setsChanges(parsed)) known = { ...known, changes: undefined }
       return { ...each, params }
     })
     const texts = substituted.map(({ sql, params }) => ({ sql, params }))
-    const before = statements.some(({ parsed }) => this.#protectsChildren(parsed))
+    const before = statements.some(({ parsed }) => this.#settings.protectsChildren(parsed))
       ? [KEEP_CHILD_ROWS]
       : []
-    const options = this.#statementOptions(call)
+    const options = this.#settings.statementOptions(call)
     const database = await this.#options.database(call.signal)
     const run = async (first: string[], last: string[]): Promise<RunResult<T>[]> => {
       const batch: StatementInput[] = [...first, ...texts, ...last]
@@ -242,7 +182,7 @@ export class SqlSession<T = Row> {
     for (const [i, { parsed }] of statements.entries()) {
       assert(results[i], 'each statement of a batch has a result')
       this.#counters = countersAfter(this.#counters, parsed, results[i])
-      this.#rememberInBlock(parsed)
+      this.#settings.rememberInBlock(parsed)
     }
     this.#settings.endTransaction()
     return results
@@ -400,20 +340,14 @@ export class SqlSession<T = Row> {
     }
   }
 
-  /** Whether `KEEP_CHILD_ROWS` has to precede the statement. */
-  #protectsChildren(parsed: ParsedSql): boolean {
-    const keeps = this.#keepsChildRows || this.#options.keepsChildRows === true
-    return keeps && this.hasForeignKeys && hasDrop(parsed)
-  }
-
   async #runAlone({ parsed, params }: SessionStatement, call: SessionCall): Promise<RunResult<T>> {
     const { sql, kind, verb } = parsed
     if (kind === 'setting') {
-      this.#remember(parsed)
+      this.#settings.remember(parsed)
       return NO_RESULT
     }
     const database = await this.#options.database(call.signal)
-    const options = this.#statementOptions(call)
+    const options = this.#settings.statementOptions(call)
     const read = async (): Promise<RunResult<T>> => {
       const rows = await database.query<T>(sql, params, { ...options, ...call.readOptions })
       const { columns, columnTypes } = rows
@@ -421,7 +355,7 @@ export class SqlSession<T = Row> {
     }
     if (kind === 'read') return read()
     if (verb !== 'pragma') this.#settings.endTransaction()
-    const write: Promise<RunResult<T>> = this.#protectsChildren(parsed)
+    const write: Promise<RunResult<T>> = this.#settings.protectsChildren(parsed)
       ? database
           .batch([KEEP_CHILD_ROWS, { sql, params: params ?? [] }], options)
           .then((results) => results[1] as RunResult<T>)
@@ -431,7 +365,7 @@ export class SqlSession<T = Row> {
       if (verb !== 'pragma' || !isDenied(error)) throw error
       return read().catch(() => Promise.reject(error as Error))
     })
-    if (kind === 'script') for (const change of settingsAfterScript(sql)) this.#remember(change)
+    if (kind === 'script') for (const change of settingsAfterScript(sql)) this.#settings.remember(change)
     return result
   }
 
@@ -453,7 +387,7 @@ export class SqlSession<T = Row> {
     if (block?.isNested && block.isReadOnly && ['write', 'script'].includes(parsed.kind))
       throw new QuorumliteError('STATEMENT_REFUSED', 'the transaction is read-only')
     call.bytesLeft?.()
-    const sql = this.#textInTransaction(parsed)
+    const sql = this.#settings.textInTransaction(parsed)
     const run = (tx: OpenTransaction): Promise<RunResult<T>> =>
       tx.execute<T>(sql, params, this.#options.statementOptions)
     const result =
@@ -461,12 +395,12 @@ export class SqlSession<T = Row> {
         ? await this.#use(call, () => deferred.read(run, parsed.kind !== 'read'))
         : await this.useTransaction(call, async (tx) => {
             // With the rules `script`, the transaction has begun with these pragmas.
-            if (this.#options.keepsChildRows && this.#protectsChildren(parsed))
+            if (this.#options.keepsChildRows && this.#settings.protectsChildren(parsed))
               await tx.execute(KEEP_CHILD_ROWS)
             return run(tx)
           })
-    if (block) this.#rememberInBlock(parsed)
-    else if (parsed.kind === 'setting') this.#remember(parsed)
+    if (block) this.#settings.rememberInBlock(parsed)
+    else if (parsed.kind === 'setting') this.#settings.remember(parsed)
     const savepoints = this.#savepoints
     if (parsed.kind === 'savepoint') savepoints?.push(parsed.name)
     else if (savepoints && (parsed.kind === 'release' || parsed.kind === 'rollbackTo')) {
@@ -497,54 +431,8 @@ export class SqlSession<T = Row> {
     }
   }
 
-  async #openTransaction(given: BeginMode | 'long', call: SessionCall): Promise<Open> {
-    const { concurrent, long, signal } = this.#options.beginOptions ?? {}
-    const mode = given === 'deferred' && concurrent && !long ? 'concurrent' : given
-    const controller = new AbortController()
-    const isReadOnly = mode === 'readOnly'
-    const options: BeginOptions = Object.assign(
-      {},
-      this.#options.beginOptions,
-      isReadOnly && call.readOptions,
-      mode === 'long' && { long: true },
-      mode === 'concurrent' && { long: false },
-      { readOnly: isReadOnly, concurrent: mode === 'concurrent', signal: controller.signal },
-    )
-    const database = await this.#options.database(call.signal)
-    const keepsChildRows = this.#keepsChildRows && this.hasForeignKeys
-    const begin = async (more: InternalBeginOptions): Promise<OpenTransaction> => {
-      const tx = await database.begin(this.#withSettings(options, more))
-      if (keepsChildRows) await tx.execute(KEEP_CHILD_ROWS)
-      return tx
-    }
-    const mayYield = mode === 'deferred' && this.#options.yieldsWhileReading
-    const abortListener = onAbort(signal, () => controller.abort(signal?.reason))
-    try {
-      const first = await abortingWith(call.signal, controller, () =>
-        begin(mayYield ? { [DEFERRED]: {} } : {}),
-      )
-      if (mayYield && first instanceof ExplicitTransaction) {
-        const clock =
-          this.#options.clock ?? RemoteDatabase.contextOf(database)?.clock ?? systemClock
-        const deferred = new DeferredTransaction(first, begin, clock)
-        return { kind: 'open', first, controller, abortListener, deferred }
-      }
-      const [isConcurrent, mayBeDenied] = [mode === 'concurrent', mode !== given]
-      return {
-        kind: 'open',
-        first,
-        controller,
-        abortListener,
-        isReadOnly,
-        isConcurrent,
-        mayBeDenied,
-      }
-    } catch (error) {
-      abortListener[Symbol.dispose]()
-      controller.abort(error)
-      if (given === 'deferred' && isDenied(error)) return this.#openTransaction('readOnly', call)
-      throw error
-    }
+  #openTransaction(mode: BeginMode | 'long', call: SessionCall): Promise<Open> {
+    return openTransaction(this.#options, this.#settings, mode, call)
   }
 
   async #commit(open: Open, call: SessionCall): Promise<void> {
@@ -572,65 +460,12 @@ export class SqlSession<T = Row> {
     this.#transaction = undefined
     this.#settings.endTransaction()
   }
-
-  #remember(change: SettingChange): void {
-    this.#settings.remember([change])
-    if (this.#options.foreignKeyRules === 'script' && !this.hasForeignKeys)
-      this.#keepsChildRows = true
-  }
-
-  /** As in SQLite, `foreign_keys` is the same after a transaction as before it. */
-  #rememberInBlock(parsed: ParsedSql): void {
-    if (parsed.kind === 'setting' && parsed.name !== 'foreign_keys') this.#remember(parsed)
-  }
-
-  #textInTransaction({ sql, kind }: ParsedSql): string {
-    if (this.#options.foreignKeyRules === 'script') return sql
-    const keep = (text: string): string => keepingForeignKeys(text, toPragmas(this.settings))
-    if (kind === 'setting') return keep(sql)
-    // On the node, an ON among several statements would let the rest of the transaction cascade.
-    if (kind !== 'script' || this.hasForeignKeys || !/foreign_keys/i.test(sql)) return sql
-    const statements = parseScript(sql)
-    if (!statements.some((each) => each.kind === 'setting' && each.on)) return sql
-    return statements
-      .map((each) => (each.kind === 'setting' ? keep(each.sql) : each.sql))
-      .join('\n;')
-  }
-
-  #statementOptions(call: SessionCall): QueryOptions {
-    return this.#withSettings<QueryOptions>(
-      this.#options.statementOptions,
-      call.signal && { signal: call.signal },
-      call.bytesLeft && { rowsBytesMax: call.bytesLeft() },
-    )
-  }
-
-  /**
-   * Merges options. The driver gets a copy of the settings with them, so that only the session decides
-   * how long those last.
-   */
-  #withSettings<O extends object>(...parts: (O | false | undefined)[]): O {
-    const copy = new HandleSettings()
-    copy.remember(this.settings)
-    return Object.assign({}, ...parts, { [HANDLE_SETTINGS]: copy }) as O
-  }
-}
-
-/** After this script, a node lets DROP TABLE change no child rows until the transaction ends. */
-const KEEP_CHILD_ROWS = 'PRAGMA foreign_keys = OFF; PRAGMA foreign_keys = ON'
-
-function txOf({ first, deferred }: Open): OpenTransaction {
-  return deferred?.tx ?? first
 }
 
 /** Sequelize sets the isolation level of a transaction with `read_uncommitted`, which has no effect. */
 function mayWrite({ sql, kind, verb }: ParsedSql): boolean {
   if (verb === 'pragma' && parsePragma(sql)?.name === 'read_uncommitted') return false
   return kind === 'write' || kind === 'script'
-}
-
-function hasDrop({ sql, kind, verb }: ParsedSql): boolean {
-  return kind === 'script' ? parseScript(sql).some(hasDrop) : verb === 'drop'
 }
 
 async function reportingWrite<R>(write: Promise<R>, call: SessionCall): Promise<R> {
@@ -642,14 +477,4 @@ async function reportingWrite<R>(write: Promise<R>, call: SessionCall): Promise<
     if (mayBeCommitted(error)) call.onWrite?.()
     throw error
   }
-}
-
-/** A transaction outlasts its calls, so the signal of each can abort it only while that call runs. */
-async function abortingWith<R>(
-  signal: AbortSignal | undefined,
-  controller: AbortController | undefined,
-  work: () => Promise<R>,
-): Promise<R> {
-  using _listener = onAbort(signal, () => controller?.abort(signal?.reason))
-  return await work()
 }

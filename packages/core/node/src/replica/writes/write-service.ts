@@ -1,77 +1,27 @@
 import assert from 'node:assert'
 import type { RawNode } from '@quorumlite/raft'
-import {
-  PAGE_BYTES,
-  QuorumliteError,
-  failureToError,
-  memoryLow,
-  PLACEMENT_STATES,
-  stateOf,
-  splitWrites,
-  toHex,
-  type PutCommitRequest,
-  type ChangePlacement,
-  type EntryPayload,
-  type FleetChange,
-  type RequestKey,
-} from '@quorumlite/wire'
+import { QuorumliteError, splitWrites, type ChangePlacement, type EntryPayload, type FleetChange, type RequestKey } from '@quorumlite/wire'
 import { queueMicrotask } from '@quorumlite/runtime'
-import type {
-  Executed,
-  PublishedIndex,
-  SqlClient,
-  Started,
-  WriteCommand,
-  WriteReport,
-} from '@quorumlite/sql'
+import type { PublishedIndex } from '@quorumlite/sql'
 import { notLeader } from '../raft/not-leader.ts'
-import type { StateMachine } from '../state-machine/state-machine.ts'
-import type { CommitProposer } from './commit-proposer.ts'
-import type { CommitStages } from './commit-stages.ts'
 import type { DraftMembers } from './draft-members.ts'
-import type { DraftProposer } from './draft-proposer.ts'
-import {
-  encodeMetadataOperation,
-  memoryNeeded,
-  type MetadataOperation,
-} from './metadata-operations.ts'
-import {
-  PendingWrite,
-  type DraftProgress,
-  type PendingWrites,
-  type Respond,
-} from './pending-writes.ts'
+import { encodeMetadataOperation } from './metadata-operations.ts'
+import { PendingWrite, type DraftProgress, type Respond } from './pending-writes.ts'
 import type { PlacementGate } from './placement-gate.ts'
 import { ProvisionalDatabases } from './provisional-databases.ts'
 import type { WriteAdmission } from './write-admission.ts'
-import {
-  cancelledWrite,
-  readsOutdated,
-  revocationRefusal,
-  streamClosed,
-  transactionLost,
-  unconfirmed,
-  uploadLost,
-} from './write-errors.ts'
+import { cancelledWrite, readsOutdated, revocationRefusal, transactionLost, unconfirmed, uploadLost } from './write-errors.ts'
 import type { WriteOperation } from './write-operation-types.ts'
+import { WriteRunner, type WriteRunnerOptions } from './write-runner.ts'
 import type { Epoch, ReadBasis, WriterEpochs } from './writer-epochs.ts'
 
-export interface WriteServiceOptions {
+export interface WriteServiceOptions extends WriteRunnerOptions {
   readonly raft: RawNode
-  readonly state: StateMachine
-  readonly sql: SqlClient
   readonly published: PublishedIndex
   readonly epochs: WriterEpochs
-  readonly pending: PendingWrites
-  readonly stages: CommitStages
   readonly admission: WriteAdmission
-  readonly commits: CommitProposer
-  readonly drafts: DraftProposer
   readonly members: DraftMembers
   readonly gate: PlacementGate
-  /** Provides the first page and the checksum of a new database. */
-  readonly blank: Started
-  readonly onFailure: (cause: unknown) => void
 }
 
 /**
@@ -81,8 +31,8 @@ export interface WriteServiceOptions {
 export type WriteProgress = 'held' | number | 'proposed'
 
 /**
- * Accepts writes on the leader and has the SQL worker run each of them once. `CommitProposer`
- * brings the results into the log, `PendingWrites` responds. Writes that arrive before the leader
+ * Accepts writes on the leader, and decides when each of them runs, so that it runs once.
+ * `WriteRunner` runs them, and `PendingWrites` responds. Writes that arrive before the leader
  * has applied the entries of its predecessors are held back.
  */
 export class WriteService {
@@ -93,6 +43,7 @@ export class WriteService {
   readonly openTransactions: Map<number, string> = new Map()
   readonly provisional: ProvisionalDatabases
   readonly #options: WriteServiceOptions
+  readonly #runner: WriteRunner
   /**
    * The writes that are held back until this leader can run them, in the order of their arrival.
    */
@@ -102,6 +53,7 @@ export class WriteService {
 
   constructor(options: WriteServiceOptions) {
     this.#options = options
+    this.#runner = new WriteRunner(options, this.#retry)
     this.provisional = new ProvisionalDatabases(options)
   }
 
@@ -375,9 +327,9 @@ export class WriteService {
     )
     const blocked = this.progressOf(request)
     if (typeof blocked === 'number') this.#options.sql.send({ kind: 'withdrawBlocked', blocked })
-    const write = this.#options.pending.find(request)!
+    const write = this.#options.pending.find(request)
     // While this leader is open, only the move of its database holds a write back.
-    if (this.isOpen && this.#held.delete(write))
+    if (write && this.isOpen && this.#held.delete(write))
       this.#options.commits.reject(write, new QuorumliteError('NOT_EXECUTED', 'its database moves'))
   }
 
@@ -403,61 +355,9 @@ export class WriteService {
   #run(write: PendingWrite): void {
     const { operation } = write
     if (this.#options.gate.holdsWrites(changedBy(operation))) return void this.#held.add(write)
-    switch (operation.kind) {
-      case 'execute': {
-        const { database, count, statements } = operation.writes
-        return this.#runIn(database, write, (id) => ({
-          kind: 'execute',
-          database: id,
-          timeoutMs: operation.timeoutMs ?? 0,
-          count,
-          statements,
-          capture: operation.capture && {
-            ...operation.capture,
-            identity: this.#feedIdentityOf(id),
-          },
-          stream: operation.origin?.id,
-          principal: operation.origin?.principal,
-        }))
-      }
-      case 'import': {
-        const { database, file } = operation
-        return this.#runIn(database, write, (id) => ({
-          kind: 'import',
-          database: id,
-          file,
-          stream: operation.origin?.id,
-          principal: operation.origin?.principal,
-        }))
-      }
-      case 'commit':
-        return this.#execute(write, {
-          kind: 'commit',
-          transaction: operation.transaction,
-          loan: operation.loan,
-        })
-      case 'putCommit':
-        return this.#putCommit(write, operation)
-      case 'changeFleet':
-        return void this.#changeFleet(write, operation.change).catch(this.#options.onFailure)
-      default:
-        return this.#changeMetadata(write, operation)
-    }
-  }
-
-  /** A copy, a restore and a recovery change the identity of a database, but a move does not. */
-  #feedIdentityOf(id: number): string {
-    const { databases, timelineId } = this.#options.state
-    return databases.get(id)!.placement?.feedIdentity ?? `${toHex(timelineId)}-${id}`
-  }
-
-  #putCommit(write: PendingWrite, { name, revision, pages, isChecked }: PutCommitRequest): void {
-    const { state, commits } = this.#options
-    const copy = state.databases.findCopy(name, revision)
-    if (copy && PLACEMENT_STATES[stateOf(copy)].takesPages)
-      return this.#execute(write, { kind: 'putCommit', database: copy.id, pages, isChecked })
-    const message = `the copy of database '${name}' takes no more pages`
-    commits.reject(write, new QuorumliteError('PLACEMENT_CHANGED', message))
+    if (operation.kind === 'changeFleet')
+      return void this.#changeFleet(write, operation.change).catch(this.#options.onFailure)
+    this.#runner.run(write)
   }
 
   /** Proposes a change of the fleet after the checks and waits that only the leader can make. */
@@ -479,7 +379,7 @@ export class WriteService {
     }
     if (!pending.has(write)) return release()
     write.waiters.push({ respond: () => queueMicrotask(release) })
-    this.#changeMetadata(write, { kind: 'changeFleet', change })
+    this.#runner.run(write)
   }
 
   /** Lets the work in a database end before it is frozen. */
@@ -500,62 +400,6 @@ export class WriteService {
     return this.#options.state.databases.get(operation.database)?.name === name
   }
 
-  #runIn(name: string, write: PendingWrite, toCommand: (database: number) => WriteCommand): void {
-    const { state, commits } = this.#options
-    const creates = write.operation.kind === 'import' && write.operation.create
-    const database =
-      state.databases.find(name) ?? (creates && state.databases.provisional.get(name))
-    if (database) return this.#execute(write, toCommand(database.id))
-    const error = state.databases.whyAbsent(name)
-    if (error.retryable) this.#options.pending.fail(write, error)
-    else commits.reject(write, error)
-  }
-
-  #execute(write: PendingWrite, command: WriteCommand): void {
-    const { operation } = write
-    const transfer = 'upload' in operation ? [operation.upload] : undefined
-    this.#options.stages.begin(write)
-    write.sqlRequestId = this.#options.sql.execute(command, write, this.#onReport, transfer)
-    // The write may have been cancelled while it was held back, or before its commit was aborted.
-    if (isCancelled(write)) this.#options.sql.interrupt(write.sqlRequestId)
-  }
-
-  readonly #onReport = (report: WriteReport, writes: readonly PendingWrite[]): void => {
-    const { pending, commits, sql } = this.#options
-    const first = writes[0]!
-    // Writes that are no longer pending were failed when their term ended.
-    if (!pending.has(first)) {
-      if (report.kind === 'executed') commits.releaseResult(report)
-      return
-    }
-    if (report.kind === 'executed' && report.draft) this.#proposeDraft(first, report)
-    else if (report.kind === 'executed') commits.propose(writes, report, this.#retry)
-    else if (report.kind === 'refused') this.#onRefused(first, failureToError(report.failure))
-    else sql.expectEach(report, pending.split(first), this.#onReport)
-  }
-
-  #proposeDraft(write: PendingWrite, executed: Executed): void {
-    const fail = (error: QuorumliteError): void => {
-      // A final error is recorded in the log, so that a late copy of the request does not run once
-      // the disk has room or the cluster is upgraded.
-      if (error.retryable || error.code === 'CANCELLED') this.#onRefused(write, error)
-      else this.#options.commits.reject(write, error)
-    }
-    this.#options.drafts.propose(write, executed, this.#retry, fail).catch(this.#options.onFailure)
-    if (isCancelled(write) || write.operation.origin?.hasLoginEnded)
-      write.draft?.stop(cancelledWrite())
-  }
-
-  #onRefused(write: PendingWrite, error: QuorumliteError): void {
-    const { pending, commits } = this.#options
-    if (error.code === 'NOT_EXECUTED') return commits.reject(write, error)
-    if (error.code !== 'CANCELLED') return pending.fail(write, error)
-    if (isCancelled(write)) return commits.reject(write, error)
-    // A revocation has stopped the write. The error is retryable, because the driver may have
-    // another token by now.
-    pending.fail(write, streamClosed())
-  }
-
   readonly #retry = (write: PendingWrite): void => {
     const { pending } = this.#options
     if (write.count > 1) return pending.split(write).forEach(this.#retry)
@@ -563,26 +407,6 @@ export class WriteService {
     if ('upload' in write.operation) return pending.fail(write, uploadLost())
     if (this.isOpen) this.#runUnlessRecorded(write)
     else this.#held.add(write)
-  }
-
-  /**
-   * Proposes an operation that runs no SQL. If it adds a database, the leader first checks its own
-   * memory: every node needs that memory when the entry is applied, and cannot refuse it then.
-   */
-  #changeMetadata(write: PendingWrite, operation: MetadataOperation): void {
-    const { state, sql, pending, commits, blank } = this.#options
-    const propose = (): void => {
-      const body = encodeMetadataOperation(operation, write.request, blank)
-      commits.proposeMetadata(write, body, this.#retry)
-    }
-    const bytes = memoryNeeded(operation, state.databases)
-    if (bytes === 0) return propose()
-    sql.ask({ kind: 'measureMemory' }, (report) => {
-      if (!pending.has(write) || report.kind !== 'memory') return
-      if (bytes <= report.growthBytes) return propose()
-      const pagesLeft = Math.floor(report.growthBytes / PAGE_BYTES)
-      commits.reject(write, memoryLow(`one more database needs ${bytes} bytes`, pagesLeft))
-    })
   }
 
   #sequenceRefusal(request: RequestKey): QuorumliteError | undefined {
@@ -600,8 +424,4 @@ function changedBy(operation: WriteOperation): string {
   if (operation.kind === 'execute') return operation.writes.database
   if (operation.kind === 'dropDatabase') return operation.name
   return operation.kind === 'import' || operation.kind === 'setSizeLimit' ? operation.database : ''
-}
-
-function isCancelled({ cancelled, request }: PendingWrite): boolean {
-  return cancelled?.has(request.sequenceNumber) ?? false
 }

@@ -1,0 +1,120 @@
+// The states of the transaction of an SQL session, and how a BEGIN becomes a transaction of the driver.
+
+import { onAbort, systemClock } from '@quorumlite/runtime'
+import type { BeginOptions } from '../api/options.ts'
+import type { OpenTransaction } from '../api/transaction.ts'
+import type { BeginMode } from '../sql-text/parse-sql.ts'
+import { RemoteDatabase } from '../remote-database.ts'
+import { ExplicitTransaction } from '../transactions/explicit-transaction.ts'
+import { DEFERRED, type InternalBeginOptions } from '../transactions/transaction-runner.ts'
+import { DeferredTransaction } from './deferred-transaction.ts'
+import { type CodedError, isDenied } from './session-errors.ts'
+import type { SessionCall, SqlSessionOptions } from './session-options.ts'
+import { KEEP_CHILD_ROWS, type SessionSettings } from './session-settings.ts'
+
+/** A transaction of the driver. */
+export interface Open {
+  readonly kind: 'open'
+  /** The transaction with which it has begun. `txOf` returns the present one. */
+  readonly first: OpenTransaction
+  readonly controller?: AbortController
+  /** Lets the signal of `beginOptions` abort the transaction, also between its statements. */
+  readonly abortListener?: Disposable
+  readonly isReadOnly?: boolean
+  readonly isConcurrent?: boolean
+  /** Set from a plain BEGIN that has become a concurrent one until its first statement. */
+  mayBeDenied?: boolean
+  /** Set after a plain BEGIN with `yieldsWhileReading`. It may replace the transaction. */
+  readonly deferred?: DeferredTransaction
+  /** Whether it outlasts the COMMIT of its block. */
+  isHeld?: boolean
+  /** Only a held transaction can be without a block. */
+  block?: Block | undefined
+}
+
+/** A transaction as the SQL text sees it, from its BEGIN or first SAVEPOINT to its end. */
+interface Block {
+  /** Whether it has begun within a held transaction, where a savepoint stands for it. */
+  readonly isNested: boolean
+  readonly isReadOnly: boolean
+  /** If SAVEPOINT has begun it, the names of its savepoints: releasing the first one commits. */
+  readonly savepoints: string[] | undefined
+}
+
+/** A transaction has ended, and the sender of the statements may not know. */
+export interface Failed {
+  readonly kind: 'failed'
+  readonly error: CodedError
+  /**
+   * What ends this state. ROLLBACK and COMMIT always do. After a failed BEGIN, so do another BEGIN
+   * and the end of the `request`.
+   */
+  readonly until: 'rollback' | 'request'
+  /** ROLLBACK must not report success, because a COMMIT may have taken effect. */
+  readonly isInDoubt: boolean
+}
+
+/** Begins the transaction of the driver for a BEGIN in the `given` mode. */
+export async function openTransaction(session: SqlSessionOptions, settings: SessionSettings, given: BeginMode | 'long', call: SessionCall): Promise<Open> {
+  const { concurrent, long, signal } = session.beginOptions ?? {}
+  const mode = given === 'deferred' && concurrent && !long ? 'concurrent' : given
+  const controller = new AbortController()
+  const isReadOnly = mode === 'readOnly'
+  const options: BeginOptions = Object.assign(
+    {},
+    session.beginOptions,
+    isReadOnly && call.readOptions,
+    mode === 'long' && { long: true },
+    mode === 'concurrent' && { long: false },
+    { readOnly: isReadOnly, concurrent: mode === 'concurrent', signal: controller.signal },
+  )
+  const database = await session.database(call.signal)
+  const { keepsChildRows } = settings
+  const begin = async (more: InternalBeginOptions): Promise<OpenTransaction> => {
+    const tx = await database.begin(settings.toOptions(options, more))
+    if (keepsChildRows) await tx.execute(KEEP_CHILD_ROWS)
+    return tx
+  }
+  const mayYield = mode === 'deferred' && session.yieldsWhileReading
+  const abortListener = onAbort(signal, () => controller.abort(signal?.reason))
+  try {
+    const first = await abortingWith(call.signal, controller, () =>
+      begin(mayYield ? { [DEFERRED]: {} } : {}),
+    )
+    if (mayYield && first instanceof ExplicitTransaction) {
+      const clock =
+        session.clock ?? RemoteDatabase.contextOf(database)?.clock ?? systemClock
+      const deferred = new DeferredTransaction(first, begin, clock)
+      return { kind: 'open', first, controller, abortListener, deferred }
+    }
+    const [isConcurrent, mayBeDenied] = [mode === 'concurrent', mode !== given]
+    return {
+      kind: 'open',
+      first,
+      controller,
+      abortListener,
+      isReadOnly,
+      isConcurrent,
+      mayBeDenied,
+    }
+  } catch (error) {
+    abortListener[Symbol.dispose]()
+    controller.abort(error)
+    if (given === 'deferred' && isDenied(error)) return openTransaction(session, settings, 'readOnly', call)
+    throw error
+  }
+}
+
+export function txOf({ first, deferred }: Open): OpenTransaction {
+  return deferred?.tx ?? first
+}
+
+/** A transaction outlasts its calls, so the signal of each can abort it only while that call runs. */
+export async function abortingWith<R>(
+  signal: AbortSignal | undefined,
+  controller: AbortController | undefined,
+  work: () => Promise<R>,
+): Promise<R> {
+  using _listener = onAbort(signal, () => controller?.abort(signal?.reason))
+  return await work()
+}

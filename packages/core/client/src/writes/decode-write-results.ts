@@ -1,0 +1,39 @@
+import { QuorumliteError } from '@quorumlite/wire'
+import type { ExecuteResult } from '../api/result.ts'
+import { WriteError } from '../api/write-error.ts'
+import { decodeInSteps, decodeStatementResult, needsSteps, type RowFormat } from '../encoding/decode-result.ts'
+import type { ExecutedWrite } from './exactly-once-requests.ts'
+
+/**
+ * Decodes the results of a committed write. If that fails, the error states that the write was
+ * executed.
+ */
+export function decodeWriteResults(
+  { results, position }: ExecutedWrite,
+  count: number,
+  format: RowFormat,
+): ExecuteResult[] | Promise<ExecuteResult[]> {
+  try {
+    if (results.length !== count) {
+      const message = `received ${results.length} results for ${count} statements`
+      throw new QuorumliteError('MALFORMED', message)
+    }
+    const { meter } = format
+    if (meter && needsSteps(results))
+      return decodeInSteps(results, position, format, meter).catch(throwExecuted)
+    return results.map((result) => decodeStatementResult(result, position, format))
+  } catch (error) {
+    return throwExecuted(error)
+  }
+}
+
+function throwExecuted(cause: unknown): never {
+  if (!(cause instanceof QuorumliteError)) throw cause
+  const { code, message, hint } = cause
+  // These are the refusals of a gateway's meter.
+  if (code === 'RESULT_TOO_LARGE' || code === 'TOO_MANY_REQUESTS') {
+    const text = `the write is committed, but ${message}`
+    throw new WriteError('RESULT_NOT_KEPT', 'executed', text, { cause })
+  }
+  throw new WriteError(code, 'executed', `${message} (the write was executed)`, { cause, hint })
+}
