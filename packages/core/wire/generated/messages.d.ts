@@ -2060,7 +2060,7 @@ export interface PageRun {
 
 export declare const PageRun: MessageCodec<PageRun>
 
-/** Messages of one node to another: all of one tick, unless they exceed a frame. */
+/** Messages of one node to another: all of one turn of the event loop, unless they exceed a frame. */
 export interface RaftFrame {
   readonly messages: readonly RaftMessage[]
   /**

@@ -11,7 +11,9 @@ import { decodeMessage, encodeMessage } from './protobuf.ts'
 const MESSAGE_FIELDS_BYTES = 96
 const ENTRY_FIELDS_BYTES = 24
 
-/** Messages of one node to another: all of one tick, unless they exceed a frame. */
+/**
+ * Messages of one node to another: all of one turn of the event loop, unless they exceed a frame.
+ */
 export interface RaftFrame {
   readonly messages: readonly Message[]
   /** Set while the sender is stalled: for how long it has made no progress. */
@@ -55,8 +57,8 @@ export function encodeRaftFrame(frame: RaftFrame): Uint8Array {
 }
 
 /**
- * Encodes the messages of one tick in as few frames as possible. A frame ends with the message that
- * reaches `RAFT_FRAME_BYTES`, so that it never exceeds the frame limit.
+ * Encodes the messages of one turn of the event loop in as few frames as possible. A frame ends
+ * with the message that reaches `RAFT_FRAME_BYTES`, so that it never exceeds the frame limit.
  */
 export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
   const {
