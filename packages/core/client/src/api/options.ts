@@ -229,6 +229,10 @@ export interface ExecuteManyOptions extends OperationOptions {
  * The options of a transaction. Those of {@link ReadOptions} and `attach` apply only to read-only
  * transactions. A transaction holds the writer of its database from its beginning to its end, unless
  * it is `readOnly` or `concurrent`.
+ *
+ * In a process that embeds a node, short statements run in the calling thread, and the leader
+ * verifies the results of a transaction that can write. After `connect()`, or with `long` or
+ * `concurrent`, each statement of such a transaction is sent to the leader.
  */
 export interface BeginOptions extends ReadOptions, AttachOptions {
   /** Reads from one snapshot, on any node, and does not block writers. */

@@ -27,7 +27,8 @@ export interface Transaction {
     options: RowOptions & { readonly values: true },
   ): Promise<ExecuteResult<SqlValue[]>>
   /**
-   * Executes a statement, in one round trip. Others see its changes only after the commit.
+   * Executes a statement. That takes one round trip, unless the transaction runs in the calling
+   * thread. Others see its changes only after the commit.
    *
    * @throws QuorumliteError the error of the statement, such as SQL_ERROR or CONSTRAINT_UNIQUE
    * @example
