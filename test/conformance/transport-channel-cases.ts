@@ -190,7 +190,7 @@ async function keepsFramesUntilThereIsAListener(harness: TransportHarness): Prom
   assert.deepEqual(received, ['a', 'b', 'c'])
 }
 
-async function pausesBetweenFramesOfOneTick(harness: TransportHarness): Promise<void> {
+async function pausesBetweenFramesOfOneTurn(harness: TransportHarness): Promise<void> {
   const { local, remote } = await openPair(harness)
   const received: string[] = []
   remote.onFrame((frame) => {
@@ -341,7 +341,7 @@ export const channelContract: readonly TransportContractCase[] = [
   },
   { name: 'rejects drained() when the channel closes', run: rejectsDrainedWhenTheChannelCloses },
   { name: 'keeps frames until there is a listener', run: keepsFramesUntilThereIsAListener },
-  { name: 'pauses between frames of one tick', run: pausesBetweenFramesOfOneTick },
+  { name: 'pauses between frames of one turn', run: pausesBetweenFramesOfOneTurn },
   {
     name: 'lets a reader pause after each frame',
     run: letsAReaderPauseAfterEachFrame,

@@ -15,7 +15,8 @@ const ANSWER_MS = 3000
 
 /**
  * Collects the garbage of all threads of this process, through their inspectors, and measures it. The
- * threads do so one at a time: together they can pause a leader on a busy machine until it is replaced.
+ * threads collect one at a time: together they can pause a leader on a busy machine until it is
+ * replaced.
  */
 export async function measureProcess(): Promise<ProcessFigures> {
   const session = new Session()

@@ -99,8 +99,8 @@ export const sqlite: Suite = {
       ours.run(sql, [])
       native.run(sql, [])
     }
-    // Before the measurement, since the engines get different numbers of slices, and write different
-    // rows then.
+    // Before the measurement, since the engines get different numbers of slices, and write
+    // different rows then.
     for (const task of TASKS) assertSameAnswers(task, ours, native)
     const results: Result[] = []
     for (const task of TASKS) {

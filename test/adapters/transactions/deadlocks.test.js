@@ -1,5 +1,5 @@
-// Transactions of one client that use two databases. The tools run one at a time, because one that keeps
-// AsyncLocalStorage enabled could hide a fault of another.
+// Transactions of one client that use two databases. The tools run one at a time, because one that
+// keeps AsyncLocalStorage enabled could hide a fault of another.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync } from 'node:fs'

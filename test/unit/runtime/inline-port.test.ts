@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { createInlinePorts } from '../../../packages/core/runtime/src/inline-port.ts'
 
 describe('inline ports', () => {
-  test('deliver the messages of one tick as one batch, after the call that posts', async () => {
+  test('deliver the messages of one turn as one batch, after the call that posts', async () => {
     const clock = createVirtualClock()
     const [left, right] = createInlinePorts<number, string>(clock)
     const batches: (readonly number[])[] = []

@@ -36,7 +36,7 @@ function nextBatch<In>(port: Port<never, In>): Promise<readonly In[]> {
   return new Promise((resolve) => port.onBatch(resolve))
 }
 
-/** Returns the message that carries everything posted in one tick. */
+/** Returns the message that carries everything posted in one turn. */
 async function envelopeOf<Out, In>(
   packing: PortCodecs<Out, In>,
   post: (port: Port<Out, In>) => void,

@@ -28,7 +28,7 @@ test('closing aborts the stream if the peer never closes its side', async () => 
   expect(abort).toHaveBeenCalledOnce()
 })
 
-test('the frames of one tick are sent in one write, except urgent ones', async () => {
+test('the frames of one turn are sent in one write, except urgent ones', async () => {
   const clock = createVirtualClock()
   const reader = new FrameReader()
   /** The first bytes of the frames in each write. */

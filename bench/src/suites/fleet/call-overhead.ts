@@ -9,7 +9,9 @@ import { measureCalls } from '../../load/measure-calls.ts'
 import { medianOf, type Result, type SuiteOptions } from '../../suite.ts'
 import { againstBar } from './against-bar.ts'
 
-/** The two clients alternate this often, because the speed of the machine changes within seconds. */
+/**
+ * The two clients alternate this often, because the speed of the machine changes within seconds.
+ */
 const SLICE_SECONDS = 0.1
 
 interface Load {

@@ -94,7 +94,9 @@ export class ReadingCluster implements AsyncDisposable {
     await this.direct(false)
   }
 
-  /** Inserts while all nodes read. Between slices they do not, to leave the processors to the rival. */
+  /**
+   * Inserts while all nodes read. Between slices they do not, to leave the processors to the rival.
+   */
   async measureSlice(
     seconds: number,
     { callers, rowBytes = 100 }: { readonly callers: number; readonly rowBytes?: number },

@@ -35,8 +35,7 @@ export interface Clock {
    */
   setTimer(delayMs: number, callback: () => void): Timer
   /**
-   * Runs `callback` at the end of the current turn of the event loop. Such a turn is called a
-   * "tick", and work is batched until its end.
+   * Runs `callback` at the end of the current turn of the event loop. Work is batched until then.
    */
   setImmediate(callback: () => void): Timer
 }

@@ -2,8 +2,8 @@ import type { Clock } from './clock.ts'
 import type { Port } from './port.ts'
 
 /**
- * Returns the delay of a batch in milliseconds; 0 for the end of the tick. The simulator draws
- * random delays.
+ * Returns the delay of a batch in milliseconds; 0 for the end of the turn of the event loop. The
+ * simulator draws random delays.
  */
 export type PortDelay = () => number
 

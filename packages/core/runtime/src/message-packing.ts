@@ -1,6 +1,6 @@
-// Binary encoding of small, frequent messages between threads. All messages of a tick share one
-// buffer. For the message of a one-row insert, a structured clone costs ten times as much as this
-// encoding, counting both ends.
+// Binary encoding of small, frequent messages between threads. All messages of a turn of the event
+// loop share one buffer. For the message of a one-row insert, a structured clone costs ten times as
+// much as this encoding, counting both ends.
 
 import assert from 'node:assert'
 

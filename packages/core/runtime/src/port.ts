@@ -1,11 +1,11 @@
 /**
  * One end of a FIFO channel between two components of a node, in different threads or in the same
- * one. Messages of one tick arrive as one batch, in order and asynchronously.
+ * one. Messages of one turn of the event loop arrive as one batch, in order and asynchronously.
  */
 export interface Port<Out, In> {
   /**
-   * Sends a message at the end of the tick. The buffers in `transfer` are moved to the other thread
-   * instead of cloned.
+   * Sends a message at the end of the turn of the event loop. The buffers in `transfer` are moved
+   * to the other thread instead of cloned.
    */
   post(message: Out, transfer?: readonly ArrayBuffer[]): void
   /** Sets the listener for batches of messages. Call it once, before messages can arrive. */

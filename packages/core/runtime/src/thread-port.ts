@@ -16,8 +16,8 @@ export interface PortCodecs<Out, In> {
 }
 
 /**
- * Creates a port over a `MessagePort` or to a `Worker`. All messages of one tick are sent with a
- * single `postMessage`.
+ * Creates a port over a `MessagePort` or to a `Worker`. All messages of one turn of the event loop
+ * are sent with a single `postMessage`.
  */
 export function createThreadPort<Out, In>(
   end: MessagePort | Worker,

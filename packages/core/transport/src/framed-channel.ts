@@ -1,5 +1,5 @@
 // Implements `Channel` on a byte stream. It cuts the bytes into frames, batches the writes of a
-// tick, applies backpressure in both directions, and closes the stream.
+// turn of the event loop, applies backpressure in both directions, and closes the stream.
 
 import assert from 'node:assert'
 import {

@@ -121,7 +121,7 @@ export const STRANGER_STREAMS_MAX = 32
 export const KNOWN_ADDRESSES_MAX = 16_384
 
 /**
- * The work for all connections may take `CONNECTION_SLICE_MS` in one iteration of the event loop.
+ * The work for all connections may take `CONNECTION_SLICE_MS` in one turn of the event loop.
  * Within that slice, the quantum of one connection lasts `CONNECTION_QUANTUM_MS`.
  */
 export const CONNECTION_SLICE_MS = 5

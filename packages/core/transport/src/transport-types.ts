@@ -24,9 +24,10 @@ export interface Channel {
   readonly protocol: string
 
   /**
-   * Queues a frame of 0 to `FRAME_BYTES_MAX` bytes. All frames of one tick are written together.
-   * The bytes are not copied: do not change them afterwards. With `'free'`, the caller also does
-   * not read them or send them again, and the channel frees a large frame when it is sent.
+   * Queues a frame of 0 to `FRAME_BYTES_MAX` bytes. All frames of one turn of the event loop are
+   * written together. The bytes are not copied: do not change them afterwards. With `'free'`, the
+   * caller also does not read them or send them again, and the channel frees a large frame when it
+   * is sent.
    *
    * Returns false if the frame was queued above the high-water mark: wait for `drained()`. The
    * channel is aborted if the queue exceeds `CHANNEL_QUEUE_BYTES_MAX`. Also returns false, and
@@ -37,7 +38,10 @@ export interface Channel {
    */
   send(frame: Uint8Array, afterwards?: 'free'): boolean
 
-  /** Writes the queued frames immediately, without waiting for the end of the tick. */
+  /**
+   * Writes the queued frames immediately, without waiting for the end of the turn of the event
+   * loop.
+   */
   flush(): void
 
   /**

@@ -46,7 +46,10 @@ const POLL_MS = 250
 /** A client that closes without a drain still waits this long for the release. */
 const RELEASE_MS = 1_000
 const RENEWALS_PER_LEASE = 3
-/** The holder gives up this much earlier than others may begin, because clocks run at different rates. */
+/**
+ * The holder gives up this much earlier than others may begin, because clocks run at different
+ * rates.
+ */
 const HELD_RATIO = 0.9
 
 /**

@@ -51,7 +51,10 @@ export class ThreadConnection {
     })
   }
 
-  /** Sends a request that has no response, together with the next one of this tick. */
+  /**
+   * Sends a request that has no response, together with the next one of this turn of the event
+   * loop.
+   */
   send(writer: number, body: ThreadRequest['body']): void {
     this.#channel.send(encodeThreadRequest({ id: 0, writer, body }))
   }

@@ -203,7 +203,9 @@ export class FaultInjector {
     }
   }
 
-  /** The leader has begun to send a snapshot: sometimes another node becomes leader before it ends. */
+  /**
+   * The leader has begun to send a snapshot: sometimes another node becomes leader before it ends.
+   */
   onSnapshot(): void {
     const random = this.#random
     if (this.#isOver || !random.chance(0.3)) return

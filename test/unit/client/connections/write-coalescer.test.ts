@@ -14,7 +14,7 @@ afterEach(async () => {
 
 const coalescedCounts = (): number[] => cluster.leader!.coalescedCounts
 
-test('writes of one tick are sent as one request, with a result for each', async () => {
+test('writes of one turn are sent as one request, with a result for each', async () => {
   const client = await cluster.connect()
   const texts = Array.from({ length: 20 }, (_, i) => (i === 7 ? 'fail this' : `insert ${i}`))
   const results = await cluster.settle(

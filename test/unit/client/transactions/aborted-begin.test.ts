@@ -26,7 +26,7 @@ it.each(STEPS)(
       const { kind } = request.body
       if (kind !== 'begin' && kind !== 'query') return false
       held.push([request, stream])
-      // Both answers arrive in one tick.
+      // Both answers arrive in one turn.
       if (held.length === 2) for (const [each, on] of held) on.serve(each)
       return true
     }

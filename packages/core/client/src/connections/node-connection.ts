@@ -347,9 +347,9 @@ export class NodeConnection {
   }
 
   /**
-   * Holds a write until the end of this tick, so that later writes can join it, and returns whether
-   * it did. If the client seems to have a single caller, no other write would join, so the write is
-   * not held.
+   * Holds a write until the end of this turn of the event loop, so that later writes can join it,
+   * and returns whether it did. If the client seems to have a single caller, no other write would
+   * join, so the write is not held.
    */
   #coalesce(request: OutgoingRequest): boolean {
     const isSingle = this.#pending.size === 0 && this.#lastPeakCount < 2

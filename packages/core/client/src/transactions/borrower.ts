@@ -35,8 +35,8 @@ export class FailedLoans {
 }
 
 /**
- * Decides where the transaction runs whose ticket is active: in the loan of the one before it, in a new
- * loan, or on the leader.
+ * Decides where the transaction runs whose ticket is active: in the loan of the one before it, in a
+ * new loan, or on the leader.
  */
 export class Borrower {
   readonly #database: string

@@ -433,14 +433,18 @@ export class MovingTransaction implements WriterHolder {
 
   /**
    * The code of an explicit transaction may be waiting for a write of its client, which must not be
-   * committed alone. So its ticket lasts until that code learns of the end, or an operator has decided.
+   * committed alone. So its ticket lasts until that code learns of the end, or an operator has
+   * decided.
    */
   #onUnnoticedEnd({ code }: QuorumliteError): void {
     if (this.ticket?.state !== 'active') return
     if (this.ticket.kind === 'function' || code === 'CANCELLED') this.#endTicket()
   }
 
-  /** Ends the ticket when the leader ends the transaction for its time, whether it can be reached or not. */
+  /**
+   * Ends the ticket when the leader ends the transaction for its time, whether it can be reached or
+   * not.
+   */
   #limitTicket(): void {
     const { clock } = this.#context
     const { ticket } = this

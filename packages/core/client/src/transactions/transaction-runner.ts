@@ -46,7 +46,9 @@ const CONFLICTS_MAX = 2
 export const DEFERRED: unique symbol = Symbol('deferred')
 
 export interface InternalBeginOptions extends BeginOptions {
-  /** `ticket` is set if the transaction continues an earlier one, on a snapshot or with the writer. */
+  /**
+   * `ticket` is set if the transaction continues an earlier one, on a snapshot or with the writer.
+   */
   readonly [DEFERRED]?: { readonly ticket?: WriterTicket }
 }
 
@@ -181,7 +183,8 @@ export class TransactionRunner {
     const { timeoutMs, format, rowsBytesMax, paramsInErrors, tracer, pragmas, concurrent } =
       defaults
     const { durationMs, isDefaultDuration } = durationOf(options, defaults)
-    // With `keepsLog`, the leader reports a cancellation or a timeout at once, which also ends the ticket.
+    // With `keepsLog`, the leader reports a cancellation or a timeout at once, which also ends the
+    // ticket.
     const mode = {
       database,
       readOnly,

@@ -34,7 +34,8 @@ export type TicketKind = 'function' | 'explicit' | 'deferred'
 
 /**
  * - `waiting` for earlier transactions of the client.
- * - `active`: it holds the writer, or has asked the leader for it. A queue has at most one such ticket.
+ * - `active`: it holds the writer, or has asked the leader for it. A queue has at most one such
+ *   ticket.
  * - `yielded`: it has given up the writer, and may ask for it again.
  * - `ending`: it waits for the outcome of its COMMIT or ROLLBACK, and may still have to run again.
  */

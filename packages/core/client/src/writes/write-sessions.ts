@@ -252,8 +252,8 @@ export class WriteSessions {
   }
 
   /**
-   * Gives sequence numbers to waiting writes. The order is round-robin: a database that was served moves to
-   * the end of the map, where the loop visits it again.
+   * Gives sequence numbers to waiting writes. The order is round-robin: a database that was served
+   * moves to the end of the map, where the loop visits it again.
    */
   #serveWaiters(): void {
     for (const [database, waiters] of this.#waiters) {

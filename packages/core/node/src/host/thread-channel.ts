@@ -123,7 +123,7 @@ class ThreadChannel implements Channel {
     return this.#unacknowledgedBytes < HIGH_WATER_BYTES
   }
 
-  /** Does nothing: messages are posted once a tick anyway. */
+  /** Does nothing: messages are posted once in each turn of the event loop anyway. */
   flush(): void {}
 
   drained(): Promise<void> {

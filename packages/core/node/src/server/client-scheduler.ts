@@ -10,8 +10,8 @@ import type { Channel } from '@quorumlite/transport'
  */
 const SLICE_MS = 5
 /**
- * The length of one stream's quantum. It is a time instead of a number of requests, because requests
- * differ in cost by a factor of 1,000.
+ * The length of one stream's quantum. It is a time instead of a number of requests, because
+ * requests differ in cost by a factor of 1,000.
  */
 const QUANTUM_MS = 1
 /** A stream is not read while its waiting tasks hold more than this many bytes. */
@@ -103,8 +103,8 @@ export class StreamTasks {
   }
 
   /**
-   * Runs `task` at once if the thread has time, otherwise in a quantum of this stream. `bytes` is the
-   * memory that it holds.
+   * Runs `task` at once if the thread has time, otherwise in a quantum of this stream. `bytes` is
+   * the memory that it holds.
    */
   readonly schedule = (task: () => void, bytes: number = 0): void => {
     if (this.#isRunning || (this.#tasks.length === 0 && this.#scheduler.isFree)) return task()

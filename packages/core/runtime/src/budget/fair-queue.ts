@@ -13,8 +13,8 @@ interface Level<T> {
 
 /**
  * A queue that is fair among accounts. Each item waits under the path of its account. Principals
- * are served round-robin, as are the addresses of each principal, and the holdings of each address. So a client
- * that floods the queue delays only its own items.
+ * are served round-robin, as are the addresses of each principal, and the holdings of each address.
+ * So a client that floods the queue delays only its own items.
  */
 export class FairQueue<T> {
   size = 0

@@ -1,9 +1,9 @@
 // Divides the time of a server's thread among its clients.
 //
-// Code that works for a client calls `isDue` between its steps, and awaits `nextQuantum` if that returns
-// true. The time from one such call until the next one, or until no microtask is left, is charged
-// to that client. So the event loop runs again after about `SLICE_MS`, however many requests have
-// work to do.
+// Code that works for a client calls `isDue` between its steps, and awaits `nextQuantum` if that
+// returns true. The time from one such call until the next one, or until no microtask is left, is
+// charged to that client. So the event loop runs again after about `SLICE_MS`, however many
+// requests have work to do.
 
 import { nextTick } from 'node:process'
 import { type Clock, queueMicrotask, type Timer } from '../clock.ts'
@@ -19,8 +19,8 @@ const SLICE_MS = 5
 const DEBT_MS_MAX = 50
 /**
  * Some steps cannot be divided, such as the driver's inspection of one long statement. After a step
- * that took longer than this, its principal gets no quantum for the duration of that step, so that the
- * requests of others can complete.
+ * that took longer than this, its principal gets no quantum for the duration of that step, so that
+ * the requests of others can complete.
  */
 const LONG_STEP_MS = 30
 /**
@@ -47,7 +47,7 @@ export class ThreadScheduler {
   #hasAccepted = false
   #isServing = false
   #isEndAwaited = false
-  #isTickAwaited = false
+  #isTurnAwaited = false
   #wakeUp: Timer | undefined
 
   constructor(isStranger: (account: Account) => boolean, clock: Clock) {
@@ -70,7 +70,7 @@ export class ThreadScheduler {
   }
 
   nextQuantum(account: Account): Promise<void> {
-    this.#awaitTick()
+    this.#awaitTurn()
     return new Promise((resume) => this.#queue.add(account.path, { account, resume }))
   }
 
@@ -86,7 +86,7 @@ export class ThreadScheduler {
   #begin(account: Account, nowMs: number): void {
     this.#current = account
     this.#startMs = nowMs
-    this.#awaitTick()
+    this.#awaitTurn()
     if (this.#isEndAwaited) return
     this.#isEndAwaited = true
     queueMicrotask(this.#awaitEnd)
@@ -119,18 +119,18 @@ export class ThreadScheduler {
     else if (ms > LONG_STEP_MS) party.restsUntilMs = nowMs + ms
   }
 
-  #awaitTick(): void {
-    if (this.#isTickAwaited) return
-    this.#isTickAwaited = true
-    this.#clock.setImmediate(this.#onTick)
+  #awaitTurn(): void {
+    if (this.#isTurnAwaited) return
+    this.#isTurnAwaited = true
+    this.#clock.setImmediate(this.#onTurn)
   }
 
-  readonly #onTick = (): void => {
-    this.#isTickAwaited = false
+  readonly #onTurn = (): void => {
+    this.#isTurnAwaited = false
     const nowMs = this.#clock.nowMs()
     const isAccepting = this.#hasAccepted && nowMs - this.#sliceStartMs < 2 * this.#spentMs
     this.#hasAccepted = false
-    if (isAccepting) this.#awaitTick()
+    if (isAccepting) this.#awaitTurn()
     else [this.#sliceStartMs, this.#spentMs] = [nowMs, 0]
     this.#serveNext()
   }
@@ -146,7 +146,7 @@ export class ThreadScheduler {
     })
     this.#wakeUp?.cancel()
     if (!waiter) {
-      this.#wakeUp = this.#clock.setTimer(restEndMs - nowMs, () => this.#awaitTick())
+      this.#wakeUp = this.#clock.setTimer(restEndMs - nowMs, () => this.#awaitTurn())
       return
     }
     this.#isServing = true

@@ -19,8 +19,8 @@ const BURST_MS = 500
  */
 const DEFICIT_MS_MAX = 2_000
 /**
- * Writes that are shorter than this are not charged, and only end their quantum in the writer's queue.
- * So a flood of small writes may use the whole thread.
+ * Writes that are shorter than this are not charged, and only end their quantum in the writer's
+ * queue. So a flood of small writes may use the whole thread.
  */
 const SLOW_WRITE_MS = 50
 /**

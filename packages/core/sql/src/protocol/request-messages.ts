@@ -61,8 +61,8 @@ export interface FromStream {
   /** The id of the client stream, from 1. Streams get the writer round-robin. */
   readonly stream?: number | undefined
   /**
-   * The id of the stream's principal; 0 or absent for the cluster secret. Principals alternate
-   * before their streams do.
+   * The id of the stream's principal; 0 or absent for the cluster secret. The round robin chooses
+   * a principal first, and then one of its streams.
    */
   readonly principal?: number | undefined
 }

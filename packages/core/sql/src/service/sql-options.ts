@@ -51,8 +51,8 @@ export interface SqlServiceOptions {
   /** Why an earlier service has lost its databases. Commands are refused until `resetDatabases`. */
   readonly corruption?: Failure | undefined
   /**
-   * Called when the engine has failed and this service has stopped. Another service has to take
-   * over the port.
+   * Called when the engine has failed and this service has stopped. Another service has to serve
+   * the port from now on.
    */
   readonly onEngineFailed?: (why: Failure) => void
 }

@@ -260,9 +260,9 @@ export class WriterQueue {
   }
 
   /**
-   * Moves the tasks of the principal and the stream whose quantum has ended behind the others. After a
-   * long task, all long tasks move back together, so a short one waits for only one of them. New
-   * tasks still join at the end, so no task starves.
+   * Moves the tasks of the principal and the stream whose quantum has ended behind the others.
+   * After a long task, all long tasks move back together, so a short one waits for only one of
+   * them. New tasks still join at the end, so no task starves.
    */
   #rotate(): void {
     const tasks = this.#tasks.slice(this.#head)

@@ -2,8 +2,9 @@
 // libp2p, and again between yamux and libp2p, and passes everything on in the quanta of the
 // connection (connection-scheduler.ts):
 //
-// - While the peer has proven nothing, all its bytes and each step of its streams wait for a quantum.
-//   The connection is closed when it has used up a fixed allowance of bytes, frames and streams.
+// - While the peer has proven nothing, all its bytes and each step of its streams wait for a
+//   quantum. The connection is closed when it has used up a fixed allowance of bytes, frames and
+//   streams.
 // - Once the peer has proven a token, the same work waits for a quantum, but there is no allowance.
 // - Once the peer has proven the secret, only the steps of a stream whose own handshake has not
 //   succeeded yet wait for a quantum.
@@ -215,8 +216,8 @@ export class ConnectionGuard implements TaskQueue {
   }
 
   /**
-   * The peer has opened a stream. `start` passes it to libp2p, unless it is reset before its quantum.
-   * Until `onProven`, each piece of its input waits for a quantum as well.
+   * The peer has opened a stream. `start` passes it to libp2p, unless it is reset before its
+   * quantum. Until `onProven`, each piece of its input waits for a quantum as well.
    */
   onStream(stream: YamuxStream, start: () => void): void {
     let isStarted = false

@@ -42,9 +42,9 @@ interface TcpStream extends MessageStream {
 }
 
 /**
- * Becomes the only user of an encrypted connection. `secured` is what Noise has returned for a TCP connection,
- * and nothing else may use it afterwards. With `strangers`, the connection has a guard, which
- * decides when its socket is read.
+ * Reads and writes an encrypted connection in place of libp2p. `secured` is what Noise has returned
+ * for a TCP connection, and nothing else may use it afterwards. With `strangers`, the connection
+ * has a guard, which decides when its socket is read.
  */
 export function createNoiseLink(
   secured: MessageStream,

@@ -3,8 +3,9 @@ import type { Clock } from '@quorumlite/runtime'
 const DISCONNECTS_PER_TICK = 16
 
 /**
- * Spreads libp2p's `peer:disconnect` events over ticks. Its listeners search the peer store for
- * each of them, which would delay heartbeats by a second if a thousand connections drop at once.
+ * Spreads libp2p's `peer:disconnect` events over turns of the event loop. Its listeners search the
+ * peer store for each of them, which would delay heartbeats by a second if a thousand connections
+ * drop at once.
  */
 export function paceDisconnects(events: Pick<EventTarget, 'dispatchEvent'>, clock: Clock): void {
   const dispatch = events.dispatchEvent.bind(events)

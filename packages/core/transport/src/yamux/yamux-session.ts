@@ -52,8 +52,8 @@ export class YamuxSession {
   /** Frames without a body that wait for the next write. */
   #control: FrameHeader[] = []
   /**
-   * The streams that have bytes to send and credit for them. Each fills at most one write in its
-   * turn.
+   * The streams that have bytes to send and credit for them. Each fills at most one write in each
+   * round.
    */
   #scheduled: YamuxStream[] = []
   #isReceiving = false

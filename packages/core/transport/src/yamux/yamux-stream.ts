@@ -343,8 +343,8 @@ export class YamuxStream implements ByteStream {
 }
 
 /**
- * Throws an exception of a stream's reader in a later tick. It must not unwind the session, because
- * other streams would lose bytes.
+ * Throws an exception of a stream's reader in a later turn of the event loop. It must not unwind
+ * the session, because other streams would lose bytes.
  */
 function throwLater(error: unknown): void {
   process.nextTick(() => {

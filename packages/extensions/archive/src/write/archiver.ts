@@ -297,8 +297,9 @@ class Archiver {
   }
 
   /**
-   * Runs retention and packing alternately, so that packing does not copy what retention is deleting.
-   * A start does neither at once, unless retention is overdue or has earlier histories to look at.
+   * Runs retention and packing alternately, so that packing does not copy what retention is
+   * deleting. A start does neither at once, unless retention is overdue or has earlier histories to
+   * look at.
    */
   async #pruneAndPack(
     context: TimelineContext,

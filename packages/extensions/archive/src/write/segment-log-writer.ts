@@ -65,7 +65,9 @@ export class LogWriter {
   #gapEnd = 0
   #gaps = 0
   #isFollowing = false
-  /** The last task queued by `#runSerially`, which lets only one task at a time change the chain. */
+  /**
+   * The last task queued by `#runSerially`, which lets only one task at a time change the chain.
+   */
   #lastTask: Promise<unknown> = Promise.resolve()
 
   constructor(context: TimelineContext) {

@@ -4,8 +4,8 @@ import type { ClientAddress } from '../server/client-address.ts'
 import { HttpError, tooLittleMemory } from './http-error.ts'
 
 /**
- * Work that can be paused at each `yield`. `Exchange.run` pauses it when the request's quantum on the
- * thread is over.
+ * Work that can be paused at each `yield`. `Exchange.run` pauses it when the request's quantum on
+ * the thread is over.
  */
 export type Steps<T> = Generator<void, T, void>
 
@@ -66,7 +66,9 @@ export class Exchange implements Holder {
     return this.isReceiving || this.#carrier.hasUnread
   }
 
-  /** Whether the work has to wait for `nextQuantum`. Check this before each step that takes time. */
+  /**
+   * Whether the work has to wait for `nextQuantum`. Check this before each step that takes time.
+   */
   get isDue(): boolean {
     return this.#budget.scheduler.isDue(this.holding)
   }

@@ -1,6 +1,7 @@
 // The migrators of Knex, Sequelize, TypeORM and MikroORM assume that one process owns the file: they
 // look at what is missing, and apply it later. A scope puts all their statements into one
-// transaction, whichever of the tool's connections they use, so that processes migrate one at a time.
+// transaction, whichever of the tool's connections they use, so that processes migrate one at a
+// time.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Database, OpenTransaction, OperationOptions } from '@quorumlite/client'

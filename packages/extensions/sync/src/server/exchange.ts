@@ -59,7 +59,10 @@ export class Exchange implements Disposable {
   }
 }
 
-/** Lets a few pulls at a time read the database by themselves. Databases are served round-robin, as are their users. */
+/**
+ * Lets a few pulls at a time read the database by themselves. Databases are served round-robin, as
+ * are their users.
+ */
 export class ReaderSlots {
   readonly #waiting = new FairQueue<() => void>(false)
   #free = READERS_MAX

@@ -77,7 +77,7 @@ export class DatabaseRebuild {
 
   /**
    * Opens the last checkpoint, and replays the log until it has caught up with the live state. The
-   * last check and the return are in one tick, so that no entry is applied in between.
+   * last check and the return have no `await` between them, so that no entry is applied in between.
    */
   async #load(assertRunning: () => void): Promise<void> {
     const { storage, state, queue, checkpointer, clock } = this.#options

@@ -114,8 +114,8 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Returns the connected voters that could become leader, the best first. Those that are stopping are
-   * left out if there is another one. Empty on a follower.
+   * Returns the connected voters that could become leader, the best first. Those that are stopping
+   * are left out if there is another one. Empty on a follower.
    */
   #successors(): number[] {
     const { network, messages } = this.#options

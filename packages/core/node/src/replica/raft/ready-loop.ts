@@ -39,7 +39,8 @@ type LogStorage = Pick<ReplicaStorage, 'initialState' | 'append'>
 /** What the replica does for the Raft node. Every call is made within an iteration of the loop. */
 export interface ReadyHandlers {
   /**
-   * Called at the beginning of an iteration: hands waiting proposals and read requests to the Raft node.
+   * Called at the beginning of an iteration: hands waiting proposals and read requests to the Raft
+   * node.
    */
   propose(): void
   /** Returns whether pending requests will probably become entries. */
@@ -120,8 +121,8 @@ export class ReadyLoop {
   }
 
   /**
-   * Schedules one iteration of the loop with `setImmediate`. Called when the state of the Raft node has
-   * changed, or there is something to propose.
+   * Schedules one iteration of the loop with `setImmediate`. Called when the state of the Raft node
+   * has changed, or there is something to propose.
    */
   wake(): void {
     const handlers = this.#handlers

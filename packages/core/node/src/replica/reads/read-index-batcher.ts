@@ -65,8 +65,8 @@ export class ReadIndexBatcher {
   }
 
   /**
-   * Begins a round for all waiting reads, unless one has just begun. Called in each iteration of the
-   * Ready loop.
+   * Begins a round for all waiting reads, unless one has just begun. Called in each iteration of
+   * the Ready loop.
    */
   flush(): void {
     if (this.#waiting.length === 0 || this.#clock.nowMs() < this.#startedMs + SHARED_ROUND_MS)
