@@ -11,10 +11,11 @@
 
 import { execFileSync, spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { writeTarball } from '../../scripts/write-tarball.mjs'
+import { readProgram } from '../docs/join-blocks.mjs'
 import { installAddon } from '../support/install-addon.mjs'
 
 const root = join(import.meta.dirname, '../..')
@@ -96,9 +97,7 @@ function exposeWorkspaces(...names) {
 
 /** It uses the migrations that the tests of the client have generated. */
 function runPrismaExample() {
-  const [, example] = /```js prisma\n([^]*?)```/.exec(
-    readFileSync(join(root, 'docs/guides/prisma.md'), 'utf8'),
-  )
+  const example = readProgram(join(root, 'docs/guides/prisma.md'), 'js prisma')
   writeFileSync(join(project, 'example.js'), example)
   run(process.execPath, 'example.js')
 }

@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { open, type Quorumlite } from 'quorumlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { compile, run, toExample } from './examples.ts'
+import { compile, run, toExample, withContinuations } from './examples.ts'
 import { fencesOf, pages } from './markdown.ts'
 
 const USERS_PACKAGE = 'packages/quorumlite/README.md'
 const fences = pages()
   .filter((page) => page.startsWith('docs/') || !page.includes('/'))
   .flatMap((page) => fencesOf(page))
-const code = [
+const code = withContinuations([
   // The example for Prisma needs a generated client: test/adapters/run.mjs runs it.
   // Those with `http` need other clients: test/http-clients/run.mjs runs them.
   // Those with `orms` need Knex and the like: test/adapters/run.mjs compiles and runs them.
@@ -22,7 +22,7 @@ const code = [
   ),
   // Fragments use the result of `open()`; programs with imports can run on their own.
   ...fencesOf(USERS_PACKAGE).filter((fence) => fence.code.startsWith('import ')),
-]
+])
 const examples = code.map((fence) => ({ ...toExample(fence), info: fence.info }))
 
 describe('the examples of README and docs', () => {

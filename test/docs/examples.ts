@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -5,6 +6,7 @@ import { promisify } from 'node:util'
 import { freeAddresses } from 'quorumlite'
 import ts from 'typescript'
 import { ROOT } from '../architecture/sources.ts'
+import { joinBlocks } from './join-blocks.mjs'
 import type { Fence } from './markdown.ts'
 
 /** Within the repository, so that the built package `quorumlite` is found. */
@@ -34,6 +36,17 @@ export {}
 export interface Example {
   readonly name: string
   readonly source: string
+}
+
+/** Makes the blocks that are marked `continued` a part of the first block of their page. */
+export function withContinuations(fences: readonly Fence[]): Fence[] {
+  return [...new Set(fences.map(({ page }) => page))].flatMap((page) => {
+    const [first, ...later] = fences.filter((fence) => fence.page === page)
+    assert(first)
+    const parts = [first, ...later.filter(({ info }) => info === 'continued')]
+    const program = { ...first, code: joinBlocks(parts.map(({ code }) => code)) }
+    return [program, ...later.filter((fence) => !parts.includes(fence))]
+  })
 }
 
 export function toExample({ page, line, code }: Fence): Example {

@@ -3,19 +3,21 @@
 
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { pathToFileURL } from 'node:url'
 
 const root = process.argv[2]
+const { readProgram } = await import(pathToFileURL(join(root, 'test/docs/join-blocks.mjs')).href)
 const PAGES = ['knex', 'sequelize', 'typeorm', 'mikro-orm', 'nestjs']
 const directory = mkdtempSync('docs-')
 
 await test('the programs compile', () => {
   for (const page of PAGES) {
-    const text = readFileSync(join(root, `docs/guides/${page}.md`), 'utf8')
-    writeFileSync(join(directory, `${page}.ts`), /```ts orms\n([^]*?)```/.exec(text)[1])
+    const code = readProgram(join(root, `docs/guides/${page}.md`), 'ts orms')
+    writeFileSync(join(directory, `${page}.ts`), code)
   }
   const ts = createRequire(join(root, 'package.json'))('typescript')
   const program = ts.createProgram(

@@ -1,0 +1,1 @@
+export function joinBlocks(blocks: readonly string[]): string
