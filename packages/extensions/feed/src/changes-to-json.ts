@@ -1,4 +1,4 @@
-// Batches as JSON, for the command line, server-sent events and webhooks: see docs/guides/changes.md.
+// Batches as JSON, for the command line, server-sent events and webhooks: see docs/reference/changes.md.
 
 import type { Row } from '@quorumlite/client'
 import { toHex } from '@quorumlite/wire'

@@ -30,7 +30,7 @@ const FILES_OF_FOLDERS = ['up.sql', 'migration.sql']
 const PROGRAM = /\.(go|[cm]?[jt]s|py|rb|java|kt|rs|php)$/
 
 /**
- * Finds the migrations in the layouts of docs/guides/migrations.md. @throws QuorumliteError
+ * Finds the migrations in the layouts of docs/reference/migrations.md. @throws QuorumliteError
  * INVALID_MIGRATIONS
  */
 export async function readDirectory(source: string | URL): Promise<MigrationDirectory> {

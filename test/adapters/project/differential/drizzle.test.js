@@ -57,7 +57,7 @@ function expression(left = item[anyName()]) {
   return sql`${before}${left}${between}${draw.bindable()}${after}`
 }
 
-/** docs/guides/drizzle.md: a statement that inserts no row has no `lastInsertRowid`. */
+/** docs/reference/orms.md: a statement that inserts no row has no `lastInsertRowid`. */
 const changesOf = async (result) => (await result).changes
 
 /** Each draws its values, and returns a function that builds a query. */

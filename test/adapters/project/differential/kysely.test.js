@@ -21,7 +21,7 @@ function expression(left = sql.ref(column())) {
   return sql`${before}${left}${between}${draw.bindable()}${after}`
 }
 
-/** docs/guides/kysely.md: a statement that inserts no row has no `insertId`. */
+/** docs/reference/orms.md: a statement that inserts no row has no `insertId`. */
 const withoutInsertId = (result) => ({ ...result, insertId: undefined })
 
 const operations = {

@@ -48,7 +48,7 @@ function filter() {
   }
 }
 
-/** Without blobs: Prisma's adapter throws for one that is not a column (docs/guides/prisma.md). */
+/** Without blobs: Prisma's adapter throws for one that is not a column (docs/reference/orms.md). */
 function expression(left = Prisma.raw(keyOf(COMPARABLE))) {
   const [before, between, after] = draw.expression().map((text) => Prisma.raw(text))
   return Prisma.sql`${before}${left}${between}${parameter()}${after}`
