@@ -4,7 +4,7 @@
 import { QuorumliteError } from '@quorumlite/wire'
 
 const FLAGS_HINT =
-  'A node needs --allow-worker, --allow-addons, and --allow-fs-read and --allow-fs-write for its data directory. See docs/guides/deployment.md.'
+  'A node needs --allow-worker, --allow-addons, and --allow-fs-read and --allow-fs-write for its data directory. See docs/reference/cluster.md.'
 
 /** @throws QuorumliteError INVALID_ARGUMENT if the permission model forbids what a node needs */
 export function assertPermitted(dataDir: string): void {
