@@ -6,7 +6,13 @@ import { open } from 'quorumlite'
 import { makeDirectory } from '../leftovers.ts'
 import { Latencies } from '../load/latencies.ts'
 import { LIBSQL_PACKAGE, openLibsql } from '../peers/native-sqlite.ts'
-import { interleaved, type Measurement, type Result, type Suite, type SuiteOptions } from '../suite.ts'
+import {
+  interleaved,
+  type Measurement,
+  type Result,
+  type Suite,
+  type SuiteOptions,
+} from '../suite.ts'
 
 const DIMENSIONS = 768
 const SIZES = [1_000, 10_000, 100_000]

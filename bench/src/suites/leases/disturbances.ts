@@ -71,7 +71,11 @@ async function measureDisturbed(
 ): Promise<Figures> {
   const leader = await cluster.processes.leader(cluster.client)
   const slowNode = slow && { index: (leader + slow.afterLeader) % 3, part: slow.part }
-  const slice = await cluster.measureSlice(length * seconds, { callers: CALLERS, rowBytes }, slowNode)
+  const slice = await cluster.measureSlice(
+    length * seconds,
+    { callers: CALLERS, rowBytes },
+    slowNode,
+  )
   const healthy = slice.nodes.filter((_, i) => i !== slowNode?.index)
   const written = healthy.map(({ before, after }) => after.checkpointBytes - before.checkpointBytes)
   return {

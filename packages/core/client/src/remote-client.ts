@@ -42,7 +42,12 @@ import { toWriteOutcome } from './encoding/decode-result.ts'
 import { type FeedContext, openCommitStream, openPageStream } from './page-streams/open-streams.ts'
 import { OpenCalls } from './open-calls.ts'
 import { CLOSE_OUTCOMES_MS, CLOSE_SESSIONS_MS, IMPORT_TIMEOUT_MS } from './limits.ts'
-import { type ClientContext, type DatabaseRouter, inBackground, routeWrite } from './client-context.ts'
+import {
+  type ClientContext,
+  type DatabaseRouter,
+  inBackground,
+  routeWrite,
+} from './client-context.ts'
 import { RemoteDatabase } from './remote-database.ts'
 import { Deadline } from './timing/deadline.ts'
 import type { ExactlyOnceRequests } from './writes/exactly-once-requests.ts'
@@ -364,7 +369,8 @@ export class RemoteClient extends RemoteDatabase implements Client {
   async #write(operation: WriteOperation, options: OperationOptions, name = ''): Promise<void> {
     using deadline = this.createDeadline(options)
     if (name === '') await this.context.writes.write(operation, deadline)
-    else await routeWrite(this.context, name, deadline, (writes) => writes.write(operation, deadline))
+    else
+      await routeWrite(this.context, name, deadline, (writes) => writes.write(operation, deadline))
   }
 
   async #close(drainMs: number): Promise<void> {

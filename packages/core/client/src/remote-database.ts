@@ -13,7 +13,20 @@ import {
 import { callError } from './api/call-error.ts'
 import { checkCallOptions } from './api/check-options.ts'
 import type { Database } from './api/database.ts'
-import type { AttachOptions, BeginOptions, ChunkedReadOptions, DescribeOptions, ExecuteManyOptions, ExecuteOptions, ExportOptions, OperationOptions, QueryOptions, RowOptions, StreamOptions, TransactionOptions } from './api/options.ts'
+import type {
+  AttachOptions,
+  BeginOptions,
+  ChunkedReadOptions,
+  DescribeOptions,
+  ExecuteManyOptions,
+  ExecuteOptions,
+  ExportOptions,
+  OperationOptions,
+  QueryOptions,
+  RowOptions,
+  StreamOptions,
+  TransactionOptions,
+} from './api/options.ts'
 import type {
   ExecuteManyResult,
   ExecuteResult,
@@ -400,7 +413,9 @@ export class RemoteDatabase implements Database {
         return until.race(earlier).then(() => sendBatch(to, key, until, onSent))
       }
       executed = await queue.write(deadline, () =>
-        routeWrite(this.context, this.name, deadline, (writes) => writes.run(send, deadline, this.name)),
+        routeWrite(this.context, this.name, deadline, (writes) =>
+          writes.run(send, deadline, this.name),
+        ),
       )
       if (executed.results.some(({ columns }) => columns.length > 0)) queue.onRows(undefined)
     } finally {

@@ -1228,235 +1228,6 @@ export interface Joined {
 
 export declare const Joined: MessageCodec<Joined>
 
-export interface NodeStatus {
-  readonly nodeId: number
-  readonly peerId: string
-  /** The fingerprints of the cluster secrets that the node accepts, the oldest first. */
-  readonly secretFingerprints: readonly string[]
-  readonly clusterId: Uint8Array
-  readonly timelineId: Uint8Array
-  /** The role in Raft: 'leader', 'follower', 'candidate' or 'pre-candidate'. */
-  readonly role: string
-  readonly leaderId: number
-  readonly term: number
-  readonly commitIndex: number
-  readonly appliedIndex: number
-  readonly firstIndex: number
-  readonly lastIndex: number
-  readonly confState: ConfState
-  readonly members: readonly Member[]
-  /** The state of each database at `appliedIndex`. */
-  readonly databases: readonly DatabaseState[]
-  /** On the leader: the progress of each peer. */
-  readonly peers: readonly PeerStatus[]
-  readonly sessions: number
-  readonly uptimeMs: number
-  readonly version: string
-  readonly clusterVersion: ClusterVersions
-  readonly checkpointIndex: number
-  /** Why the node has stopped; empty while it runs. */
-  readonly failure: string
-  /** Set while the node is stalled. It says which part makes no progress, and for how long. */
-  readonly stall?: string | undefined
-  /** Whether the node holds a read lease, with which it answers linearizable reads by itself. */
-  readonly hasReadLease?: boolean | undefined
-  readonly storage: StorageStatus
-  /** Set while the node receives a snapshot. */
-  readonly receiving?: SnapshotProgress | undefined
-  /** The size limit in pages for databases that have none of their own. */
-  readonly databasePagesMax: number
-  readonly memory: MemoryStatus
-  readonly integrity: IntegrityStatus
-  /** The number of voters that the leader maintains. */
-  readonly voterTarget: number
-  readonly roleSettings?: RoleSettings | undefined
-  readonly roleChanges?: readonly RoleChange[] | undefined
-  /**
-   * The current usage of the limits that clients share. Empty if the request had
-   * `withoutDatabases`.
-   */
-  readonly limits: readonly LimitUsage[]
-  /**
-   * One message for each node with conflicting data that this node has met. It also says how to
-   * resolve the conflict.
-   */
-  readonly conflicts?: readonly string[] | undefined
-  /** The voters that the node's option `peers` does not list, if they are a majority. */
-  readonly unlistedVoters?: readonly number[] | undefined
-  /** On the leader: the members that do not answer, have no vote, and no address of their own in `peers`. */
-  readonly departedMembers?: readonly number[] | undefined
-  /** The names of the node's SQL functions in JavaScript, and a hash of the file that exports them. */
-  readonly functions?: readonly string[] | undefined
-  readonly functionsDigest?: string | undefined
-  /**
-   * The last status that an archiver has sent to this node, and the result of checking the store of
-   * the node's own option `archive`.
-   */
-  readonly archive?: ArchiveStatus | undefined
-  readonly archiveCheck?: ArchiveCheck | undefined
-  /**
-   * The principal of the token that has asked. Absent for the cluster secret, and with
-   * `withoutDatabases`.
-   */
-  readonly caller?: PrincipalState | undefined
-  /** Absent unless the cluster is a part of a fleet. */
-  readonly fleet?: FleetState | undefined
-  /** The paths of the directories `set-aside-N`, which have former data of the node. */
-  readonly setAside?: readonly string[] | undefined
-  /** The kinds of calls of which most could not run in the thread of their application in the last minute. */
-  readonly slowPaths?: readonly SlowCalls[] | undefined
-}
-
-export declare const NodeStatus: MessageCodec<NodeStatus>
-
-/** The calls of one kind that the application of a node has made in the last minute. */
-export interface SlowCalls {
-  /** `query` or `transaction`. */
-  readonly call: string
-  readonly calls: number
-  readonly slowCalls: number
-  /** The most frequent reason, as in the metric `quorumliteSlowPathsTotal`. */
-  readonly reason: string
-}
-
-export declare const SlowCalls: MessageCodec<SlowCalls>
-
-/** Use of WebAssembly memory by all databases, and of memory by the process. */
-export interface MemoryStatus {
-  /** The WebAssembly memory that is allocated from the system. It never shrinks. */
-  readonly wasmBytes: number
-  /** Maximum of `wasmBytes`. */
-  readonly wasmLimitBytes: number
-  /** Page versions that are visible to readers. */
-  readonly pageBytes: number
-  /** Free space for page versions. */
-  readonly freePageBytes: number
-  /** Part of `pageBytes` that is only kept for open snapshots. */
-  readonly pinnedBytes: number
-  /** Other use: connections, page tables, statements, caches. */
-  readonly otherBytes: number
-  /** Memory that is free or holds evictable pages, minus a reserve. New databases need this memory. */
-  readonly growthBytes: number
-  /** Resident memory of the process; absent if it is not known. */
-  readonly residentBytes?: number | undefined
-  /** JavaScript heap of the replica. */
-  readonly heapBytes?: number | undefined
-  /** When `pageBytes` exceeds this, pages are evicted. */
-  readonly pageLimitBytes: number
-  /** Part of `pageBytes` that no checkpoint contains. */
-  readonly dirtyBytes: number
-  /** Pages that the SQL worker has read from disk, and pages that it has evicted, since its start. */
-  readonly misses: number
-  readonly evictions: number
-}
-
-export declare const MemoryStatus: MessageCodec<MemoryStatus>
-
-/** Results of integrity checks since the start. */
-export interface IntegrityStatus {
-  /** Why the node accepts no requests, and what prevents its repair; empty while it accepts them. */
-  readonly outOfService: string
-  /** Pages and commits with a wrong checksum. */
-  readonly mismatches: number
-  readonly repairs: number
-  /** Pages that the scrubber has checked, including repetitions. */
-  readonly memoryPagesScrubbed: number
-  readonly diskPagesScrubbed: number
-  /** The most recent repair; absent if there was none. */
-  readonly lastRepair?: LastRepair | undefined
-}
-
-export declare const IntegrityStatus: MessageCodec<IntegrityStatus>
-
-export interface LastRepair {
-  /** The source of the correct pages: 'disk', 'memory' or 'peer'. */
-  readonly from: string
-  /** The id of the peer; 0 for other sources. */
-  readonly nodeId: number
-  /** The end of the repair, in milliseconds since 1970 by the node's clock. */
-  readonly atMs: number
-  readonly tookMs: number
-}
-
-export declare const LastRepair: MessageCodec<LastRepair>
-
-/** Use of the disk since the start, and its free space. */
-export interface StorageStatus {
-  /** The number of completed checkpoints. */
-  readonly checkpoints: number
-  /** Pages written by checkpoints, and their bytes without the overhead of LevelDB. */
-  readonly checkpointPages: number
-  readonly checkpointBytes: number
-  /** How long the last checkpoint took. */
-  readonly lastCheckpointMs: number
-  readonly checkpointRunning: boolean
-  /** Log that a restart would replay. */
-  readonly logBytesSinceCheckpoint: number
-  /** The free disk space; absent if it is not known. */
-  readonly diskFreeBytes?: number | undefined
-  /** A leader with less free space accepts no writes. */
-  readonly diskReserveBytes: number
-}
-
-export declare const StorageStatus: MessageCodec<StorageStatus>
-
-/** Progress of a snapshot transfer. */
-export interface SnapshotProgress {
-  /** The id of the other node. */
-  readonly nodeId: number
-  /** Compared pages so far and in total. Only changed ones are sent. */
-  readonly pagesDone: number
-  readonly pagesTotal: number
-  /** Transferred bytes. */
-  readonly bytes: number
-  /** The time since the transfer began. */
-  readonly elapsedMs: number
-  /** How often the transfer was resumed. */
-  readonly resumed: number
-}
-
-export declare const SnapshotProgress: MessageCodec<SnapshotProgress>
-
-export interface LimitUsage {
-  /** The name of the limit, as in docs/reference/limits.md. */
-  readonly name: string
-  /**
-   * The usage, in the unit of the limit. For a limit per client or per stream, it is the usage of
-   * the one that uses most.
-   */
-  readonly used: number
-  readonly max: number
-}
-
-export declare const LimitUsage: MessageCodec<LimitUsage>
-
-/** The cluster versions of a node. */
-export interface ClusterVersions {
-  /** The version of the cluster at the node's applied index. */
-  readonly current: number
-  /** The highest version that the node's release supports. */
-  readonly supported: number
-  /** The highest version that the node's limit `clusterVersionMax` allows. */
-  readonly accepted: number
-}
-
-export declare const ClusterVersions: MessageCodec<ClusterVersions>
-
-/** On the leader: the progress of a peer. */
-export interface PeerStatus {
-  readonly nodeId: number
-  readonly match: number
-  /** 'probe', 'replicate' or 'snapshot'. */
-  readonly state: string
-  readonly connected: boolean
-  /** Set while a snapshot is sent to this peer. */
-  readonly snapshot?: SnapshotProgress | undefined
-  /** Bytes of Raft messages that were sent to this peer, without snapshots. */
-  readonly sentBytes: number
-}
-
-export declare const PeerStatus: MessageCodec<PeerStatus>
-
 /** The answer of a node on a discovery stream. */
 export interface NodeDescription {
   /** 'waiting', 'ready', 'claiming' or 'member'. */
@@ -2820,6 +2591,235 @@ export interface RoleChange {
 }
 
 export declare const RoleChange: MessageCodec<RoleChange>
+
+export interface NodeStatus {
+  readonly nodeId: number
+  readonly peerId: string
+  /** The fingerprints of the cluster secrets that the node accepts, the oldest first. */
+  readonly secretFingerprints: readonly string[]
+  readonly clusterId: Uint8Array
+  readonly timelineId: Uint8Array
+  /** The role in Raft: 'leader', 'follower', 'candidate' or 'pre-candidate'. */
+  readonly role: string
+  readonly leaderId: number
+  readonly term: number
+  readonly commitIndex: number
+  readonly appliedIndex: number
+  readonly firstIndex: number
+  readonly lastIndex: number
+  readonly confState: ConfState
+  readonly members: readonly Member[]
+  /** The state of each database at `appliedIndex`. */
+  readonly databases: readonly DatabaseState[]
+  /** On the leader: the progress of each peer. */
+  readonly peers: readonly PeerStatus[]
+  readonly sessions: number
+  readonly uptimeMs: number
+  readonly version: string
+  readonly clusterVersion: ClusterVersions
+  readonly checkpointIndex: number
+  /** Why the node has stopped; empty while it runs. */
+  readonly failure: string
+  /** Set while the node is stalled. It says which part makes no progress, and for how long. */
+  readonly stall?: string | undefined
+  /** Whether the node holds a read lease, with which it answers linearizable reads by itself. */
+  readonly hasReadLease?: boolean | undefined
+  readonly storage: StorageStatus
+  /** Set while the node receives a snapshot. */
+  readonly receiving?: SnapshotProgress | undefined
+  /** The size limit in pages for databases that have none of their own. */
+  readonly databasePagesMax: number
+  readonly memory: MemoryStatus
+  readonly integrity: IntegrityStatus
+  /** The number of voters that the leader maintains. */
+  readonly voterTarget: number
+  readonly roleSettings?: RoleSettings | undefined
+  readonly roleChanges?: readonly RoleChange[] | undefined
+  /**
+   * The current usage of the limits that clients share. Empty if the request had
+   * `withoutDatabases`.
+   */
+  readonly limits: readonly LimitUsage[]
+  /**
+   * One message for each node with conflicting data that this node has met. It also says how to
+   * resolve the conflict.
+   */
+  readonly conflicts?: readonly string[] | undefined
+  /** The voters that the node's option `peers` does not list, if they are a majority. */
+  readonly unlistedVoters?: readonly number[] | undefined
+  /** On the leader: the members that do not answer, have no vote, and no address of their own in `peers`. */
+  readonly departedMembers?: readonly number[] | undefined
+  /** The names of the node's SQL functions in JavaScript, and a hash of the file that exports them. */
+  readonly functions?: readonly string[] | undefined
+  readonly functionsDigest?: string | undefined
+  /**
+   * The last status that an archiver has sent to this node, and the result of checking the store of
+   * the node's own option `archive`.
+   */
+  readonly archive?: ArchiveStatus | undefined
+  readonly archiveCheck?: ArchiveCheck | undefined
+  /**
+   * The principal of the token that has asked. Absent for the cluster secret, and with
+   * `withoutDatabases`.
+   */
+  readonly caller?: PrincipalState | undefined
+  /** Absent unless the cluster is a part of a fleet. */
+  readonly fleet?: FleetState | undefined
+  /** The paths of the directories `set-aside-N`, which have former data of the node. */
+  readonly setAside?: readonly string[] | undefined
+  /** The kinds of calls of which most could not run in the thread of their application in the last minute. */
+  readonly slowPaths?: readonly SlowCalls[] | undefined
+}
+
+export declare const NodeStatus: MessageCodec<NodeStatus>
+
+/** The calls of one kind that the application of a node has made in the last minute. */
+export interface SlowCalls {
+  /** `query` or `transaction`. */
+  readonly call: string
+  readonly calls: number
+  readonly slowCalls: number
+  /** The most frequent reason, as in the metric `quorumliteSlowPathsTotal`. */
+  readonly reason: string
+}
+
+export declare const SlowCalls: MessageCodec<SlowCalls>
+
+/** Use of WebAssembly memory by all databases, and of memory by the process. */
+export interface MemoryStatus {
+  /** The WebAssembly memory that is allocated from the system. It never shrinks. */
+  readonly wasmBytes: number
+  /** Maximum of `wasmBytes`. */
+  readonly wasmLimitBytes: number
+  /** Page versions that are visible to readers. */
+  readonly pageBytes: number
+  /** Free space for page versions. */
+  readonly freePageBytes: number
+  /** Part of `pageBytes` that is only kept for open snapshots. */
+  readonly pinnedBytes: number
+  /** Other use: connections, page tables, statements, caches. */
+  readonly otherBytes: number
+  /** Memory that is free or holds evictable pages, minus a reserve. New databases need this memory. */
+  readonly growthBytes: number
+  /** Resident memory of the process; absent if it is not known. */
+  readonly residentBytes?: number | undefined
+  /** JavaScript heap of the replica. */
+  readonly heapBytes?: number | undefined
+  /** When `pageBytes` exceeds this, pages are evicted. */
+  readonly pageLimitBytes: number
+  /** Part of `pageBytes` that no checkpoint contains. */
+  readonly dirtyBytes: number
+  /** Pages that the SQL worker has read from disk, and pages that it has evicted, since its start. */
+  readonly misses: number
+  readonly evictions: number
+}
+
+export declare const MemoryStatus: MessageCodec<MemoryStatus>
+
+/** Results of integrity checks since the start. */
+export interface IntegrityStatus {
+  /** Why the node accepts no requests, and what prevents its repair; empty while it accepts them. */
+  readonly outOfService: string
+  /** Pages and commits with a wrong checksum. */
+  readonly mismatches: number
+  readonly repairs: number
+  /** Pages that the scrubber has checked, including repetitions. */
+  readonly memoryPagesScrubbed: number
+  readonly diskPagesScrubbed: number
+  /** The most recent repair; absent if there was none. */
+  readonly lastRepair?: LastRepair | undefined
+}
+
+export declare const IntegrityStatus: MessageCodec<IntegrityStatus>
+
+export interface LastRepair {
+  /** The source of the correct pages: 'disk', 'memory' or 'peer'. */
+  readonly from: string
+  /** The id of the peer; 0 for other sources. */
+  readonly nodeId: number
+  /** The end of the repair, in milliseconds since 1970 by the node's clock. */
+  readonly atMs: number
+  readonly tookMs: number
+}
+
+export declare const LastRepair: MessageCodec<LastRepair>
+
+/** Use of the disk since the start, and its free space. */
+export interface StorageStatus {
+  /** The number of completed checkpoints. */
+  readonly checkpoints: number
+  /** Pages written by checkpoints, and their bytes without the overhead of LevelDB. */
+  readonly checkpointPages: number
+  readonly checkpointBytes: number
+  /** How long the last checkpoint took. */
+  readonly lastCheckpointMs: number
+  readonly checkpointRunning: boolean
+  /** Log that a restart would replay. */
+  readonly logBytesSinceCheckpoint: number
+  /** The free disk space; absent if it is not known. */
+  readonly diskFreeBytes?: number | undefined
+  /** A leader with less free space accepts no writes. */
+  readonly diskReserveBytes: number
+}
+
+export declare const StorageStatus: MessageCodec<StorageStatus>
+
+/** Progress of a snapshot transfer. */
+export interface SnapshotProgress {
+  /** The id of the other node. */
+  readonly nodeId: number
+  /** Compared pages so far and in total. Only changed ones are sent. */
+  readonly pagesDone: number
+  readonly pagesTotal: number
+  /** Transferred bytes. */
+  readonly bytes: number
+  /** The time since the transfer began. */
+  readonly elapsedMs: number
+  /** How often the transfer was resumed. */
+  readonly resumed: number
+}
+
+export declare const SnapshotProgress: MessageCodec<SnapshotProgress>
+
+export interface LimitUsage {
+  /** The name of the limit, as in docs/reference/limits.md. */
+  readonly name: string
+  /**
+   * The usage, in the unit of the limit. For a limit per client or per stream, it is the usage of
+   * the one that uses most.
+   */
+  readonly used: number
+  readonly max: number
+}
+
+export declare const LimitUsage: MessageCodec<LimitUsage>
+
+/** The cluster versions of a node. */
+export interface ClusterVersions {
+  /** The version of the cluster at the node's applied index. */
+  readonly current: number
+  /** The highest version that the node's release supports. */
+  readonly supported: number
+  /** The highest version that the node's limit `clusterVersionMax` allows. */
+  readonly accepted: number
+}
+
+export declare const ClusterVersions: MessageCodec<ClusterVersions>
+
+/** On the leader: the progress of a peer. */
+export interface PeerStatus {
+  readonly nodeId: number
+  readonly match: number
+  /** 'probe', 'replicate' or 'snapshot'. */
+  readonly state: string
+  readonly connected: boolean
+  /** Set while a snapshot is sent to this peer. */
+  readonly snapshot?: SnapshotProgress | undefined
+  /** Bytes of Raft messages that were sent to this peer, without snapshots. */
+  readonly sentBytes: number
+}
+
+export declare const PeerStatus: MessageCodec<PeerStatus>
 
 export interface ThreadRequest {
   /** Repeated in the response. A request with 0 gets none. */

@@ -8306,1485 +8306,6 @@ export const Joined = {
   },
 }
 
-export const NodeStatus = {
-  create: () => ({
-    nodeId: 0,
-    peerId: '',
-    secretFingerprints: [],
-    clusterId: EMPTY_BYTES,
-    timelineId: EMPTY_BYTES,
-    role: '',
-    leaderId: 0,
-    term: 0,
-    commitIndex: 0,
-    appliedIndex: 0,
-    firstIndex: 0,
-    lastIndex: 0,
-    confState: ConfState.create(),
-    members: [],
-    databases: [],
-    peers: [],
-    sessions: 0,
-    uptimeMs: 0,
-    version: '',
-    clusterVersion: ClusterVersions.create(),
-    checkpointIndex: 0,
-    failure: '',
-    storage: StorageStatus.create(),
-    receiving: undefined,
-    databasePagesMax: 0,
-    memory: MemoryStatus.create(),
-    integrity: IntegrityStatus.create(),
-    voterTarget: 0,
-    limits: [],
-    caller: undefined,
-    fleet: undefined,
-  }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
-    if (m.peerId != null && m.peerId !== '') w.uint32(18).string(m.peerId)
-    if (m.clusterId != null && m.clusterId.length) w.uint32(26).bytes(m.clusterId)
-    if (m.timelineId != null && m.timelineId.length) w.uint32(34).bytes(m.timelineId)
-    if (m.role != null && m.role !== '') w.uint32(42).string(m.role)
-    if (
-      m.leaderId != null &&
-      (typeof m.leaderId === 'object' ? m.leaderId.low || m.leaderId.high : m.leaderId !== 0)
-    )
-      w.uint32(48).uint64(m.leaderId)
-    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
-      w.uint32(56).uint64(m.term)
-    if (
-      m.commitIndex != null &&
-      (typeof m.commitIndex === 'object'
-        ? m.commitIndex.low || m.commitIndex.high
-        : m.commitIndex !== 0)
-    )
-      w.uint32(64).uint64(m.commitIndex)
-    if (
-      m.appliedIndex != null &&
-      (typeof m.appliedIndex === 'object'
-        ? m.appliedIndex.low || m.appliedIndex.high
-        : m.appliedIndex !== 0)
-    )
-      w.uint32(72).uint64(m.appliedIndex)
-    if (
-      m.firstIndex != null &&
-      (typeof m.firstIndex === 'object'
-        ? m.firstIndex.low || m.firstIndex.high
-        : m.firstIndex !== 0)
-    )
-      w.uint32(80).uint64(m.firstIndex)
-    if (
-      m.lastIndex != null &&
-      (typeof m.lastIndex === 'object' ? m.lastIndex.low || m.lastIndex.high : m.lastIndex !== 0)
-    )
-      w.uint32(88).uint64(m.lastIndex)
-    if (m.confState != null) ConfState.encode(m.confState, w.uint32(98).fork(), q + 1).ldelim()
-    if (m.members != null && m.members.length) {
-      for (var i = 0; i < m.members.length; ++i)
-        Member.encode(m.members[i], w.uint32(106).fork(), q + 1).ldelim()
-    }
-    if (m.databases != null && m.databases.length) {
-      for (var i = 0; i < m.databases.length; ++i)
-        DatabaseState.encode(m.databases[i], w.uint32(114).fork(), q + 1).ldelim()
-    }
-    if (m.peers != null && m.peers.length) {
-      for (var i = 0; i < m.peers.length; ++i)
-        PeerStatus.encode(m.peers[i], w.uint32(122).fork(), q + 1).ldelim()
-    }
-    if (
-      m.sessions != null &&
-      (typeof m.sessions === 'object' ? m.sessions.low || m.sessions.high : m.sessions !== 0)
-    )
-      w.uint32(128).uint64(m.sessions)
-    if (
-      m.uptimeMs != null &&
-      (typeof m.uptimeMs === 'object' ? m.uptimeMs.low || m.uptimeMs.high : m.uptimeMs !== 0)
-    )
-      w.uint32(136).uint64(m.uptimeMs)
-    if (m.version != null && m.version !== '') w.uint32(146).string(m.version)
-    if (
-      m.checkpointIndex != null &&
-      (typeof m.checkpointIndex === 'object'
-        ? m.checkpointIndex.low || m.checkpointIndex.high
-        : m.checkpointIndex !== 0)
-    )
-      w.uint32(152).uint64(m.checkpointIndex)
-    if (m.failure != null && m.failure !== '') w.uint32(162).string(m.failure)
-    if (m.receiving != null)
-      SnapshotProgress.encode(m.receiving, w.uint32(170).fork(), q + 1).ldelim()
-    if (
-      m.databasePagesMax != null &&
-      (typeof m.databasePagesMax === 'object'
-        ? m.databasePagesMax.low || m.databasePagesMax.high
-        : m.databasePagesMax !== 0)
-    )
-      w.uint32(176).uint64(m.databasePagesMax)
-    if (m.storage != null) StorageStatus.encode(m.storage, w.uint32(242).fork(), q + 1).ldelim()
-    if (m.memory != null) MemoryStatus.encode(m.memory, w.uint32(250).fork(), q + 1).ldelim()
-    if (m.integrity != null)
-      IntegrityStatus.encode(m.integrity, w.uint32(258).fork(), q + 1).ldelim()
-    if (m.limits != null && m.limits.length) {
-      for (var i = 0; i < m.limits.length; ++i)
-        LimitUsage.encode(m.limits[i], w.uint32(274).fork(), q + 1).ldelim()
-    }
-    if (m.voterTarget != null && m.voterTarget !== 0) w.uint32(320).uint32(m.voterTarget)
-    if (m.secretFingerprints != null && m.secretFingerprints.length) {
-      for (var i = 0; i < m.secretFingerprints.length; ++i)
-        w.uint32(482).string(m.secretFingerprints[i])
-    }
-    if (m.roleSettings != null)
-      RoleSettings.encode(m.roleSettings, w.uint32(562).fork(), q + 1).ldelim()
-    if (m.roleChanges != null && m.roleChanges.length) {
-      for (var i = 0; i < m.roleChanges.length; ++i)
-        RoleChange.encode(m.roleChanges[i], w.uint32(570).fork(), q + 1).ldelim()
-    }
-    if (m.clusterVersion != null)
-      ClusterVersions.encode(m.clusterVersion, w.uint32(802).fork(), q + 1).ldelim()
-    if (m.conflicts != null && m.conflicts.length) {
-      for (var i = 0; i < m.conflicts.length; ++i) w.uint32(810).string(m.conflicts[i])
-    }
-    if (m.unlistedVoters != null && m.unlistedVoters.length) {
-      w.uint32(818).uint64s(m.unlistedVoters)
-    }
-    if (m.stall != null && m.stall !== '') w.uint32(882).string(m.stall)
-    if (m.hasReadLease != null && m.hasReadLease !== false) w.uint32(888).bool(m.hasReadLease)
-    if (m.departedMembers != null && m.departedMembers.length) {
-      w.uint32(922).uint64s(m.departedMembers)
-    }
-    if (m.setAside != null && m.setAside.length) {
-      for (var i = 0; i < m.setAside.length; ++i) w.uint32(1002).string(m.setAside[i])
-    }
-    if (m.slowPaths != null && m.slowPaths.length) {
-      for (var i = 0; i < m.slowPaths.length; ++i)
-        SlowCalls.encode(m.slowPaths[i], w.uint32(1018).fork(), q + 1).ldelim()
-    }
-    if (m.functions != null && m.functions.length) {
-      for (var i = 0; i < m.functions.length; ++i) w.uint32(1362).string(m.functions[i])
-    }
-    if (m.functionsDigest != null && m.functionsDigest !== '')
-      w.uint32(1370).string(m.functionsDigest)
-    if (m.archive != null) ArchiveStatus.encode(m.archive, w.uint32(2722).fork(), q + 1).ldelim()
-    if (m.archiveCheck != null)
-      ArchiveCheck.encode(m.archiveCheck, w.uint32(2730).fork(), q + 1).ldelim()
-    if (m.caller != null) PrincipalState.encode(m.caller, w.uint32(2802).fork(), q + 1).ldelim()
-    if (m.fleet != null) FleetState.encode(m.fleet, w.uint32(3362).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || NodeStatus.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
-          else m.nodeId = 0
-          continue
-        }
-        case 2: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.peerId = v
-          else m.peerId = ''
-          continue
-        }
-        case 60: {
-          if (u !== 2) break
-          if (!(m.secretFingerprints && m.secretFingerprints.length)) m.secretFingerprints = []
-          m.secretFingerprints.push(r.stringVerify())
-          continue
-        }
-        case 3: {
-          if (u !== 2) break
-          if ((v = r.bytes()).length) m.clusterId = v
-          else m.clusterId = EMPTY_BYTES
-          continue
-        }
-        case 4: {
-          if (u !== 2) break
-          if ((v = r.bytes()).length) m.timelineId = v
-          else m.timelineId = EMPTY_BYTES
-          continue
-        }
-        case 5: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.role = v
-          else m.role = ''
-          continue
-        }
-        case 6: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.leaderId = v
-          else m.leaderId = 0
-          continue
-        }
-        case 7: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
-          else m.term = 0
-          continue
-        }
-        case 8: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.commitIndex = v
-          else m.commitIndex = 0
-          continue
-        }
-        case 9: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.appliedIndex = v
-          else m.appliedIndex = 0
-          continue
-        }
-        case 10: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.firstIndex = v
-          else m.firstIndex = 0
-          continue
-        }
-        case 11: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lastIndex = v
-          else m.lastIndex = 0
-          continue
-        }
-        case 12: {
-          if (u !== 2) break
-          m.confState = ConfState.decode(r, r.size(), undefined, q + 1, m.confState)
-          continue
-        }
-        case 13: {
-          if (u !== 2) break
-          if (!(m.members && m.members.length)) m.members = []
-          m.members.push(Member.decode(r, r.size(), undefined, q + 1))
-          continue
-        }
-        case 14: {
-          if (u !== 2) break
-          if (!(m.databases && m.databases.length)) m.databases = []
-          m.databases.push(DatabaseState.decode(r, r.size(), undefined, q + 1))
-          continue
-        }
-        case 15: {
-          if (u !== 2) break
-          if (!(m.peers && m.peers.length)) m.peers = []
-          m.peers.push(PeerStatus.decode(r, r.size(), undefined, q + 1))
-          continue
-        }
-        case 16: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sessions = v
-          else m.sessions = 0
-          continue
-        }
-        case 17: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.uptimeMs = v
-          else m.uptimeMs = 0
-          continue
-        }
-        case 18: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.version = v
-          else m.version = ''
-          continue
-        }
-        case 100: {
-          if (u !== 2) break
-          m.clusterVersion = ClusterVersions.decode(r, r.size(), undefined, q + 1, m.clusterVersion)
-          continue
-        }
-        case 19: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.checkpointIndex = v
-          else m.checkpointIndex = 0
-          continue
-        }
-        case 20: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.failure = v
-          else m.failure = ''
-          continue
-        }
-        case 110: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.stall = v
-          else delete m.stall
-          continue
-        }
-        case 111: {
-          if (u !== 0) break
-          if ((v = r.bool())) m.hasReadLease = v
-          else delete m.hasReadLease
-          continue
-        }
-        case 30: {
-          if (u !== 2) break
-          m.storage = StorageStatus.decode(r, r.size(), undefined, q + 1, m.storage)
-          continue
-        }
-        case 21: {
-          if (u !== 2) break
-          m.receiving = SnapshotProgress.decode(r, r.size(), undefined, q + 1, m.receiving)
-
-          continue
-        }
-        case 22: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.databasePagesMax = v
-          else m.databasePagesMax = 0
-          continue
-        }
-        case 31: {
-          if (u !== 2) break
-          m.memory = MemoryStatus.decode(r, r.size(), undefined, q + 1, m.memory)
-          continue
-        }
-        case 32: {
-          if (u !== 2) break
-          m.integrity = IntegrityStatus.decode(r, r.size(), undefined, q + 1, m.integrity)
-          continue
-        }
-        case 40: {
-          if (u !== 0) break
-          if ((v = r.uint32())) m.voterTarget = v
-          else m.voterTarget = 0
-          continue
-        }
-        case 70: {
-          if (u !== 2) break
-          m.roleSettings = RoleSettings.decode(r, r.size(), undefined, q + 1, m.roleSettings)
-          continue
-        }
-        case 71: {
-          if (u !== 2) break
-          if (!(m.roleChanges && m.roleChanges.length)) m.roleChanges = []
-          m.roleChanges.push(RoleChange.decode(r, r.size(), undefined, q + 1))
-          continue
-        }
-        case 34: {
-          if (u !== 2) break
-          if (!(m.limits && m.limits.length)) m.limits = []
-          m.limits.push(LimitUsage.decode(r, r.size(), undefined, q + 1))
-          continue
-        }
-        case 101: {
-          if (u !== 2) break
-          if (!(m.conflicts && m.conflicts.length)) m.conflicts = []
-          m.conflicts.push(r.stringVerify())
-          continue
-        }
-        case 102: {
-          if (u === 2) {
-            if (!(m.unlistedVoters && m.unlistedVoters.length)) m.unlistedVoters = []
-            r.uint64s(m.unlistedVoters)
-            continue
-          }
-          if (u !== 0) break
-          if (!(m.unlistedVoters && m.unlistedVoters.length)) m.unlistedVoters = []
-          m.unlistedVoters.push(r.uint64())
-          continue
-        }
-        case 115: {
-          if (u === 2) {
-            if (!(m.departedMembers && m.departedMembers.length)) m.departedMembers = []
-            r.uint64s(m.departedMembers)
-            continue
-          }
-          if (u !== 0) break
-          if (!(m.departedMembers && m.departedMembers.length)) m.departedMembers = []
-          m.departedMembers.push(r.uint64())
-          continue
-        }
-        case 170: {
-          if (u !== 2) break
-          if (!(m.functions && m.functions.length)) m.functions = []
-          m.functions.push(r.stringVerify())
-          continue
-        }
-        case 171: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.functionsDigest = v
-          else delete m.functionsDigest
-          continue
-        }
-        case 340: {
-          if (u !== 2) break
-          m.archive = ArchiveStatus.decode(r, r.size(), undefined, q + 1, m.archive)
-          continue
-        }
-        case 341: {
-          if (u !== 2) break
-          m.archiveCheck = ArchiveCheck.decode(r, r.size(), undefined, q + 1, m.archiveCheck)
-          continue
-        }
-        case 350: {
-          if (u !== 2) break
-          m.caller = PrincipalState.decode(r, r.size(), undefined, q + 1, m.caller)
-
-          continue
-        }
-        case 420: {
-          if (u !== 2) break
-          m.fleet = FleetState.decode(r, r.size(), undefined, q + 1, m.fleet)
-
-          continue
-        }
-        case 125: {
-          if (u !== 2) break
-          if (!(m.setAside && m.setAside.length)) m.setAside = []
-          m.setAside.push(r.stringVerify())
-          continue
-        }
-        case 127: {
-          if (u !== 2) break
-          if (!(m.slowPaths && m.slowPaths.length)) m.slowPaths = []
-          m.slowPaths.push(SlowCalls.decode(r, r.size(), undefined, q + 1))
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const SlowCalls = {
-  create: () => ({ call: '', calls: 0, slowCalls: 0, reason: '' }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.call != null && m.call !== '') w.uint32(10).string(m.call)
-    if (m.calls != null && m.calls !== 0) w.uint32(16).uint32(m.calls)
-    if (m.slowCalls != null && m.slowCalls !== 0) w.uint32(24).uint32(m.slowCalls)
-    if (m.reason != null && m.reason !== '') w.uint32(34).string(m.reason)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || SlowCalls.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.call = v
-          else m.call = ''
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          if ((v = r.uint32())) m.calls = v
-          else m.calls = 0
-          continue
-        }
-        case 3: {
-          if (u !== 0) break
-          if ((v = r.uint32())) m.slowCalls = v
-          else m.slowCalls = 0
-          continue
-        }
-        case 4: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.reason = v
-          else m.reason = ''
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const MemoryStatus = {
-  create: () => ({
-    wasmBytes: 0,
-    wasmLimitBytes: 0,
-    pageBytes: 0,
-    freePageBytes: 0,
-    pinnedBytes: 0,
-    otherBytes: 0,
-    growthBytes: 0,
-    residentBytes: undefined,
-    heapBytes: undefined,
-    pageLimitBytes: 0,
-    dirtyBytes: 0,
-    misses: 0,
-    evictions: 0,
-  }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.wasmBytes != null &&
-      (typeof m.wasmBytes === 'object' ? m.wasmBytes.low || m.wasmBytes.high : m.wasmBytes !== 0)
-    )
-      w.uint32(8).uint64(m.wasmBytes)
-    if (
-      m.wasmLimitBytes != null &&
-      (typeof m.wasmLimitBytes === 'object'
-        ? m.wasmLimitBytes.low || m.wasmLimitBytes.high
-        : m.wasmLimitBytes !== 0)
-    )
-      w.uint32(16).uint64(m.wasmLimitBytes)
-    if (
-      m.pageBytes != null &&
-      (typeof m.pageBytes === 'object' ? m.pageBytes.low || m.pageBytes.high : m.pageBytes !== 0)
-    )
-      w.uint32(24).uint64(m.pageBytes)
-    if (
-      m.freePageBytes != null &&
-      (typeof m.freePageBytes === 'object'
-        ? m.freePageBytes.low || m.freePageBytes.high
-        : m.freePageBytes !== 0)
-    )
-      w.uint32(32).uint64(m.freePageBytes)
-    if (
-      m.pinnedBytes != null &&
-      (typeof m.pinnedBytes === 'object'
-        ? m.pinnedBytes.low || m.pinnedBytes.high
-        : m.pinnedBytes !== 0)
-    )
-      w.uint32(40).uint64(m.pinnedBytes)
-    if (
-      m.otherBytes != null &&
-      (typeof m.otherBytes === 'object'
-        ? m.otherBytes.low || m.otherBytes.high
-        : m.otherBytes !== 0)
-    )
-      w.uint32(48).uint64(m.otherBytes)
-    if (
-      m.growthBytes != null &&
-      (typeof m.growthBytes === 'object'
-        ? m.growthBytes.low || m.growthBytes.high
-        : m.growthBytes !== 0)
-    )
-      w.uint32(56).uint64(m.growthBytes)
-    if (m.residentBytes != null) w.uint32(64).uint64(m.residentBytes)
-    if (m.heapBytes != null) w.uint32(72).uint64(m.heapBytes)
-    if (
-      m.pageLimitBytes != null &&
-      (typeof m.pageLimitBytes === 'object'
-        ? m.pageLimitBytes.low || m.pageLimitBytes.high
-        : m.pageLimitBytes !== 0)
-    )
-      w.uint32(80).uint64(m.pageLimitBytes)
-    if (
-      m.dirtyBytes != null &&
-      (typeof m.dirtyBytes === 'object'
-        ? m.dirtyBytes.low || m.dirtyBytes.high
-        : m.dirtyBytes !== 0)
-    )
-      w.uint32(88).uint64(m.dirtyBytes)
-    if (
-      m.misses != null &&
-      (typeof m.misses === 'object' ? m.misses.low || m.misses.high : m.misses !== 0)
-    )
-      w.uint32(96).uint64(m.misses)
-    if (
-      m.evictions != null &&
-      (typeof m.evictions === 'object' ? m.evictions.low || m.evictions.high : m.evictions !== 0)
-    )
-      w.uint32(104).uint64(m.evictions)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || MemoryStatus.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.wasmBytes = v
-          else m.wasmBytes = 0
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.wasmLimitBytes = v
-          else m.wasmLimitBytes = 0
-          continue
-        }
-        case 3: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pageBytes = v
-          else m.pageBytes = 0
-          continue
-        }
-        case 4: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.freePageBytes = v
-          else m.freePageBytes = 0
-          continue
-        }
-        case 5: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pinnedBytes = v
-          else m.pinnedBytes = 0
-          continue
-        }
-        case 6: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.otherBytes = v
-          else m.otherBytes = 0
-          continue
-        }
-        case 7: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.growthBytes = v
-          else m.growthBytes = 0
-          continue
-        }
-        case 8: {
-          if (u !== 0) break
-          m.residentBytes = r.uint64()
-
-          continue
-        }
-        case 9: {
-          if (u !== 0) break
-          m.heapBytes = r.uint64()
-
-          continue
-        }
-        case 10: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pageLimitBytes = v
-          else m.pageLimitBytes = 0
-          continue
-        }
-        case 11: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.dirtyBytes = v
-          else m.dirtyBytes = 0
-          continue
-        }
-        case 12: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.misses = v
-          else m.misses = 0
-          continue
-        }
-        case 13: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.evictions = v
-          else m.evictions = 0
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const IntegrityStatus = {
-  create: () => ({
-    outOfService: '',
-    mismatches: 0,
-    repairs: 0,
-    memoryPagesScrubbed: 0,
-    diskPagesScrubbed: 0,
-    lastRepair: undefined,
-  }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.outOfService != null && m.outOfService !== '') w.uint32(10).string(m.outOfService)
-    if (
-      m.mismatches != null &&
-      (typeof m.mismatches === 'object'
-        ? m.mismatches.low || m.mismatches.high
-        : m.mismatches !== 0)
-    )
-      w.uint32(16).uint64(m.mismatches)
-    if (
-      m.repairs != null &&
-      (typeof m.repairs === 'object' ? m.repairs.low || m.repairs.high : m.repairs !== 0)
-    )
-      w.uint32(24).uint64(m.repairs)
-    if (
-      m.memoryPagesScrubbed != null &&
-      (typeof m.memoryPagesScrubbed === 'object'
-        ? m.memoryPagesScrubbed.low || m.memoryPagesScrubbed.high
-        : m.memoryPagesScrubbed !== 0)
-    )
-      w.uint32(32).uint64(m.memoryPagesScrubbed)
-    if (
-      m.diskPagesScrubbed != null &&
-      (typeof m.diskPagesScrubbed === 'object'
-        ? m.diskPagesScrubbed.low || m.diskPagesScrubbed.high
-        : m.diskPagesScrubbed !== 0)
-    )
-      w.uint32(40).uint64(m.diskPagesScrubbed)
-    if (m.lastRepair != null) LastRepair.encode(m.lastRepair, w.uint32(50).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || IntegrityStatus.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.outOfService = v
-          else m.outOfService = ''
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.mismatches = v
-          else m.mismatches = 0
-          continue
-        }
-        case 3: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.repairs = v
-          else m.repairs = 0
-          continue
-        }
-        case 4: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.memoryPagesScrubbed = v
-          else m.memoryPagesScrubbed = 0
-          continue
-        }
-        case 5: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.diskPagesScrubbed = v
-          else m.diskPagesScrubbed = 0
-          continue
-        }
-        case 6: {
-          if (u !== 2) break
-          m.lastRepair = LastRepair.decode(r, r.size(), undefined, q + 1, m.lastRepair)
-
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const LastRepair = {
-  create: () => ({ from: '', nodeId: 0, atMs: 0, tookMs: 0 }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.from != null && m.from !== '') w.uint32(10).string(m.from)
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(16).uint64(m.nodeId)
-    if (m.atMs != null && (typeof m.atMs === 'object' ? m.atMs.low || m.atMs.high : m.atMs !== 0))
-      w.uint32(24).uint64(m.atMs)
-    if (
-      m.tookMs != null &&
-      (typeof m.tookMs === 'object' ? m.tookMs.low || m.tookMs.high : m.tookMs !== 0)
-    )
-      w.uint32(32).uint64(m.tookMs)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || LastRepair.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.from = v
-          else m.from = ''
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
-          else m.nodeId = 0
-          continue
-        }
-        case 3: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.atMs = v
-          else m.atMs = 0
-          continue
-        }
-        case 4: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.tookMs = v
-          else m.tookMs = 0
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const StorageStatus = {
-  create: () => ({
-    checkpoints: 0,
-    checkpointPages: 0,
-    checkpointBytes: 0,
-    lastCheckpointMs: 0,
-    checkpointRunning: false,
-    logBytesSinceCheckpoint: 0,
-    diskFreeBytes: undefined,
-    diskReserveBytes: 0,
-  }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.checkpoints != null &&
-      (typeof m.checkpoints === 'object'
-        ? m.checkpoints.low || m.checkpoints.high
-        : m.checkpoints !== 0)
-    )
-      w.uint32(8).uint64(m.checkpoints)
-    if (
-      m.checkpointPages != null &&
-      (typeof m.checkpointPages === 'object'
-        ? m.checkpointPages.low || m.checkpointPages.high
-        : m.checkpointPages !== 0)
-    )
-      w.uint32(16).uint64(m.checkpointPages)
-    if (
-      m.checkpointBytes != null &&
-      (typeof m.checkpointBytes === 'object'
-        ? m.checkpointBytes.low || m.checkpointBytes.high
-        : m.checkpointBytes !== 0)
-    )
-      w.uint32(24).uint64(m.checkpointBytes)
-    if (
-      m.lastCheckpointMs != null &&
-      (typeof m.lastCheckpointMs === 'object'
-        ? m.lastCheckpointMs.low || m.lastCheckpointMs.high
-        : m.lastCheckpointMs !== 0)
-    )
-      w.uint32(32).uint64(m.lastCheckpointMs)
-    if (m.checkpointRunning != null && m.checkpointRunning !== false)
-      w.uint32(40).bool(m.checkpointRunning)
-    if (
-      m.logBytesSinceCheckpoint != null &&
-      (typeof m.logBytesSinceCheckpoint === 'object'
-        ? m.logBytesSinceCheckpoint.low || m.logBytesSinceCheckpoint.high
-        : m.logBytesSinceCheckpoint !== 0)
-    )
-      w.uint32(48).uint64(m.logBytesSinceCheckpoint)
-    if (m.diskFreeBytes != null) w.uint32(56).uint64(m.diskFreeBytes)
-    if (
-      m.diskReserveBytes != null &&
-      (typeof m.diskReserveBytes === 'object'
-        ? m.diskReserveBytes.low || m.diskReserveBytes.high
-        : m.diskReserveBytes !== 0)
-    )
-      w.uint32(64).uint64(m.diskReserveBytes)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || StorageStatus.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.checkpoints = v
-          else m.checkpoints = 0
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.checkpointPages = v
-          else m.checkpointPages = 0
-          continue
-        }
-        case 3: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.checkpointBytes = v
-          else m.checkpointBytes = 0
-          continue
-        }
-        case 4: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.lastCheckpointMs = v
-          else m.lastCheckpointMs = 0
-          continue
-        }
-        case 5: {
-          if (u !== 0) break
-          if ((v = r.bool())) m.checkpointRunning = v
-          else m.checkpointRunning = false
-          continue
-        }
-        case 6: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.logBytesSinceCheckpoint = v
-          else m.logBytesSinceCheckpoint = 0
-          continue
-        }
-        case 7: {
-          if (u !== 0) break
-          m.diskFreeBytes = r.uint64()
-
-          continue
-        }
-        case 8: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.diskReserveBytes = v
-          else m.diskReserveBytes = 0
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const SnapshotProgress = {
-  create: () => ({ nodeId: 0, pagesDone: 0, pagesTotal: 0, bytes: 0, elapsedMs: 0, resumed: 0 }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
-    if (
-      m.pagesDone != null &&
-      (typeof m.pagesDone === 'object' ? m.pagesDone.low || m.pagesDone.high : m.pagesDone !== 0)
-    )
-      w.uint32(16).uint64(m.pagesDone)
-    if (
-      m.pagesTotal != null &&
-      (typeof m.pagesTotal === 'object'
-        ? m.pagesTotal.low || m.pagesTotal.high
-        : m.pagesTotal !== 0)
-    )
-      w.uint32(24).uint64(m.pagesTotal)
-    if (
-      m.bytes != null &&
-      (typeof m.bytes === 'object' ? m.bytes.low || m.bytes.high : m.bytes !== 0)
-    )
-      w.uint32(32).uint64(m.bytes)
-    if (
-      m.elapsedMs != null &&
-      (typeof m.elapsedMs === 'object' ? m.elapsedMs.low || m.elapsedMs.high : m.elapsedMs !== 0)
-    )
-      w.uint32(40).uint64(m.elapsedMs)
-    if (m.resumed != null && m.resumed !== 0) w.uint32(48).uint32(m.resumed)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || SnapshotProgress.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
-          else m.nodeId = 0
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesDone = v
-          else m.pagesDone = 0
-          continue
-        }
-        case 3: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesTotal = v
-          else m.pagesTotal = 0
-          continue
-        }
-        case 4: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.bytes = v
-          else m.bytes = 0
-          continue
-        }
-        case 5: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.elapsedMs = v
-          else m.elapsedMs = 0
-          continue
-        }
-        case 6: {
-          if (u !== 0) break
-          if ((v = r.uint32())) m.resumed = v
-          else m.resumed = 0
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const LimitUsage = {
-  create: () => ({ name: '', used: 0, max: 0 }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
-    if (m.used != null && (typeof m.used === 'object' ? m.used.low || m.used.high : m.used !== 0))
-      w.uint32(16).uint64(m.used)
-    if (m.max != null && (typeof m.max === 'object' ? m.max.low || m.max.high : m.max !== 0))
-      w.uint32(24).uint64(m.max)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || LimitUsage.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.name = v
-          else m.name = ''
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.used = v
-          else m.used = 0
-          continue
-        }
-        case 3: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.max = v
-          else m.max = 0
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const ClusterVersions = {
-  create: () => ({ current: 0, supported: 0, accepted: 0 }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.current != null && m.current !== 0) w.uint32(8).uint32(m.current)
-    if (m.supported != null && m.supported !== 0) w.uint32(16).uint32(m.supported)
-    if (m.accepted != null && m.accepted !== 0) w.uint32(24).uint32(m.accepted)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || ClusterVersions.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          if ((v = r.uint32())) m.current = v
-          else m.current = 0
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          if ((v = r.uint32())) m.supported = v
-          else m.supported = 0
-          continue
-        }
-        case 3: {
-          if (u !== 0) break
-          if ((v = r.uint32())) m.accepted = v
-          else m.accepted = 0
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const PeerStatus = {
-  create: () => ({
-    nodeId: 0,
-    match: 0,
-    state: '',
-    connected: false,
-    snapshot: undefined,
-    sentBytes: 0,
-  }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
-    if (
-      m.match != null &&
-      (typeof m.match === 'object' ? m.match.low || m.match.high : m.match !== 0)
-    )
-      w.uint32(16).uint64(m.match)
-    if (m.state != null && m.state !== '') w.uint32(26).string(m.state)
-    if (m.connected != null && m.connected !== false) w.uint32(32).bool(m.connected)
-    if (m.snapshot != null) SnapshotProgress.encode(m.snapshot, w.uint32(58).fork(), q + 1).ldelim()
-    if (
-      m.sentBytes != null &&
-      (typeof m.sentBytes === 'object' ? m.sentBytes.low || m.sentBytes.high : m.sentBytes !== 0)
-    )
-      w.uint32(64).uint64(m.sentBytes)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || PeerStatus.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
-          else m.nodeId = 0
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.match = v
-          else m.match = 0
-          continue
-        }
-        case 3: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.state = v
-          else m.state = ''
-          continue
-        }
-        case 4: {
-          if (u !== 0) break
-          if ((v = r.bool())) m.connected = v
-          else m.connected = false
-          continue
-        }
-        case 7: {
-          if (u !== 2) break
-          m.snapshot = SnapshotProgress.decode(r, r.size(), undefined, q + 1, m.snapshot)
-
-          continue
-        }
-        case 8: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sentBytes = v
-          else m.sentBytes = 0
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
 export const NodeDescription = {
   create: () => ({ phase: '', self: undefined, clusterId: '', founders: [], foundingVersion: 0 }),
   encode: function (m, w, q) {
@@ -18696,6 +17217,1485 @@ export const RoleChange = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
           else m.index = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const NodeStatus = {
+  create: () => ({
+    nodeId: 0,
+    peerId: '',
+    secretFingerprints: [],
+    clusterId: EMPTY_BYTES,
+    timelineId: EMPTY_BYTES,
+    role: '',
+    leaderId: 0,
+    term: 0,
+    commitIndex: 0,
+    appliedIndex: 0,
+    firstIndex: 0,
+    lastIndex: 0,
+    confState: ConfState.create(),
+    members: [],
+    databases: [],
+    peers: [],
+    sessions: 0,
+    uptimeMs: 0,
+    version: '',
+    clusterVersion: ClusterVersions.create(),
+    checkpointIndex: 0,
+    failure: '',
+    storage: StorageStatus.create(),
+    receiving: undefined,
+    databasePagesMax: 0,
+    memory: MemoryStatus.create(),
+    integrity: IntegrityStatus.create(),
+    voterTarget: 0,
+    limits: [],
+    caller: undefined,
+    fleet: undefined,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.nodeId != null &&
+      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
+    )
+      w.uint32(8).uint64(m.nodeId)
+    if (m.peerId != null && m.peerId !== '') w.uint32(18).string(m.peerId)
+    if (m.clusterId != null && m.clusterId.length) w.uint32(26).bytes(m.clusterId)
+    if (m.timelineId != null && m.timelineId.length) w.uint32(34).bytes(m.timelineId)
+    if (m.role != null && m.role !== '') w.uint32(42).string(m.role)
+    if (
+      m.leaderId != null &&
+      (typeof m.leaderId === 'object' ? m.leaderId.low || m.leaderId.high : m.leaderId !== 0)
+    )
+      w.uint32(48).uint64(m.leaderId)
+    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
+      w.uint32(56).uint64(m.term)
+    if (
+      m.commitIndex != null &&
+      (typeof m.commitIndex === 'object'
+        ? m.commitIndex.low || m.commitIndex.high
+        : m.commitIndex !== 0)
+    )
+      w.uint32(64).uint64(m.commitIndex)
+    if (
+      m.appliedIndex != null &&
+      (typeof m.appliedIndex === 'object'
+        ? m.appliedIndex.low || m.appliedIndex.high
+        : m.appliedIndex !== 0)
+    )
+      w.uint32(72).uint64(m.appliedIndex)
+    if (
+      m.firstIndex != null &&
+      (typeof m.firstIndex === 'object'
+        ? m.firstIndex.low || m.firstIndex.high
+        : m.firstIndex !== 0)
+    )
+      w.uint32(80).uint64(m.firstIndex)
+    if (
+      m.lastIndex != null &&
+      (typeof m.lastIndex === 'object' ? m.lastIndex.low || m.lastIndex.high : m.lastIndex !== 0)
+    )
+      w.uint32(88).uint64(m.lastIndex)
+    if (m.confState != null) ConfState.encode(m.confState, w.uint32(98).fork(), q + 1).ldelim()
+    if (m.members != null && m.members.length) {
+      for (var i = 0; i < m.members.length; ++i)
+        Member.encode(m.members[i], w.uint32(106).fork(), q + 1).ldelim()
+    }
+    if (m.databases != null && m.databases.length) {
+      for (var i = 0; i < m.databases.length; ++i)
+        DatabaseState.encode(m.databases[i], w.uint32(114).fork(), q + 1).ldelim()
+    }
+    if (m.peers != null && m.peers.length) {
+      for (var i = 0; i < m.peers.length; ++i)
+        PeerStatus.encode(m.peers[i], w.uint32(122).fork(), q + 1).ldelim()
+    }
+    if (
+      m.sessions != null &&
+      (typeof m.sessions === 'object' ? m.sessions.low || m.sessions.high : m.sessions !== 0)
+    )
+      w.uint32(128).uint64(m.sessions)
+    if (
+      m.uptimeMs != null &&
+      (typeof m.uptimeMs === 'object' ? m.uptimeMs.low || m.uptimeMs.high : m.uptimeMs !== 0)
+    )
+      w.uint32(136).uint64(m.uptimeMs)
+    if (m.version != null && m.version !== '') w.uint32(146).string(m.version)
+    if (
+      m.checkpointIndex != null &&
+      (typeof m.checkpointIndex === 'object'
+        ? m.checkpointIndex.low || m.checkpointIndex.high
+        : m.checkpointIndex !== 0)
+    )
+      w.uint32(152).uint64(m.checkpointIndex)
+    if (m.failure != null && m.failure !== '') w.uint32(162).string(m.failure)
+    if (m.receiving != null)
+      SnapshotProgress.encode(m.receiving, w.uint32(170).fork(), q + 1).ldelim()
+    if (
+      m.databasePagesMax != null &&
+      (typeof m.databasePagesMax === 'object'
+        ? m.databasePagesMax.low || m.databasePagesMax.high
+        : m.databasePagesMax !== 0)
+    )
+      w.uint32(176).uint64(m.databasePagesMax)
+    if (m.storage != null) StorageStatus.encode(m.storage, w.uint32(242).fork(), q + 1).ldelim()
+    if (m.memory != null) MemoryStatus.encode(m.memory, w.uint32(250).fork(), q + 1).ldelim()
+    if (m.integrity != null)
+      IntegrityStatus.encode(m.integrity, w.uint32(258).fork(), q + 1).ldelim()
+    if (m.limits != null && m.limits.length) {
+      for (var i = 0; i < m.limits.length; ++i)
+        LimitUsage.encode(m.limits[i], w.uint32(274).fork(), q + 1).ldelim()
+    }
+    if (m.voterTarget != null && m.voterTarget !== 0) w.uint32(320).uint32(m.voterTarget)
+    if (m.secretFingerprints != null && m.secretFingerprints.length) {
+      for (var i = 0; i < m.secretFingerprints.length; ++i)
+        w.uint32(482).string(m.secretFingerprints[i])
+    }
+    if (m.roleSettings != null)
+      RoleSettings.encode(m.roleSettings, w.uint32(562).fork(), q + 1).ldelim()
+    if (m.roleChanges != null && m.roleChanges.length) {
+      for (var i = 0; i < m.roleChanges.length; ++i)
+        RoleChange.encode(m.roleChanges[i], w.uint32(570).fork(), q + 1).ldelim()
+    }
+    if (m.clusterVersion != null)
+      ClusterVersions.encode(m.clusterVersion, w.uint32(802).fork(), q + 1).ldelim()
+    if (m.conflicts != null && m.conflicts.length) {
+      for (var i = 0; i < m.conflicts.length; ++i) w.uint32(810).string(m.conflicts[i])
+    }
+    if (m.unlistedVoters != null && m.unlistedVoters.length) {
+      w.uint32(818).uint64s(m.unlistedVoters)
+    }
+    if (m.stall != null && m.stall !== '') w.uint32(882).string(m.stall)
+    if (m.hasReadLease != null && m.hasReadLease !== false) w.uint32(888).bool(m.hasReadLease)
+    if (m.departedMembers != null && m.departedMembers.length) {
+      w.uint32(922).uint64s(m.departedMembers)
+    }
+    if (m.setAside != null && m.setAside.length) {
+      for (var i = 0; i < m.setAside.length; ++i) w.uint32(1002).string(m.setAside[i])
+    }
+    if (m.slowPaths != null && m.slowPaths.length) {
+      for (var i = 0; i < m.slowPaths.length; ++i)
+        SlowCalls.encode(m.slowPaths[i], w.uint32(1018).fork(), q + 1).ldelim()
+    }
+    if (m.functions != null && m.functions.length) {
+      for (var i = 0; i < m.functions.length; ++i) w.uint32(1362).string(m.functions[i])
+    }
+    if (m.functionsDigest != null && m.functionsDigest !== '')
+      w.uint32(1370).string(m.functionsDigest)
+    if (m.archive != null) ArchiveStatus.encode(m.archive, w.uint32(2722).fork(), q + 1).ldelim()
+    if (m.archiveCheck != null)
+      ArchiveCheck.encode(m.archiveCheck, w.uint32(2730).fork(), q + 1).ldelim()
+    if (m.caller != null) PrincipalState.encode(m.caller, w.uint32(2802).fork(), q + 1).ldelim()
+    if (m.fleet != null) FleetState.encode(m.fleet, w.uint32(3362).fork(), q + 1).ldelim()
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || NodeStatus.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          else m.nodeId = 0
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.peerId = v
+          else m.peerId = ''
+          continue
+        }
+        case 60: {
+          if (u !== 2) break
+          if (!(m.secretFingerprints && m.secretFingerprints.length)) m.secretFingerprints = []
+          m.secretFingerprints.push(r.stringVerify())
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.clusterId = v
+          else m.clusterId = EMPTY_BYTES
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.timelineId = v
+          else m.timelineId = EMPTY_BYTES
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.role = v
+          else m.role = ''
+          continue
+        }
+        case 6: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.leaderId = v
+          else m.leaderId = 0
+          continue
+        }
+        case 7: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          else m.term = 0
+          continue
+        }
+        case 8: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.commitIndex = v
+          else m.commitIndex = 0
+          continue
+        }
+        case 9: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.appliedIndex = v
+          else m.appliedIndex = 0
+          continue
+        }
+        case 10: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.firstIndex = v
+          else m.firstIndex = 0
+          continue
+        }
+        case 11: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lastIndex = v
+          else m.lastIndex = 0
+          continue
+        }
+        case 12: {
+          if (u !== 2) break
+          m.confState = ConfState.decode(r, r.size(), undefined, q + 1, m.confState)
+          continue
+        }
+        case 13: {
+          if (u !== 2) break
+          if (!(m.members && m.members.length)) m.members = []
+          m.members.push(Member.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 14: {
+          if (u !== 2) break
+          if (!(m.databases && m.databases.length)) m.databases = []
+          m.databases.push(DatabaseState.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 15: {
+          if (u !== 2) break
+          if (!(m.peers && m.peers.length)) m.peers = []
+          m.peers.push(PeerStatus.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 16: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sessions = v
+          else m.sessions = 0
+          continue
+        }
+        case 17: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.uptimeMs = v
+          else m.uptimeMs = 0
+          continue
+        }
+        case 18: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.version = v
+          else m.version = ''
+          continue
+        }
+        case 100: {
+          if (u !== 2) break
+          m.clusterVersion = ClusterVersions.decode(r, r.size(), undefined, q + 1, m.clusterVersion)
+          continue
+        }
+        case 19: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
+            m.checkpointIndex = v
+          else m.checkpointIndex = 0
+          continue
+        }
+        case 20: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.failure = v
+          else m.failure = ''
+          continue
+        }
+        case 110: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.stall = v
+          else delete m.stall
+          continue
+        }
+        case 111: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.hasReadLease = v
+          else delete m.hasReadLease
+          continue
+        }
+        case 30: {
+          if (u !== 2) break
+          m.storage = StorageStatus.decode(r, r.size(), undefined, q + 1, m.storage)
+          continue
+        }
+        case 21: {
+          if (u !== 2) break
+          m.receiving = SnapshotProgress.decode(r, r.size(), undefined, q + 1, m.receiving)
+
+          continue
+        }
+        case 22: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
+            m.databasePagesMax = v
+          else m.databasePagesMax = 0
+          continue
+        }
+        case 31: {
+          if (u !== 2) break
+          m.memory = MemoryStatus.decode(r, r.size(), undefined, q + 1, m.memory)
+          continue
+        }
+        case 32: {
+          if (u !== 2) break
+          m.integrity = IntegrityStatus.decode(r, r.size(), undefined, q + 1, m.integrity)
+          continue
+        }
+        case 40: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.voterTarget = v
+          else m.voterTarget = 0
+          continue
+        }
+        case 70: {
+          if (u !== 2) break
+          m.roleSettings = RoleSettings.decode(r, r.size(), undefined, q + 1, m.roleSettings)
+          continue
+        }
+        case 71: {
+          if (u !== 2) break
+          if (!(m.roleChanges && m.roleChanges.length)) m.roleChanges = []
+          m.roleChanges.push(RoleChange.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 34: {
+          if (u !== 2) break
+          if (!(m.limits && m.limits.length)) m.limits = []
+          m.limits.push(LimitUsage.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 101: {
+          if (u !== 2) break
+          if (!(m.conflicts && m.conflicts.length)) m.conflicts = []
+          m.conflicts.push(r.stringVerify())
+          continue
+        }
+        case 102: {
+          if (u === 2) {
+            if (!(m.unlistedVoters && m.unlistedVoters.length)) m.unlistedVoters = []
+            r.uint64s(m.unlistedVoters)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.unlistedVoters && m.unlistedVoters.length)) m.unlistedVoters = []
+          m.unlistedVoters.push(r.uint64())
+          continue
+        }
+        case 115: {
+          if (u === 2) {
+            if (!(m.departedMembers && m.departedMembers.length)) m.departedMembers = []
+            r.uint64s(m.departedMembers)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.departedMembers && m.departedMembers.length)) m.departedMembers = []
+          m.departedMembers.push(r.uint64())
+          continue
+        }
+        case 170: {
+          if (u !== 2) break
+          if (!(m.functions && m.functions.length)) m.functions = []
+          m.functions.push(r.stringVerify())
+          continue
+        }
+        case 171: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.functionsDigest = v
+          else delete m.functionsDigest
+          continue
+        }
+        case 340: {
+          if (u !== 2) break
+          m.archive = ArchiveStatus.decode(r, r.size(), undefined, q + 1, m.archive)
+          continue
+        }
+        case 341: {
+          if (u !== 2) break
+          m.archiveCheck = ArchiveCheck.decode(r, r.size(), undefined, q + 1, m.archiveCheck)
+          continue
+        }
+        case 350: {
+          if (u !== 2) break
+          m.caller = PrincipalState.decode(r, r.size(), undefined, q + 1, m.caller)
+
+          continue
+        }
+        case 420: {
+          if (u !== 2) break
+          m.fleet = FleetState.decode(r, r.size(), undefined, q + 1, m.fleet)
+
+          continue
+        }
+        case 125: {
+          if (u !== 2) break
+          if (!(m.setAside && m.setAside.length)) m.setAside = []
+          m.setAside.push(r.stringVerify())
+          continue
+        }
+        case 127: {
+          if (u !== 2) break
+          if (!(m.slowPaths && m.slowPaths.length)) m.slowPaths = []
+          m.slowPaths.push(SlowCalls.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const SlowCalls = {
+  create: () => ({ call: '', calls: 0, slowCalls: 0, reason: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.call != null && m.call !== '') w.uint32(10).string(m.call)
+    if (m.calls != null && m.calls !== 0) w.uint32(16).uint32(m.calls)
+    if (m.slowCalls != null && m.slowCalls !== 0) w.uint32(24).uint32(m.slowCalls)
+    if (m.reason != null && m.reason !== '') w.uint32(34).string(m.reason)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || SlowCalls.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.call = v
+          else m.call = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.calls = v
+          else m.calls = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.slowCalls = v
+          else m.slowCalls = 0
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.reason = v
+          else m.reason = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const MemoryStatus = {
+  create: () => ({
+    wasmBytes: 0,
+    wasmLimitBytes: 0,
+    pageBytes: 0,
+    freePageBytes: 0,
+    pinnedBytes: 0,
+    otherBytes: 0,
+    growthBytes: 0,
+    residentBytes: undefined,
+    heapBytes: undefined,
+    pageLimitBytes: 0,
+    dirtyBytes: 0,
+    misses: 0,
+    evictions: 0,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.wasmBytes != null &&
+      (typeof m.wasmBytes === 'object' ? m.wasmBytes.low || m.wasmBytes.high : m.wasmBytes !== 0)
+    )
+      w.uint32(8).uint64(m.wasmBytes)
+    if (
+      m.wasmLimitBytes != null &&
+      (typeof m.wasmLimitBytes === 'object'
+        ? m.wasmLimitBytes.low || m.wasmLimitBytes.high
+        : m.wasmLimitBytes !== 0)
+    )
+      w.uint32(16).uint64(m.wasmLimitBytes)
+    if (
+      m.pageBytes != null &&
+      (typeof m.pageBytes === 'object' ? m.pageBytes.low || m.pageBytes.high : m.pageBytes !== 0)
+    )
+      w.uint32(24).uint64(m.pageBytes)
+    if (
+      m.freePageBytes != null &&
+      (typeof m.freePageBytes === 'object'
+        ? m.freePageBytes.low || m.freePageBytes.high
+        : m.freePageBytes !== 0)
+    )
+      w.uint32(32).uint64(m.freePageBytes)
+    if (
+      m.pinnedBytes != null &&
+      (typeof m.pinnedBytes === 'object'
+        ? m.pinnedBytes.low || m.pinnedBytes.high
+        : m.pinnedBytes !== 0)
+    )
+      w.uint32(40).uint64(m.pinnedBytes)
+    if (
+      m.otherBytes != null &&
+      (typeof m.otherBytes === 'object'
+        ? m.otherBytes.low || m.otherBytes.high
+        : m.otherBytes !== 0)
+    )
+      w.uint32(48).uint64(m.otherBytes)
+    if (
+      m.growthBytes != null &&
+      (typeof m.growthBytes === 'object'
+        ? m.growthBytes.low || m.growthBytes.high
+        : m.growthBytes !== 0)
+    )
+      w.uint32(56).uint64(m.growthBytes)
+    if (m.residentBytes != null) w.uint32(64).uint64(m.residentBytes)
+    if (m.heapBytes != null) w.uint32(72).uint64(m.heapBytes)
+    if (
+      m.pageLimitBytes != null &&
+      (typeof m.pageLimitBytes === 'object'
+        ? m.pageLimitBytes.low || m.pageLimitBytes.high
+        : m.pageLimitBytes !== 0)
+    )
+      w.uint32(80).uint64(m.pageLimitBytes)
+    if (
+      m.dirtyBytes != null &&
+      (typeof m.dirtyBytes === 'object'
+        ? m.dirtyBytes.low || m.dirtyBytes.high
+        : m.dirtyBytes !== 0)
+    )
+      w.uint32(88).uint64(m.dirtyBytes)
+    if (
+      m.misses != null &&
+      (typeof m.misses === 'object' ? m.misses.low || m.misses.high : m.misses !== 0)
+    )
+      w.uint32(96).uint64(m.misses)
+    if (
+      m.evictions != null &&
+      (typeof m.evictions === 'object' ? m.evictions.low || m.evictions.high : m.evictions !== 0)
+    )
+      w.uint32(104).uint64(m.evictions)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || MemoryStatus.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.wasmBytes = v
+          else m.wasmBytes = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.wasmLimitBytes = v
+          else m.wasmLimitBytes = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pageBytes = v
+          else m.pageBytes = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.freePageBytes = v
+          else m.freePageBytes = 0
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pinnedBytes = v
+          else m.pinnedBytes = 0
+          continue
+        }
+        case 6: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.otherBytes = v
+          else m.otherBytes = 0
+          continue
+        }
+        case 7: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.growthBytes = v
+          else m.growthBytes = 0
+          continue
+        }
+        case 8: {
+          if (u !== 0) break
+          m.residentBytes = r.uint64()
+
+          continue
+        }
+        case 9: {
+          if (u !== 0) break
+          m.heapBytes = r.uint64()
+
+          continue
+        }
+        case 10: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pageLimitBytes = v
+          else m.pageLimitBytes = 0
+          continue
+        }
+        case 11: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.dirtyBytes = v
+          else m.dirtyBytes = 0
+          continue
+        }
+        case 12: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.misses = v
+          else m.misses = 0
+          continue
+        }
+        case 13: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.evictions = v
+          else m.evictions = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const IntegrityStatus = {
+  create: () => ({
+    outOfService: '',
+    mismatches: 0,
+    repairs: 0,
+    memoryPagesScrubbed: 0,
+    diskPagesScrubbed: 0,
+    lastRepair: undefined,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.outOfService != null && m.outOfService !== '') w.uint32(10).string(m.outOfService)
+    if (
+      m.mismatches != null &&
+      (typeof m.mismatches === 'object'
+        ? m.mismatches.low || m.mismatches.high
+        : m.mismatches !== 0)
+    )
+      w.uint32(16).uint64(m.mismatches)
+    if (
+      m.repairs != null &&
+      (typeof m.repairs === 'object' ? m.repairs.low || m.repairs.high : m.repairs !== 0)
+    )
+      w.uint32(24).uint64(m.repairs)
+    if (
+      m.memoryPagesScrubbed != null &&
+      (typeof m.memoryPagesScrubbed === 'object'
+        ? m.memoryPagesScrubbed.low || m.memoryPagesScrubbed.high
+        : m.memoryPagesScrubbed !== 0)
+    )
+      w.uint32(32).uint64(m.memoryPagesScrubbed)
+    if (
+      m.diskPagesScrubbed != null &&
+      (typeof m.diskPagesScrubbed === 'object'
+        ? m.diskPagesScrubbed.low || m.diskPagesScrubbed.high
+        : m.diskPagesScrubbed !== 0)
+    )
+      w.uint32(40).uint64(m.diskPagesScrubbed)
+    if (m.lastRepair != null) LastRepair.encode(m.lastRepair, w.uint32(50).fork(), q + 1).ldelim()
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || IntegrityStatus.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.outOfService = v
+          else m.outOfService = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.mismatches = v
+          else m.mismatches = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.repairs = v
+          else m.repairs = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
+            m.memoryPagesScrubbed = v
+          else m.memoryPagesScrubbed = 0
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
+            m.diskPagesScrubbed = v
+          else m.diskPagesScrubbed = 0
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          m.lastRepair = LastRepair.decode(r, r.size(), undefined, q + 1, m.lastRepair)
+
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const LastRepair = {
+  create: () => ({ from: '', nodeId: 0, atMs: 0, tookMs: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.from != null && m.from !== '') w.uint32(10).string(m.from)
+    if (
+      m.nodeId != null &&
+      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
+    )
+      w.uint32(16).uint64(m.nodeId)
+    if (m.atMs != null && (typeof m.atMs === 'object' ? m.atMs.low || m.atMs.high : m.atMs !== 0))
+      w.uint32(24).uint64(m.atMs)
+    if (
+      m.tookMs != null &&
+      (typeof m.tookMs === 'object' ? m.tookMs.low || m.tookMs.high : m.tookMs !== 0)
+    )
+      w.uint32(32).uint64(m.tookMs)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || LastRepair.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.from = v
+          else m.from = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          else m.nodeId = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.atMs = v
+          else m.atMs = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.tookMs = v
+          else m.tookMs = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const StorageStatus = {
+  create: () => ({
+    checkpoints: 0,
+    checkpointPages: 0,
+    checkpointBytes: 0,
+    lastCheckpointMs: 0,
+    checkpointRunning: false,
+    logBytesSinceCheckpoint: 0,
+    diskFreeBytes: undefined,
+    diskReserveBytes: 0,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.checkpoints != null &&
+      (typeof m.checkpoints === 'object'
+        ? m.checkpoints.low || m.checkpoints.high
+        : m.checkpoints !== 0)
+    )
+      w.uint32(8).uint64(m.checkpoints)
+    if (
+      m.checkpointPages != null &&
+      (typeof m.checkpointPages === 'object'
+        ? m.checkpointPages.low || m.checkpointPages.high
+        : m.checkpointPages !== 0)
+    )
+      w.uint32(16).uint64(m.checkpointPages)
+    if (
+      m.checkpointBytes != null &&
+      (typeof m.checkpointBytes === 'object'
+        ? m.checkpointBytes.low || m.checkpointBytes.high
+        : m.checkpointBytes !== 0)
+    )
+      w.uint32(24).uint64(m.checkpointBytes)
+    if (
+      m.lastCheckpointMs != null &&
+      (typeof m.lastCheckpointMs === 'object'
+        ? m.lastCheckpointMs.low || m.lastCheckpointMs.high
+        : m.lastCheckpointMs !== 0)
+    )
+      w.uint32(32).uint64(m.lastCheckpointMs)
+    if (m.checkpointRunning != null && m.checkpointRunning !== false)
+      w.uint32(40).bool(m.checkpointRunning)
+    if (
+      m.logBytesSinceCheckpoint != null &&
+      (typeof m.logBytesSinceCheckpoint === 'object'
+        ? m.logBytesSinceCheckpoint.low || m.logBytesSinceCheckpoint.high
+        : m.logBytesSinceCheckpoint !== 0)
+    )
+      w.uint32(48).uint64(m.logBytesSinceCheckpoint)
+    if (m.diskFreeBytes != null) w.uint32(56).uint64(m.diskFreeBytes)
+    if (
+      m.diskReserveBytes != null &&
+      (typeof m.diskReserveBytes === 'object'
+        ? m.diskReserveBytes.low || m.diskReserveBytes.high
+        : m.diskReserveBytes !== 0)
+    )
+      w.uint32(64).uint64(m.diskReserveBytes)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || StorageStatus.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.checkpoints = v
+          else m.checkpoints = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
+            m.checkpointPages = v
+          else m.checkpointPages = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
+            m.checkpointBytes = v
+          else m.checkpointBytes = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
+            m.lastCheckpointMs = v
+          else m.lastCheckpointMs = 0
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.checkpointRunning = v
+          else m.checkpointRunning = false
+          continue
+        }
+        case 6: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
+            m.logBytesSinceCheckpoint = v
+          else m.logBytesSinceCheckpoint = 0
+          continue
+        }
+        case 7: {
+          if (u !== 0) break
+          m.diskFreeBytes = r.uint64()
+
+          continue
+        }
+        case 8: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
+            m.diskReserveBytes = v
+          else m.diskReserveBytes = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const SnapshotProgress = {
+  create: () => ({ nodeId: 0, pagesDone: 0, pagesTotal: 0, bytes: 0, elapsedMs: 0, resumed: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.nodeId != null &&
+      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
+    )
+      w.uint32(8).uint64(m.nodeId)
+    if (
+      m.pagesDone != null &&
+      (typeof m.pagesDone === 'object' ? m.pagesDone.low || m.pagesDone.high : m.pagesDone !== 0)
+    )
+      w.uint32(16).uint64(m.pagesDone)
+    if (
+      m.pagesTotal != null &&
+      (typeof m.pagesTotal === 'object'
+        ? m.pagesTotal.low || m.pagesTotal.high
+        : m.pagesTotal !== 0)
+    )
+      w.uint32(24).uint64(m.pagesTotal)
+    if (
+      m.bytes != null &&
+      (typeof m.bytes === 'object' ? m.bytes.low || m.bytes.high : m.bytes !== 0)
+    )
+      w.uint32(32).uint64(m.bytes)
+    if (
+      m.elapsedMs != null &&
+      (typeof m.elapsedMs === 'object' ? m.elapsedMs.low || m.elapsedMs.high : m.elapsedMs !== 0)
+    )
+      w.uint32(40).uint64(m.elapsedMs)
+    if (m.resumed != null && m.resumed !== 0) w.uint32(48).uint32(m.resumed)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || SnapshotProgress.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          else m.nodeId = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesDone = v
+          else m.pagesDone = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesTotal = v
+          else m.pagesTotal = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.bytes = v
+          else m.bytes = 0
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.elapsedMs = v
+          else m.elapsedMs = 0
+          continue
+        }
+        case 6: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.resumed = v
+          else m.resumed = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const LimitUsage = {
+  create: () => ({ name: '', used: 0, max: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
+    if (m.used != null && (typeof m.used === 'object' ? m.used.low || m.used.high : m.used !== 0))
+      w.uint32(16).uint64(m.used)
+    if (m.max != null && (typeof m.max === 'object' ? m.max.low || m.max.high : m.max !== 0))
+      w.uint32(24).uint64(m.max)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || LimitUsage.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.name = v
+          else m.name = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.used = v
+          else m.used = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.max = v
+          else m.max = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ClusterVersions = {
+  create: () => ({ current: 0, supported: 0, accepted: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.current != null && m.current !== 0) w.uint32(8).uint32(m.current)
+    if (m.supported != null && m.supported !== 0) w.uint32(16).uint32(m.supported)
+    if (m.accepted != null && m.accepted !== 0) w.uint32(24).uint32(m.accepted)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ClusterVersions.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.current = v
+          else m.current = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.supported = v
+          else m.supported = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.accepted = v
+          else m.accepted = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const PeerStatus = {
+  create: () => ({
+    nodeId: 0,
+    match: 0,
+    state: '',
+    connected: false,
+    snapshot: undefined,
+    sentBytes: 0,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.nodeId != null &&
+      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
+    )
+      w.uint32(8).uint64(m.nodeId)
+    if (
+      m.match != null &&
+      (typeof m.match === 'object' ? m.match.low || m.match.high : m.match !== 0)
+    )
+      w.uint32(16).uint64(m.match)
+    if (m.state != null && m.state !== '') w.uint32(26).string(m.state)
+    if (m.connected != null && m.connected !== false) w.uint32(32).bool(m.connected)
+    if (m.snapshot != null) SnapshotProgress.encode(m.snapshot, w.uint32(58).fork(), q + 1).ldelim()
+    if (
+      m.sentBytes != null &&
+      (typeof m.sentBytes === 'object' ? m.sentBytes.low || m.sentBytes.high : m.sentBytes !== 0)
+    )
+      w.uint32(64).uint64(m.sentBytes)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || PeerStatus.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          else m.nodeId = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.match = v
+          else m.match = 0
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.state = v
+          else m.state = ''
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.connected = v
+          else m.connected = false
+          continue
+        }
+        case 7: {
+          if (u !== 2) break
+          m.snapshot = SnapshotProgress.decode(r, r.size(), undefined, q + 1, m.snapshot)
+
+          continue
+        }
+        case 8: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sentBytes = v
+          else m.sentBytes = 0
           continue
         }
       }

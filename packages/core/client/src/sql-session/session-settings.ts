@@ -1,5 +1,11 @@
 import type { QueryOptions } from '../api/options.ts'
-import { HANDLE_SETTINGS, HandleSettings, keepingForeignKeys, settingsIn, toPragmas } from '../sql-text/handle-settings.ts'
+import {
+  HANDLE_SETTINGS,
+  HandleSettings,
+  keepingForeignKeys,
+  settingsIn,
+  toPragmas,
+} from '../sql-text/handle-settings.ts'
 import { type ParsedSql, parseScript, type SettingChange } from '../sql-text/parse-sql.ts'
 import type { SessionCall, SqlSessionOptions } from './session-options.ts'
 

@@ -55,7 +55,12 @@ export interface Failed {
 }
 
 /** Begins the transaction of the driver for a BEGIN in the `given` mode. */
-export async function openTransaction(session: SqlSessionOptions, settings: SessionSettings, given: BeginMode | 'long', call: SessionCall): Promise<Open> {
+export async function openTransaction(
+  session: SqlSessionOptions,
+  settings: SessionSettings,
+  given: BeginMode | 'long',
+  call: SessionCall,
+): Promise<Open> {
   const { concurrent, long, signal } = session.beginOptions ?? {}
   const mode = given === 'deferred' && concurrent && !long ? 'concurrent' : given
   const controller = new AbortController()
@@ -82,8 +87,7 @@ export async function openTransaction(session: SqlSessionOptions, settings: Sess
       begin(mayYield ? { [DEFERRED]: {} } : {}),
     )
     if (mayYield && first instanceof ExplicitTransaction) {
-      const clock =
-        session.clock ?? RemoteDatabase.contextOf(database)?.clock ?? systemClock
+      const clock = session.clock ?? RemoteDatabase.contextOf(database)?.clock ?? systemClock
       const deferred = new DeferredTransaction(first, begin, clock)
       return { kind: 'open', first, controller, abortListener, deferred }
     }
@@ -100,7 +104,8 @@ export async function openTransaction(session: SqlSessionOptions, settings: Sess
   } catch (error) {
     abortListener[Symbol.dispose]()
     controller.abort(error)
-    if (given === 'deferred' && isDenied(error)) return openTransaction(session, settings, 'readOnly', call)
+    if (given === 'deferred' && isDenied(error))
+      return openTransaction(session, settings, 'readOnly', call)
     throw error
   }
 }

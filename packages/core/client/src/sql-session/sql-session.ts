@@ -36,7 +36,13 @@ import {
   type SqlSessionOptions,
 } from './session-options.ts'
 import { KEEP_CHILD_ROWS, SessionSettings } from './session-settings.ts'
-import { abortingWith, type Failed, type Open, openTransaction, txOf } from './session-transaction.ts'
+import {
+  abortingWith,
+  type Failed,
+  type Open,
+  openTransaction,
+  txOf,
+} from './session-transaction.ts'
 
 const BLOCK_SAVEPOINT = 'quorumlite_block'
 
@@ -365,7 +371,8 @@ export class SqlSession<T = Row> {
       if (verb !== 'pragma' || !isDenied(error)) throw error
       return read().catch(() => Promise.reject(error as Error))
     })
-    if (kind === 'script') for (const change of settingsAfterScript(sql)) this.#settings.remember(change)
+    if (kind === 'script')
+      for (const change of settingsAfterScript(sql)) this.#settings.remember(change)
     return result
   }
 

@@ -46,7 +46,9 @@ export class SnapshotTransaction implements LocalTransaction {
   }
 
   run(statement: Statement): NowOrSoon<LocalOutcome | SlowPath> {
-    return this.#thread.inTimeSlice(() => (this.#isReleased ? 'error' : this.#snapshot.run(statement)))
+    return this.#thread.inTimeSlice(() =>
+      this.#isReleased ? 'error' : this.#snapshot.run(statement),
+    )
   }
 
   async handOver(deadline: Deadline): Promise<NodeTransaction> {

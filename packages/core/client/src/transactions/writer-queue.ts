@@ -189,7 +189,9 @@ export class WriterQueue implements TicketQueue {
     if (state === 'yielded') this.#yielded.add(ticket)
     else this.#yielded.delete(ticket)
     if (state !== 'yielded' && this.#reader === ticket) this.#reader = undefined
-    this.#waitingTickets.get(ticket)?.settle(new QuorumliteError('CLOSED', 'the transaction has ended'))
+    this.#waitingTickets
+      .get(ticket)
+      ?.settle(new QuorumliteError('CLOSED', 'the transaction has ended'))
     if (this.#active === ticket) {
       this.#active = undefined
       // A write waits for one transaction, however many are queued.

@@ -1,7 +1,12 @@
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ExecuteResult } from '../api/result.ts'
 import { WriteError } from '../api/write-error.ts'
-import { decodeInSteps, decodeStatementResult, needsSteps, type RowFormat } from '../encoding/decode-result.ts'
+import {
+  decodeInSteps,
+  decodeStatementResult,
+  needsSteps,
+  type RowFormat,
+} from '../encoding/decode-result.ts'
 import type { ExecutedWrite } from './exactly-once-requests.ts'
 
 /**

@@ -461,7 +461,9 @@ export class ClientConnection implements ActiveClient {
     this.#metricsInFlight++
     responder.whenAnswered(() => this.#metricsInFlight--)
     const { memory, currentMetrics } = this.#replica
-    memory.refresh(() => responder.scheduleSend(() => ({ kind: 'metrics', value: currentMetrics() })))
+    memory.refresh(() =>
+      responder.scheduleSend(() => ({ kind: 'metrics', value: currentMetrics() })),
+    )
   }
 
   /**

@@ -92,7 +92,11 @@ export class StreamTasks {
   #isHeld = false
   #isPaused = false
 
-  constructor(scheduler: ClientScheduler, principal: number, channel: Pick<Channel, 'pause' | 'resume'>) {
+  constructor(
+    scheduler: ClientScheduler,
+    principal: number,
+    channel: Pick<Channel, 'pause' | 'resume'>,
+  ) {
     this.#scheduler = scheduler
     this.principal = principal
     this.#channel = channel

@@ -75,13 +75,17 @@ export class ReadHandler {
       }
       case 'waitFor': {
         const { position } = body.value
-        const done = (): void => responder.scheduleSend(() => ({ kind: 'done', value: { position } }))
+        const done = (): void =>
+          responder.scheduleSend(() => ({ kind: 'done', value: { position } }))
         const scheduleFailure = (error: unknown): void => schedule(() => fail(error))
         return reads.waitForPosition(position, timeoutMs, done, scheduleFailure)
       }
       case 'listAccess': {
         const list = (): void =>
-          responder.scheduleSend(() => ({ kind: 'access', value: this.#replica.state.access.list() }))
+          responder.scheduleSend(() => ({
+            kind: 'access',
+            value: this.#replica.state.access.list(),
+          }))
         return reads.wait(LINEARIZABLE, timeoutMs, list, fail, schedule)
       }
       case 'listDatabases': {

@@ -89,7 +89,11 @@ export class ReadRouter {
     }
     const shared = command.snapshot && shareSnapshot(store, command.snapshot)
     if (shared && 'code' in shared)
-      return this.#services.report({ kind: 'refused', requestId: command.requestId, failure: shared })
+      return this.#services.report({
+        kind: 'refused',
+        requestId: command.requestId,
+        failure: shared,
+      })
     beginReadTransaction(this.#services, command, command, sourceOf(readers, attached), shared)
   }
 

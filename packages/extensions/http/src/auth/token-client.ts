@@ -269,7 +269,8 @@ export class TokenClient {
         throw new ResultRefusal('TOO_MANY_REQUESTS', message, { hint, retryable: false })
       },
       release: (bytes) => this.#results.release(bytes * ROW_COPIES),
-      awaitQuantum: () => (scheduler.isDue(this.#results) ? scheduler.nextQuantum(this.#results) : undefined),
+      awaitQuantum: () =>
+        scheduler.isDue(this.#results) ? scheduler.nextQuantum(this.#results) : undefined,
     }
   }
 }

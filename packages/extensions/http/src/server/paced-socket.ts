@@ -42,7 +42,12 @@ export class PacedSocket extends Duplex {
   #isFeeding = false
   #hasInputEnded = false
 
-  constructor(socket: Socket, connection: Connection, scheduler: ThreadScheduler, firstInput: Buffer) {
+  constructor(
+    socket: Socket,
+    connection: Connection,
+    scheduler: ThreadScheduler,
+    firstInput: Buffer,
+  ) {
     super({ decodeStrings: false, readableHighWaterMark: 1 })
     this.#socket = socket
     this.connection = connection

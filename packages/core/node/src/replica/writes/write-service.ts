@@ -1,6 +1,13 @@
 import assert from 'node:assert'
 import type { RawNode } from '@quorumlite/raft'
-import { QuorumliteError, splitWrites, type ChangePlacement, type EntryPayload, type FleetChange, type RequestKey } from '@quorumlite/wire'
+import {
+  QuorumliteError,
+  splitWrites,
+  type ChangePlacement,
+  type EntryPayload,
+  type FleetChange,
+  type RequestKey,
+} from '@quorumlite/wire'
 import { queueMicrotask } from '@quorumlite/runtime'
 import type { PublishedIndex } from '@quorumlite/sql'
 import { notLeader } from '../raft/not-leader.ts'
@@ -10,7 +17,14 @@ import { PendingWrite, type DraftProgress, type Respond } from './pending-writes
 import type { PlacementGate } from './placement-gate.ts'
 import { ProvisionalDatabases } from './provisional-databases.ts'
 import type { WriteAdmission } from './write-admission.ts'
-import { cancelledWrite, readsOutdated, revocationRefusal, transactionLost, unconfirmed, uploadLost } from './write-errors.ts'
+import {
+  cancelledWrite,
+  readsOutdated,
+  revocationRefusal,
+  transactionLost,
+  unconfirmed,
+  uploadLost,
+} from './write-errors.ts'
 import type { WriteOperation } from './write-operation-types.ts'
 import { WriteRunner, type WriteRunnerOptions } from './write-runner.ts'
 import type { Epoch, ReadBasis, WriterEpochs } from './writer-epochs.ts'
