@@ -110,7 +110,7 @@ test('fleet moves, pins, mirrors and drains, and explains what it has done', asy
     '--json',
   )
   expect(JSON.parse(moved.out)).toEqual({ database: 'big', cluster: 'c2', done: true })
-  expect(progress.at(-1)).toMatch(/^\w+: [\d.]+ of [\d.]+ MiB$/)
+  expect(progress.at(-1)).toMatch(/^\w+: [\d.]+ (KiB|B) of [\d.]+ (KiB|B)$/)
   expect(await at('c1', 'fleet', 'status')).toMatch(/^big +c1 +c2 +done .* it was requested$/m)
 
   await at('c1', 'fleet', 'global', 'main')

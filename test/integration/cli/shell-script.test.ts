@@ -144,7 +144,7 @@ describe('the command line', () => {
     const file = join(processes.directory, 'copy.db')
     expect(quorumlite('export', [file])).toMatchObject({
       status: 0,
-      stdout: expect.stringMatching(/copy\.db: 8192 bytes of 'main' from node 1 at index \d+\n$/),
+      stdout: expect.stringMatching(/copy\.db: 8\.0 KiB of 'main' from node 1 at index \d+\n$/),
       stderr: '',
     })
     expect(readFileSync(file).subarray(0, 15).toString()).toBe('SQLite format 3')

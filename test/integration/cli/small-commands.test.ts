@@ -120,7 +120,7 @@ test('load reports the progress of its upload', async () => {
   const progress = vi.fn<(text: string) => void>()
   const args = ['load', path('script.sql'), '--db', 'loaded', ...connection()]
   expect(await quorumliteWith({ progress }, ...args)).toMatchObject({ code: 0 })
-  expect(progress.mock.lastCall![0]).toMatch(/MiB/)
+  expect(progress.mock.lastCall![0]).toMatch(/ of [\d.]+ KiB/)
 })
 
 test('migrate --all --json has the error of each database that has failed', async () => {
@@ -212,4 +212,18 @@ test('archive run exits if the store refuses it', async () => {
   const { code, err } = await run('archive', 'run', path('no-archive/below'))
   expect(err).toContain('ARCHIVE_REFUSED')
   expect(code).not.toBe(0)
+})
+
+test.each(['copy.db', 'copy.sqlite', 'COPY.SQLITE3'])('backup %s leads to export', async (name) => {
+  for (const url of [path(name), pathToFileURL(path(name)).href]) {
+    const { code, err } = await run('backup', url)
+    expect(code).toBe(2)
+    expect(err).toContain(`'quorumlite export ${path(name)}'`)
+    expect(existsSync(path(name))).toBe(false)
+  }
+})
+
+test('backup accepts the name of a database file with a slash, or if it is a directory', async () => {
+  expect((await run('backup', `${path('kept.db')}/`)).out).toMatch(/; [1-9][\d.]* (B|KiB) were written$/)
+  expect(await run('backup', path('kept.db'))).toMatchObject({ code: 0 })
 })

@@ -1,10 +1,11 @@
-import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import { describeBytes, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 
 const UNITS: Readonly<Record<string, number>> = {
   '': 1,
   KIB: 2 ** 10,
   MIB: 2 ** 20,
   GIB: 2 ** 30,
+  TIB: 2 ** 40,
 }
 
 /**
@@ -13,22 +14,18 @@ const UNITS: Readonly<Record<string, number>> = {
  */
 export function parseSize(text: string): number | null {
   if (text === 'none') return null
-  const [, digits, unit = ''] = /^(\d+(?:\.\d+)?) ?([KMG]iB)?$/i.exec(text) ?? []
+  const [, digits, unit = ''] = /^(\d+(?:\.\d+)?) ?([KMGT]iB)?$/i.exec(text) ?? []
   const factor = UNITS[unit.toUpperCase()]
   if (digits !== undefined && factor !== undefined) return Math.floor(Number(digits) * factor)
   const message = `a size is like 512MiB, 2GiB or 1048576 (bytes), or none, not '${text}'`
   throw new QuorumliteError('INVALID_ARGUMENT', message)
 }
 
-export function toMib(bytes: number): string {
-  return (bytes / 2 ** 20).toFixed(1)
-}
-
 export function describeProgress(subject: string, bytes: number, bytesTotal: number): string {
   const percent = Math.floor((100 * bytes) / bytesTotal)
-  return `${subject}: ${toMib(bytes)} of ${toMib(bytesTotal)} MiB (${percent}%)`
+  return `${subject}: ${describeBytes(bytes)} of ${describeBytes(bytesTotal)} (${percent}%)`
 }
 
-export function pagesToMib(pages: number): string {
-  return toMib(pages * PAGE_BYTES)
+export function describePages(pages: number): string {
+  return describeBytes(pages * PAGE_BYTES)
 }

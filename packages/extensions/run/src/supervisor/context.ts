@@ -54,7 +54,3 @@ export function describeError(error: unknown): string {
     ? `${message}. ${error.hint}`
     : message
 }
-
-export function toMib(bytes: number): string {
-  return `${(bytes / 1_024 / 1_024).toFixed(1)} MiB`
-}

@@ -4,12 +4,12 @@
 
 import type { ClusterStatus } from '@quorumlite/cluster'
 import { sleep, systemClock } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
+import { describeBytes, QuorumliteError } from '@quorumlite/wire'
 import { readTree } from '../directory/scan.ts'
 import { createTree, type Tree } from '../directory/tree.ts'
 import { importDirectory } from '../store/import-directory.ts'
 import type { MachineReport, StoreState } from '../store/store.ts'
-import { type Context, createProgressLog, toMib } from './context.ts'
+import { type Context, createProgressLog } from './context.ts'
 import { checkLinks } from './setup-check.ts'
 
 const ROUND_MS = 100
@@ -119,14 +119,14 @@ async function importOwn(context: Context, seen: StoreState, scanned: Tree): Pro
   const imported = scanned.digest()
   const claimed = await store.claim(seen, { nodeId, imported })
   if (claimed?.published !== 0) return
-  const total = toMib(scanned.size().bytes)
+  const total = describeBytes(scanned.size().bytes)
   log('info', imported ? `importing ${directory}: ${total}` : 'no machine has files to import')
   const progress = createProgressLog(log)
   let bytes = 0
   await importDirectory(store, claimed, await createTree(directory, scanned.rules), {
     signal,
     onCompared: (_path, _compared, changed) =>
-      progress(`importing ${directory}: ${toMib((bytes += changed))} of ${total}`),
+      progress(`importing ${directory}: ${describeBytes((bytes += changed))} of ${total}`),
   })
   if (imported) log('info', `${directory} was imported`)
 }

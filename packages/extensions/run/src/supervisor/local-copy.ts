@@ -2,7 +2,7 @@ import { chownSync, existsSync, mkdirSync, readFileSync, statSync } from 'node:f
 import { join } from 'node:path'
 import { createDirectory } from '@quorumlite/runtime'
 import { createPrivateFile, replacePrivateFile } from '@quorumlite/transport'
-import { QuorumliteError } from '@quorumlite/wire'
+import { describeBytes, QuorumliteError } from '@quorumlite/wire'
 import { describePaths, DiscardingSink, type Path, ROOT } from '../directory/records.ts'
 import {
   findDiffering,
@@ -15,7 +15,7 @@ import { setAside } from '../directory/set-aside.ts'
 import type { Tree, TreeRules } from '../directory/tree.ts'
 import { type SnapshotReader, withSnapshot } from '../store/snapshot-reader.ts'
 import type { SnapshotPosition } from '../store/store.ts'
-import { type Context, createProgressLog, describeError, NEVER, toMib } from './context.ts'
+import { type Context, createProgressLog, describeError, NEVER } from './context.ts'
 
 /** A tree whose files are exactly those of a snapshot. */
 export interface CurrentTree {
@@ -69,7 +69,7 @@ export class LocalCopy {
     const progress = createProgressLog(log)
     const options: RestoreOptions = {
       signal,
-      onProgress: (bytes, total) => progress(`restoring files: ${toMib(bytes)} of ${toMib(total)}`),
+      onProgress: (bytes, total) => progress(`restoring files: ${describeBytes(bytes)} of ${describeBytes(total)}`),
     }
     await withSnapshot(store.db, signal, async (snapshot) => {
       const { state } = snapshot

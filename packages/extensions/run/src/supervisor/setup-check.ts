@@ -3,13 +3,12 @@
 
 import { readdirSync, realpathSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { QuorumliteError } from '@quorumlite/wire'
+import { describeBytes, QuorumliteError } from '@quorumlite/wire'
 import { isWithin, statOf } from '../directory/file-system.ts'
 import { describePaths, type Path, toPath, toText } from '../directory/records.ts'
 import type { Tree } from '../directory/tree.ts'
 import type { Log } from '../log.ts'
 import { exposedAddress, inspectFiles, isDatabaseFile, isHidden } from '../program/inspection.ts'
-import { toMib } from './context.ts'
 
 /** From this size on, comparing a database takes longer than replicating a commit. */
 const LARGE_DATABASE_BYTES = 30 * 1_024 * 1_024
@@ -50,7 +49,7 @@ export class SetupCheck {
     const size = this.#tree.entries.get(path)?.size ?? 0
     if (size < LARGE_DATABASE_BYTES || this.#tree.entries.has(`${path}-wal`)) return
     this.#warnOnce(
-      `${toText(path)} has more than ${toMib(LARGE_DATABASE_BYTES)}, and is compared whole after each commit. Writes are faster if the program uses PRAGMA journal_mode=WAL, and keeps a connection open`,
+      `${toText(path)} has more than ${describeBytes(LARGE_DATABASE_BYTES)}, and is compared whole after each commit. Writes are faster if the program uses PRAGMA journal_mode=WAL, and keeps a connection open`,
     )
   }
 

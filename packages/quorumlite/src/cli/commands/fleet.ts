@@ -1,11 +1,10 @@
 import { reachesFleet } from '@quorumlite/client/internal'
 import type { DrainProgress, Fleet, FleetOverview, FleetPlan, MoveStatus } from '@quorumlite/fleet'
-import { QuorumliteError } from '@quorumlite/wire'
+import { describeBytes, QuorumliteError } from '@quorumlite/wire'
 import type { DefineCommand } from '../command-types.ts'
 import { connectToAllBy, withConnection } from '../connection-flags.ts'
 import { commaSeparated, databaseName, oneOf } from '../option-parsers.ts'
 import { counted, printable, toJson } from '../output.ts'
-import { toMib } from '../parse-size.ts'
 import { table } from '../shell/rendering/table-layout.ts'
 
 /** What an action prints: with --json, and without. */
@@ -174,7 +173,7 @@ function describeOverview({ clusters, moves, balance, globals, problems }: Fleet
     name,
     usage || state === 'drained' ? state : 'no answer',
     usage?.databases ?? null,
-    usage ? toMib(usage.bytes) : null,
+    usage ? describeBytes(usage.bytes) : null,
     ...(['fill', 'disk', 'busy'] as const).map((part) => (usage ? percent(usage[part]) : null)),
     addresses[0]?.split('/p2p/')[0] ?? '',
   ])
@@ -185,7 +184,7 @@ function describeOverview({ clusters, moves, balance, globals, problems }: Fleet
   const verdict = problems.length === 0 ? 'no problems' : counted(problems.length, 'problem')
   return [
     [`${counted(clusters.length, 'cluster')}, ${verdict}`, ...problems.map(toWarning)].join('\n'),
-    table(['cluster', 'state', 'databases', 'MiB', 'fill', 'disk', 'busy', 'address'], rows),
+    table(['cluster', 'state', 'databases', 'size', 'fill', 'disk', 'busy', 'address'], rows),
     ...(moves.length > 0 ? [table([...MOVE_COLUMNS, 'phase', 'copied', 'reason'], moveRows)] : []),
     `balance: ${balance}; global databases: ${globals.join(', ') || 'none'}`,
   ].join('\n\n')
@@ -200,7 +199,7 @@ function describePlan({ moves, obstacles }: FleetPlan): string {
 }
 
 function describeCopied({ bytes, bytesTotal }: MoveStatus): string {
-  return `${toMib(bytes)} of ${toMib(bytesTotal)} MiB`
+  return `${describeBytes(bytes)} of ${describeBytes(bytesTotal)}`
 }
 
 function toWarning(sentence: string): string {

@@ -3,7 +3,7 @@ import type { SqlValue } from '@quorumlite/wire'
 import { counted, printable } from '../../output.ts'
 import { displayWidth, fit } from '../../shell/rendering/display-width.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
-import { pagesToMib } from '../../parse-size.ts'
+import { describePages } from '../../parse-size.ts'
 
 const SCREEN_COLUMNS = 100
 /** A standard terminal has 24 rows, of which the next prompt takes one. */
@@ -161,5 +161,5 @@ function describeSize({ nodes, leaderId }: ClusterStatus): string[] {
     statuses.toSorted((a, b) => b.appliedIndex - a.appliedIndex)[0]
   if (!known) return []
   const pages = known.databases.reduce((sum, { pageCount }) => sum + pageCount, 0)
-  return [`${counted(known.databases.length, 'database')}, ${pagesToMib(pages)} MiB`]
+  return [`${counted(known.databases.length, 'database')}, ${describePages(pages)}`]
 }

@@ -1,17 +1,12 @@
 import type { Client } from '@quorumlite/client'
 import { clusterOf, type ClusterStatus } from '@quorumlite/cluster'
 import { type ProgramStatus, readProgramStatus, RUN_DATABASE } from '@quorumlite/run'
-import {
-  type NodeStatus,
-  type SnapshotProgress,
-  type SqlValue,
-  describeRoleChange,
-} from '@quorumlite/wire'
+import { describeBytes, describeRoleChange, type NodeStatus, type SnapshotProgress, type SqlValue } from '@quorumlite/wire'
 import type { DefineCommand } from '../../command-types.ts'
 import { connectBy, withConnection } from '../../connection-flags.ts'
 import { counted, printable, toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
-import { pagesToMib, toMib } from '../../parse-size.ts'
+import { describePages } from '../../parse-size.ts'
 import { describeProgram } from '../program/describe-program.ts'
 import { describePolicy } from './policy.ts'
 import {
@@ -64,26 +59,26 @@ const STORAGE: readonly Column[] = [
   ['checkpoint', ({ checkpointIndex }) => checkpointIndex],
   ['written', ({ storage }) => storage.checkpoints],
   ['pages', ({ storage }) => storage.checkpointPages],
-  ['MiB', ({ storage }) => toMib(storage.checkpointBytes)],
+  ['size', ({ storage }) => describeBytes(storage.checkpointBytes)],
   [
     'last',
     ({ storage }) => (storage.checkpointRunning ? 'running' : `${storage.lastCheckpointMs} ms`),
   ],
-  ['log MiB since', ({ storage }) => toMib(storage.logBytesSinceCheckpoint)],
-  ['disk MiB free', ({ storage }) => optionalMib(storage.diskFreeBytes)],
-  ['reserve', ({ storage }) => toMib(storage.diskReserveBytes)],
+  ['log since', ({ storage }) => describeBytes(storage.logBytesSinceCheckpoint)],
+  ['disk free', ({ storage }) => optionalSize(storage.diskFreeBytes)],
+  ['reserve', ({ storage }) => describeBytes(storage.diskReserveBytes)],
 ]
 
 const MEMORY: readonly Column[] = [
-  ['memory MiB', ({ memory }) => toMib(memory.wasmBytes)],
-  ['of', ({ memory }) => toMib(memory.wasmLimitBytes)],
-  ['pages', ({ memory }) => toMib(memory.pageBytes)],
-  ['dirty', ({ memory }) => toMib(memory.dirtyBytes)],
-  ['pinned', ({ memory }) => toMib(memory.pinnedBytes)],
-  ['free', ({ memory }) => toMib(memory.freePageBytes)],
-  ['other', ({ memory }) => toMib(memory.otherBytes)],
-  ['available', ({ memory }) => toMib(memory.growthBytes)],
-  ['process MiB', ({ memory }) => optionalMib(memory.residentBytes)],
+  ['memory', ({ memory }) => describeBytes(memory.wasmBytes)],
+  ['of', ({ memory }) => describeBytes(memory.wasmLimitBytes)],
+  ['pages', ({ memory }) => describeBytes(memory.pageBytes)],
+  ['dirty', ({ memory }) => describeBytes(memory.dirtyBytes)],
+  ['pinned', ({ memory }) => describeBytes(memory.pinnedBytes)],
+  ['free', ({ memory }) => describeBytes(memory.freePageBytes)],
+  ['other', ({ memory }) => describeBytes(memory.otherBytes)],
+  ['available', ({ memory }) => describeBytes(memory.growthBytes)],
+  ['process', ({ memory }) => optionalSize(memory.residentBytes)],
 ]
 
 const INTEGRITY: readonly Column[] = [
@@ -111,8 +106,8 @@ function describeRepair(repair: NodeStatus['integrity']['lastRepair']): string |
   return `${new Date(repair.atMs).toISOString()} from ${source}`
 }
 
-function optionalMib(bytes: number | undefined): string | undefined {
-  return bytes === undefined ? undefined : toMib(bytes)
+function optionalSize(bytes: number | undefined): string | undefined {
+  return bytes === undefined ? undefined : describeBytes(bytes)
 }
 
 /** Formats a table with a row for each node that has answered. */
@@ -170,7 +165,7 @@ function describeArchiver(cluster: ClusterStatus): string[] {
   const { nodeId, writtenBytes, failures, gaps, retention, lastError, lastErrorAtMs } =
     cluster.archive
   const where = nodeId > 0 ? `on node ${nodeId}` : 'in a process of its own'
-  const work = `${toMib(writtenBytes)} MiB written, ${counted(failures, 'failure')}, ${counted(gaps, 'gap')}`
+  const work = `${describeBytes(writtenBytes)} written, ${counted(failures, 'failure')}, ${counted(gaps, 'gap')}`
   const lines = [
     ...describeArchive(cluster),
     ...(retention ? [`archiver ${where}: ${work}; retention: ${retention}`] : []),
@@ -186,13 +181,13 @@ function describeDatabases({ nodes }: ClusterStatus): string[] {
       member.nodeId,
       sequence,
       pageCount,
-      pagesToMib(pageCount),
-      pagesToMib(pagesMax || (status?.databasePagesMax ?? 0)),
+      describePages(pageCount),
+      describePages(pagesMax || (status?.databasePagesMax ?? 0)),
       checksum,
     ]),
   )
   rows.sort((a, b) => String(a[0]).localeCompare(String(b[0])))
-  const columns = ['database', 'node', 'commits', 'pages', 'MiB', 'of', 'checksum']
+  const columns = ['database', 'node', 'commits', 'pages', 'size', 'of', 'checksum']
   const shown = table(columns, rows.slice(0, DATABASE_ROWS_MAX))
   const more = rows.length - DATABASE_ROWS_MAX
   if (more <= 0) return [shown]

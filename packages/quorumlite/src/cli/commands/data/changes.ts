@@ -14,7 +14,7 @@ import {
   removeWebhook,
 } from '@quorumlite/feed'
 import { whenAborted } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
+import { describeBytes, QuorumliteError } from '@quorumlite/wire'
 import { type CommandIo, type DefineCommand, usage } from '../../command-types.ts'
 import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { counted, printableLines, toJson } from '../../output.ts'
@@ -26,7 +26,7 @@ import {
   repeatable,
 } from '../../option-parsers.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
-import { parseSize, toMib } from '../../parse-size.ts'
+import { parseSize } from '../../parse-size.ts'
 
 const AFTER_HELP = "a cursor, 'now', or 'snapshot' for the schema and all rows"
 
@@ -215,8 +215,8 @@ function describeStatus(name: string, status: Awaited<ReturnType<typeof readStat
   const time = (ms: number | undefined): string => (ms ? new Date(ms).toISOString() : 'never')
   const lines = [
     `the change feed of ${name} is on, for ${status.tables?.join(', ') ?? 'all tables'}`,
-    `keeps    ${status.keepMs / 3_600_000} h, up to ${toMib(status.keepBytes)} MiB; ${toMib(status.bytesMax)} MiB of one commit`,
-    `has      ${toMib(status.bytes)} MiB in ${counted(status.batches, 'part')}, since ${time(status.oldestTimeMs)}`,
+    `keeps    ${status.keepMs / 3_600_000} h, up to ${describeBytes(status.keepBytes)}; ${describeBytes(status.bytesMax)} of one commit`,
+    `has      ${describeBytes(status.bytes)} in ${counted(status.batches, 'part')}, since ${time(status.oldestTimeMs)}`,
     `cursor   ${status.cursor}`,
   ]
   const webhooks = status.webhooks.map(({ name: webhook, cursor, deliveredAtMs, error }) => [

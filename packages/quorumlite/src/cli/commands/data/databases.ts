@@ -5,7 +5,7 @@ import { connectToAllBy, withConnection, type ConnectFlags } from '../../connect
 import { checkedBy, databaseName } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
-import { pagesToMib, parseSize } from '../../parse-size.ts'
+import { describePages, parseSize } from '../../parse-size.ts'
 
 export function setSizeLimit(
   client: Client,
@@ -83,10 +83,10 @@ async function list(options: ConnectFlags, io: CommandIo): Promise<void> {
 
 /** The columns and rows of a table of databases. Only those of a fleet have the column `cluster`. */
 export function toDatabaseTable(databases: readonly DatabaseInfo[]): [string[], SqlValue[][]] {
-  const columns = ['name', 'commits', 'pages', 'MiB', 'of', 'limit', 'checksum']
+  const columns = ['name', 'commits', 'pages', 'size', 'of', 'limit', 'checksum']
   const rows = databases.map((database) => {
     const { name, cluster, sequence, pageCount, pagesMax, hasOwnLimit, checksum } = database
-    const sizes = [pageCount, pagesToMib(pageCount), pagesToMib(pagesMax)]
+    const sizes = [pageCount, describePages(pageCount), describePages(pagesMax)]
     const limit = hasOwnLimit ? 'its own' : "cluster's"
     return [name, sequence, ...sizes, limit, checksum, ...(cluster ? [cluster] : [])]
   })

@@ -1,3 +1,4 @@
+import { describeBytes } from '@quorumlite/wire'
 import { usage, type DefineCommand } from '../../command-types.ts'
 import { connectToAllBy, CONSISTENCY_LEVELS, withConnection } from '../../connection-flags.ts'
 import { databaseName, integer, oneOf } from '../../option-parsers.ts'
@@ -30,7 +31,8 @@ read it. With --node, a follower can do the work instead of the leader.`)
         onProgress: (bytes, total) => io.progress(describeProgress(database, bytes, total)),
       })
       const { bytes, nodeId, index } = exported
+      const size = describeBytes(bytes)
       if (options.json) io.out(toJson({ database, file, ...exported }))
-      else io.out(`${file}: ${bytes} bytes of '${database}' from node ${nodeId} at index ${index}`)
+      else io.out(`${file}: ${size} of '${database}' from node ${nodeId} at index ${index}`)
     })
 }

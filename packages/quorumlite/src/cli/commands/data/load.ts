@@ -1,6 +1,6 @@
 import type { Client, ImportFile, ImportOptions } from '@quorumlite/client'
 import { isDatabaseFile } from '@quorumlite/sqlite'
-import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import { describeBytes, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import { usage, type DefineCommand } from '../../command-types.ts'
 import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { databaseName } from '../../option-parsers.ts'
@@ -37,7 +37,7 @@ An empty file is refused.`)
       io.out(
         options.json
           ? toJson({ database, bytes: image.size, tables })
-          : `${database}: ${tables} tables, ${image.size} bytes`,
+          : `${database}: ${tables} tables, ${describeBytes(image.size)}`,
       )
     })
 }

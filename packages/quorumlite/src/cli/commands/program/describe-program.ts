@@ -1,6 +1,6 @@
 import type { ProgramStatus } from '@quorumlite/run'
+import { describeBytes } from '@quorumlite/wire'
 import { printable } from '../../output.ts'
-import { toMib } from '../../parse-size.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 
 /** Says where the program runs, how long its answers wait, and which files cause the most work. */
@@ -16,10 +16,10 @@ export function describeProgram({ machines, activity }: ProgramStatus): string {
   if (activity?.busiestFiles.length) {
     const files = activity.busiestFiles.map(({ path, changedBytes, comparedBytes }) => [
       printable(path),
-      toMib(changedBytes),
-      toMib(comparedBytes),
+      describeBytes(changedBytes),
+      describeBytes(comparedBytes),
     ])
-    parts.push(table(['busiest files', 'MiB changed', 'MiB compared'], files))
+    parts.push(table(['busiest files', 'changed', 'compared'], files))
   }
   return parts.join('\n\n')
 }

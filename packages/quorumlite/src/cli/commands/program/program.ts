@@ -13,7 +13,7 @@ import {
   runBeside,
   waitUntilServing,
 } from '@quorumlite/run'
-import { QuorumliteError } from '@quorumlite/wire'
+import { describeBytes, QuorumliteError } from '@quorumlite/wire'
 import { openArchive } from '../../../archive/lazy-exports.ts'
 import {
   keyFile,
@@ -26,7 +26,7 @@ import { type CommandIo, type DefineCommand, usage } from '../../command-types.t
 import { connectBy, type ConnectFlags, withConnection } from '../../connection-flags.ts'
 import { nodeReference } from '../../option-parsers.ts'
 import { counted, printable, toJson } from '../../output.ts'
-import { describeProgress, toMib } from '../../parse-size.ts'
+import { describeProgress } from '../../parse-size.ts'
 import { describeProgram } from './describe-program.ts'
 
 type PastFlags = PointFlags & { archive?: string; archiveKeys?: { readonly file: string } }
@@ -168,5 +168,5 @@ function progressOf({ progress, signal }: CommandIo, phase: string) {
 }
 
 function describeSize({ files, bytes }: { files: number; bytes: number }): string {
-  return `${counted(files, 'file')} with ${bytes < 1 << 20 ? counted(bytes, 'byte') : `${toMib(bytes)} MiB`}`
+  return `${counted(files, 'file')} with ${describeBytes(bytes)}`
 }

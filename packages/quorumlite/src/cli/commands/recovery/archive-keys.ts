@@ -8,10 +8,10 @@ import {
   retireArchiveKey,
   type RewriteProgress,
 } from '@quorumlite/archive'
+import { describeBytes } from '@quorumlite/wire'
 import { keyFile, KEYS_HELP } from '../../archive-flags.ts'
 import { usage, type CommandIo } from '../../command-types.ts'
 import { counted, toJson } from '../../output.ts'
-import { toMib } from '../../parse-size.ts'
 
 export function defineKeys(command: Command, io: CommandIo, isJson: () => boolean): void {
   command.summary('creates and rotates the keys of an encrypted archive')
@@ -80,5 +80,5 @@ The copy needs no keys. 'quorumlite archive list DIR --db NAME' shows the URL fo
 }
 
 function describe({ objects, bytes }: RewriteProgress): string {
-  return `${counted(objects, 'object')} (${toMib(bytes)} MiB)`
+  return `${counted(objects, 'object')} (${describeBytes(bytes)})`
 }

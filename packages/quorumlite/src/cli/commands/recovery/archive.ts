@@ -6,7 +6,7 @@ import type {
   RestorableRange,
 } from '@quorumlite/archive'
 import { checkArchive, checkArchiveOptions, describeMoment } from '@quorumlite/archive'
-import { QuorumliteError } from '@quorumlite/wire'
+import { describeBytes, QuorumliteError } from '@quorumlite/wire'
 import { openArchive, runArchiver } from '../../../archive/lazy-exports.ts'
 import { describeFailure } from '../../../archive/reporting-archiver.ts'
 import { connect } from '../../../connect.ts'
@@ -27,7 +27,6 @@ import { createLogger } from '../../create-logger.ts'
 import { counted, printable, toJson } from '../../output.ts'
 import { databaseName, duration, durationOrNever } from '../../option-parsers.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
-import { toMib } from '../../parse-size.ts'
 import { defineDecrypt, defineKeys } from './archive-keys.ts'
 
 const TIMELINE_HELP = 'only this timeline: its id, or the beginning of that'
@@ -78,7 +77,7 @@ ${URL_HELP}`)
       const archive = await openArchive(url, { keys })
       const result = await archive.verify({ ...showProgress(io), timeline })
       const { objects, bytes, databases } = result
-      const read = `${counted(objects, 'object')} (${toMib(bytes)} MiB) of ${counted(databases, 'database')}`
+      const read = `${counted(objects, 'object')} (${describeBytes(bytes)}) of ${counted(databases, 'database')}`
       io.out(isJson() ? toJson(result) : `No damage was found in ${read}.`)
       if (!isJson() && keys) io.out(`Keys in use: ${result.keys.join(', ')}`)
       if (isJson() || timeline) return
@@ -230,7 +229,7 @@ function describeTimeline(timeline: ArchivedTimeline, withUrls: boolean): string
   const rows = databases.map((database) => [
     database.name,
     database.id,
-    toMib(database.bytes),
+    describeBytes(database.bytes),
     time(database.ranges[0]?.from.timeMs),
     time(database.ranges.at(-1)?.to.timeMs),
     describeEnd(database),
@@ -243,7 +242,7 @@ function describeTimeline(timeline: ArchivedTimeline, withUrls: boolean): string
     ...ranges.slice(-ROWS_MAX).map(describeRange),
     ...more(ranges.length, 'earlier ranges: --json shows all'),
     '',
-    table(['database', 'id', 'MiB', 'from', 'to', ''], rows.slice(0, ROWS_MAX)),
+    table(['database', 'id', 'size', 'from', 'to', ''], rows.slice(0, ROWS_MAX)),
     ...more(rows.length, 'more databases: --db shows one, --json all'),
     ...urls.map((url) => `for Litestream: ${printable(url)}`),
   ].join('\n')

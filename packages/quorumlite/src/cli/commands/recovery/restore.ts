@@ -5,7 +5,7 @@ import { usage, type DefineCommand } from '../../command-types.ts'
 import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { counted, printable, toJson } from '../../output.ts'
 import { databaseName } from '../../option-parsers.ts'
-import { pagesToMib } from '../../parse-size.ts'
+import { describePages } from '../../parse-size.ts'
 import { describeTokens, KEEP_TOKENS_HELP } from './describe-tokens.ts'
 
 /**
@@ -90,7 +90,7 @@ ${URL_HELP}`)
 
 function describeDatabase(restored: RestoredDatabase): string {
   const { name, pageCount } = restored
-  return `'${name}' as of ${describeMoment(restored)}: ${pagesToMib(pageCount)} MiB`
+  return `'${name}' as of ${describeMoment(restored)}: ${describePages(pageCount)}`
 }
 
 function checkForm(given: readonly string[]): void {
