@@ -11,6 +11,10 @@ fc.configureGlobal({ seed: SEED })
 // The next file may run in the same process.
 afterAll(() => void vi.restoreAllMocks())
 
+// A command in a test must not find a real cluster through the variables of the developer's shell.
+for (const name of ['PEERS', 'DATA', 'SECRET_FILE', 'TOKEN', 'TOKEN_FILE'])
+  delete process.env[`QUORUMLITE_${name}`]
+
 // A test without credentials must not ask the metadata service of a cloud for some.
 process.env['AWS_EC2_METADATA_DISABLED'] = 'true'
 // The archive honours proxies, which cannot reach the stores that tests start on loopback.

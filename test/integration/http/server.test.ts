@@ -211,7 +211,7 @@ describe('listening', () => {
       'http.limits.bodyBytesMax',
     )
     expect((await start('--insecure')).err).toContain('need --http')
-    expect((await quorumlite('gateway')).err).toContain('--connect ADDRESS is missing')
+    expect((await quorumlite('gateway')).err).toContain('give --connect ADDRESS')
   })
 
   test('a renewed certificate is used without a restart, and a broken one is not', async ({

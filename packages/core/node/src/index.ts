@@ -33,6 +33,7 @@ export {
   resolveNodeOptions,
   resolveTiming,
   SECRET_FILE,
+  STORAGE_DIRECTORY,
   type NodeOptions,
   type RaftTiming,
   type ResolvedNodeOptions,

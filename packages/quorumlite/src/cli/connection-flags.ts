@@ -7,10 +7,13 @@ import {
 } from '@quorumlite/client'
 import { connect } from '../connect.ts'
 import { JSON_HELP, usage } from './command-types.ts'
+import { splitList } from './environment.ts'
 import { commaSeparated, integer } from './option-parsers.ts'
+import { addressesOfNode, secretFileOfNode } from './running-node.ts'
 
 export type ConnectFlags = {
   connect?: string[]
+  data?: string
   token?: string
   secret?: string
   timeoutMs?: number
@@ -19,56 +22,98 @@ export type ConnectFlags = {
 
 export const CONSISTENCY_LEVELS: readonly ConsistencyLevel[] = ['linearizable', 'session', 'stale']
 const TIMEOUT_MS = 10_000
+const CONNECTION_GROUP = 'Connection (needs a node, and a token or the secret):'
+
+export const CONNECT_HELP =
+  'host:port of any node; repeatable (default: the node of --data, else $QUORUMLITE_PEERS, else the node of $QUORUMLITE_DATA)'
+export const DATA_HELP = 'the directory of a node that runs on this machine'
 
 /** Adds the options of all commands that connect to a cluster. */
 export function withConnection(command: Command): Command<[], ConnectFlags> {
+  command
+    .option('--json', JSON_HELP)
+    .optionsGroup(CONNECTION_GROUP)
+    .option('-c, --connect <ADDRESS>', CONNECT_HELP, commaSeparated)
+    .option('-d, --data <DIR>', DATA_HELP)
+  return withCredentials(command)
+}
+
+/** Adds the options that log in, for a command in which --connect and --data have other meanings. */
+export function withCredentials(
+  command: Command,
+): Command<[], Omit<ConnectFlags, 'connect' | 'data'>> {
   const token = new Option(
     '--token <FILE>',
     'a token, instead of the secret (default: $QUORUMLITE_TOKEN_FILE, or the text in $QUORUMLITE_TOKEN)',
   )
   return command
-    .option('--json', JSON_HELP)
-    .optionsGroup('Connection (needs --connect, and a token or the secret):')
-    .option('-c, --connect <ADDRESS>', 'host:port of any node; repeatable', commaSeparated)
+    .optionsGroup(CONNECTION_GROUP)
     .addOption(token.conflicts('secret'))
-    .option('-s, --secret <FILE>', "the cluster's secret (default: $QUORUMLITE_SECRET_FILE)")
+    .option('-s, --secret <FILE>', "the cluster's secret (default: $QUORUMLITE_SECRET_FILE, else cluster.secret in the node's directory)")
     .option('--timeout-ms <N>', `the time for an answer (default: ${TIMEOUT_MS})`, integer(1))
     .optionsGroup('Options:')
 }
 
 /** Connects to the cluster that the options of a command name. */
-export function connectBy(
+export async function connectBy(
   flags: ConnectFlags,
   more: Pick<ConnectOptions, 'database' | 'signal'> = {},
 ): Promise<Client> {
-  return connectToCluster({ ...connectOptions(flags), ...more })
+  return connectToCluster({ ...(await connectOptions(flags, more.signal)), ...more })
 }
 
 /** As `connectBy`, for commands about databases and rights. In a fleet, those concern all clusters. */
-export function connectToAllBy(
+export async function connectToAllBy(
   flags: ConnectFlags,
   more: Pick<ConnectOptions, 'database' | 'signal'> = {},
 ): Promise<Client> {
-  return connect({ ...connectOptions(flags), ...more })
+  return connect({ ...(await connectOptions(flags, more.signal)), ...more })
 }
 
-/** @throws a usage error if an address or a credential is missing */
-export function connectOptions(flags: ConnectFlags): ConnectOptions {
-  const { connect: addresses, timeoutMs = TIMEOUT_MS } = flags
-  if (!addresses) throw usage('--connect ADDRESS is missing')
-  return { addresses, ...credentialOf(flags), timeoutMs, integers: 'mixed' }
+/** @throws a usage error if a credential is missing; as `addressesOf` */
+export async function connectOptions(flags: ConnectFlags, signal?: AbortSignal): Promise<ConnectOptions> {
+  const { timeoutMs = TIMEOUT_MS } = flags
+  const addresses = await addressesOf(flags, signal)
+  return { addresses, ...(await credentialOf(flags)), timeoutMs, integers: 'mixed' }
+}
+
+/**
+ * Finds the cluster. Options have priority over the environment. In the environment the peers have
+ * priority over the directory, because they also answer while the node of this machine is stopped.
+ * QUORUMLITE_FLEET_PEERS is not used: a command such as `remove 2` would reach any of its clusters.
+ *
+ * @throws a usage error if nothing names a cluster; as `addressesOfNode`
+ */
+export async function addressesOf(flags: ConnectFlags, signal?: AbortSignal): Promise<string[]> {
+  if (flags.connect) return flags.connect
+  const { QUORUMLITE_PEERS } = process.env
+  if (flags.data === undefined && QUORUMLITE_PEERS) return splitList(QUORUMLITE_PEERS)
+  const directory = dataDirectoryOf(flags)
+  if (directory === undefined)
+    throw usage('give --connect ADDRESS or --data DIR, or set QUORUMLITE_PEERS')
+  return addressesOfNode(directory, flags.timeoutMs ?? TIMEOUT_MS, signal)
+}
+
+export function dataDirectoryOf({ data }: ConnectFlags): string | undefined {
+  return data ?? (process.env['QUORUMLITE_DATA'] || undefined)
 }
 
 /**
  * Chooses the credential. Options have priority over the environment. In the environment a token
- * has priority over the secret, because it allows less.
+ * has priority over the secret, because it allows less. The secret in the node's directory comes
+ * last, as it does for the node itself.
  */
-function credentialOf({ token, secret }: ConnectFlags): Pick<ConnectOptions, 'secret' | 'token'> {
+async function credentialOf(flags: ConnectFlags): Promise<Pick<ConnectOptions, 'secret' | 'token'>> {
+  const { token, secret } = flags
   if (token !== undefined) return { token: { file: token } }
   if (secret !== undefined) return { secret: { file: secret } }
   const { QUORUMLITE_TOKEN_FILE, QUORUMLITE_TOKEN, QUORUMLITE_SECRET_FILE } = process.env
   if (QUORUMLITE_TOKEN_FILE) return { token: { file: QUORUMLITE_TOKEN_FILE } }
   if (QUORUMLITE_TOKEN) return { token: QUORUMLITE_TOKEN }
   if (QUORUMLITE_SECRET_FILE) return { secret: { file: QUORUMLITE_SECRET_FILE } }
-  throw usage('--token FILE or --secret FILE is missing')
+  const directory = dataDirectoryOf(flags)
+  if (directory === undefined) throw usage('--token FILE or --secret FILE is missing')
+  const file = await secretFileOfNode(directory)
+  if (file) return { secret: { file } }
+  throw usage(`--token FILE or --secret FILE is missing, and the secret is not in ${directory}`)
 }

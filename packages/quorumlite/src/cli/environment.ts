@@ -30,6 +30,11 @@ export function applyEnvironment(command: Command, environment: NodeJS.ProcessEn
   }
 }
 
+/** Splits the value of a variable that holds a list. */
+export function splitList(text: string): string[] {
+  return text.split(',').map((item) => item.trim())
+}
+
 function parse(option: Option, text: string): unknown {
   if (!option.required) {
     if (!/^(1|true|0|false)$/.test(text)) throw usage('It must be 1 or 0.')
@@ -37,5 +42,5 @@ function parse(option: Option, text: string): unknown {
   }
   const value: unknown = option.parseArg?.(text, undefined) ?? text
   // A flag that can be repeated takes a list with commas.
-  return Array.isArray(value) ? text.split(',').map((item) => item.trim()) : value
+  return Array.isArray(value) ? splitList(text) : value
 }

@@ -32,7 +32,7 @@ const AFTER_HELP = "a cursor, 'now', or 'snapshot' for the schema and all rows"
 
 export const define: DefineCommand = (command, io) => {
   const parent = withConnection(command)
-    .usage('[ACTION] --connect ADDRESS [--db NAME] [--after CURSOR] [--follow]')
+    .usage('[ACTION] [--db NAME] [--after CURSOR] [--follow]')
     .description(`Prints the change feed of a database: one line of JSON for each batch of changes,
 with the cursor after which a later call continues. Its actions manage the feed and its webhooks. See
 docs/guides/changes.md.`)

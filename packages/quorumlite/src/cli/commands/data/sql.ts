@@ -57,10 +57,11 @@ copy.`)
       const { archive: url, at, timeline, databaseId, timeoutMs } = options
       if (url === undefined) {
         if (options.archiveKeys) throw usage('--archive-keys needs --archive URL')
-        if ((at ?? timeline ?? databaseId) === undefined) return run(connectOptions(options))
+        if ((at ?? timeline ?? databaseId) === undefined) return run(await connectOptions(options, io.signal))
         throw usage('--at, --timeline and --database-id need --archive URL')
       }
       if (options.connect) throw usage('give either --archive or --connect')
+      if (options.data !== undefined) throw usage('give either --archive or --data')
       if (options.attach) throw usage('--archive reads one database, and has no --attach')
       const { withPastNode } = await import('../../time-travel-node.ts')
       const settings = { integers: 'mixed', ...(timeoutMs && { timeoutMs }) } as const

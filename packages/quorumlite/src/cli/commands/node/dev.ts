@@ -11,6 +11,7 @@ import { type DefineCommand, JSON_HELP } from '../../command-types.ts'
 import { createLogger } from '../../create-logger.ts'
 import { toJson } from '../../output.ts'
 import { commaSeparated, integer } from '../../option-parsers.ts'
+import { DEV_NODE_DIRECTORY, DEV_TOKEN_FILE } from '../../running-node.ts'
 
 const PRINCIPAL = 'dev'
 const HOST = '127.0.0.1'
@@ -34,7 +35,7 @@ SIGINT and SIGTERM stop it.`)
         await writeFile(join(directory, '.gitignore'), '*\n')
       const log = createLogger({ logLevel: 'warn', ...(json && { json }) }, io)
       await using ql = await open({
-        dataDir: join(directory, 'node'),
+        dataDir: join(directory, DEV_NODE_DIRECTORY),
         bootstrap: true,
         name: PRINCIPAL,
         listen: [`${HOST}:${port}`],
@@ -45,7 +46,7 @@ SIGINT and SIGTERM stop it.`)
         logger: { ...log, info: () => undefined },
         signal: io.signal,
       }).catch(withHintForDev)
-      const tokenFile = join(directory, 'dev.token')
+      const tokenFile = join(directory, DEV_TOKEN_FILE)
       const settings = toSettings(ql, await provideToken(ql.cluster, tokenFile), tokenFile)
       io.out(
         json

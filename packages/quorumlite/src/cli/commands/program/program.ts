@@ -23,7 +23,7 @@ import {
   withPointFlags,
 } from '../../archive-flags.ts'
 import { type CommandIo, type DefineCommand, usage } from '../../command-types.ts'
-import { connectBy, type ConnectFlags, withConnection } from '../../connection-flags.ts'
+import { connectBy, type ConnectFlags, dataDirectoryOf, withConnection } from '../../connection-flags.ts'
 import { nodeReference } from '../../option-parsers.ts'
 import { counted, printable, toJson } from '../../output.ts'
 import { describeProgress } from '../../parse-size.ts'
@@ -65,13 +65,13 @@ export const define: DefineCommand = (command, io, setExitCode) => {
 
   parent
     .command('exec')
-    .usage('--data DIR -- COMMAND...')
+    .usage('[--data DIR] -- COMMAND...')
     .description(
-      'runs a command beside it, on its machine, and ends with the exit code of that when its changes are committed',
+      'runs a command beside it, on its machine, and ends with the exit code of that when its changes are committed; needs --data or $QUORUMLITE_DATA',
     )
     .argument('<COMMAND...>')
-    .option('-d, --data <DIR>', "the node's directory (default: $QUORUMLITE_DATA)")
-    .action(async (sideCommand, { data = process.env['QUORUMLITE_DATA'] }) => {
+    .action(async (sideCommand) => {
+      const data = dataDirectoryOf(parent.opts())
       if (!data) throw usage('--data DIR is missing')
       setExitCode(await runBeside(data, sideCommand, io.signal))
     })

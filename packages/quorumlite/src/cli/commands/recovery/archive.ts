@@ -168,7 +168,7 @@ it is stopped, it uploads the last commits; the exit code is 1 if the archive st
       const { signal } = io
       const archive = { url, every, ltxEvery, keep, verifyEvery, keys, singleArchiver }
       checkArchiveOptions(archive)
-      const settings = { ...connectOptions(options), waitForMajority: true, signal }
+      const settings = { ...(await connectOptions(options, signal)), waitForMajority: true, signal }
       // The command continues if the store is only down, since it may come back. It ends if the
       // store refuses the credentials.
       await checkArchive(url, { keys, singleArchiver, signal }).catch((error: unknown) => {

@@ -1,10 +1,10 @@
 import { describeMoment, type RestoredDatabase } from '@quorumlite/archive'
 import { openArchive } from '../../../archive/lazy-exports.ts'
 import { keyFile, KEYS_HELP, showProgress, URL_HELP, withPointFlags } from '../../archive-flags.ts'
-import { usage, type DefineCommand } from '../../command-types.ts'
-import { connectToAllBy, withConnection } from '../../connection-flags.ts'
+import { JSON_HELP, usage, type DefineCommand } from '../../command-types.ts'
+import { connectToAllBy, withCredentials } from '../../connection-flags.ts'
 import { counted, printable, toJson } from '../../output.ts'
-import { databaseName } from '../../option-parsers.ts'
+import { commaSeparated, databaseName } from '../../option-parsers.ts'
 import { describePages } from '../../parse-size.ts'
 import { describeTokens, KEEP_TOKENS_HELP } from './describe-tokens.ts'
 
@@ -19,14 +19,14 @@ const FORMS = {
 }
 
 export const define: DefineCommand = (command, io) => {
-  withPointFlags(withConnection(command))
+  withPointFlags(withCredentials(command.option('--json', JSON_HELP)))
     .usage(`URL [--db NAME] [--at TIME] -o FILE
-       quorumlite restore URL [--db NAME] [--at TIME] --connect ADDRESS [--as NAME]
+       quorumlite restore URL [--db NAME] [--at TIME] --as NAME [--connect ADDRESS]
        quorumlite restore URL [--at TIME] --data DIR [--keep-tokens | --without-principals]`)
     .description(`Restores from an archive: one database to an SQLite file (-o) or into a running
-cluster (--connect), or all databases as a new cluster (--data). For that, run it on one machine,
-then start all nodes as usual, the others with empty directories. The result is verified before it
-appears. If a state cannot be restored, the error names the nearest ones that can.
+cluster (--as or --connect), or all databases as a new cluster (--data). For that, run it on one
+machine, then start all nodes as usual, the others with empty directories. The result is verified
+before it appears. If a state cannot be restored, the error names the nearest ones that can.
 
 ${URL_HELP}`)
     .argument('<URL>')
@@ -34,6 +34,7 @@ ${URL_HELP}`)
     .option('--db <NAME>', 'the database, also a dropped one (default: main)', databaseName)
     .option('-o, --output <FILE>', 'the SQLite file; only its owner may read it')
     .option('--as <NAME>', 'its name in the cluster (default: the same)', databaseName)
+    .option('-c, --connect <ADDRESS>', 'host:port of any node; repeatable (default with --as: $QUORUMLITE_PEERS, else the node of $QUORUMLITE_DATA)', commaSeparated)
     .option('--replace', 'replaces an existing file, or the content of an existing database')
     .option('-d, --data <DIR>', 'the new directory of the first node')
     .option('--keep-tokens', KEEP_TOKENS_HELP)
@@ -94,8 +95,12 @@ function describeDatabase(restored: RestoredDatabase): string {
 }
 
 function checkForm(given: readonly string[]): void {
-  const [form, ...others] = Object.entries(FORMS).filter(([name]) => given.includes(name))
-  if (!form || others.length > 0) throw usage('give one of --output, --connect and --data')
+  const forms = Object.entries(FORMS).filter(([name]) => given.includes(name))
+  // The variables alone select no form, so that a forgotten -o never replaces a database in use.
+  if (forms.length === 0 && given.includes('as')) forms.push(['as', FORMS.connect])
+  const [form, ...others] = forms
+  if (!form || others.length > 0)
+    throw usage('give one of --output (a file), --as or --connect (a running cluster), and --data (a new cluster)')
   const [name, allowed] = form
   const special = Object.values(FORMS).flat()
   const misplaced = given.find((each) => special.includes(each) && !allowed.includes(each))
