@@ -143,7 +143,19 @@ export default defineConfig({
       { extends: true, test: { name: 'slow-isolated', include: ISOLATED_TESTS } },
       { extends: true, test: { name: 'nightly', include: NIGHTLY_TESTS } },
     ],
-    tags: [{ name: 'nightly', description: 'A long test in a slow file. .ci/run leaves it out.' }],
+    tags: [
+      { name: 'nightly', description: 'A long test in a slow file. .ci/run leaves it out.' },
+      {
+        name: 'linux',
+        description: 'Needs Linux: /proc, namespaces, abstract sockets, tmpfs or strace.',
+        ...(process.platform !== 'linux' && { skip: true }),
+      },
+      {
+        name: 'posix',
+        description: 'Needs what Windows lacks: file modes, signals, symbolic links or a shell.',
+        ...(process.platform === 'win32' && { skip: true }),
+      },
+    ],
     setupFiles: ['test/support/setup.ts'],
     reporters: ['minimal', new RunReporter()],
     sequence: { sequencer: LongestFirst },

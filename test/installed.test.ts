@@ -1,4 +1,6 @@
 // The checks that install packages from npm's registry into projects of their own.
+//
+// @module-tag posix
 
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'

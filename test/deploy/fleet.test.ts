@@ -1,4 +1,6 @@
 // Follows "Grow beyond one cluster" of docs/guides/deployment.md, with pods that are local processes.
+//
+// @module-tag linux
 
 import { describe, expect, test } from 'vitest'
 import { CAN_RUN_PODS, GATEWAY_NAME, prepareRelease } from './local-release.ts'

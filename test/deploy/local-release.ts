@@ -10,7 +10,7 @@ import { serveS3 } from '../support/serve-s3.ts'
 import { LocalPods, type StatefulSet } from './local-pods.ts'
 import { areInstalled, CHART, directoryOfTest, run, type VARIANTS } from './tools.ts'
 
-export const CAN_RUN_PODS = process.platform === 'linux' && areInstalled('helm', 'openssl')
+export const CAN_RUN_PODS = areInstalled('helm', 'openssl')
 export const GATEWAY_NAME = 'db-gateway.default.svc'
 
 interface Manifests {

@@ -1,4 +1,6 @@
 // Runs the commands, the environment and the probes of the chart's pods as local processes.
+//
+// @module-tag linux
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

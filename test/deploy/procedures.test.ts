@@ -1,4 +1,6 @@
 // Follows the procedures of docs/guides/deployment.md for Kubernetes, with pods as local processes.
+//
+// @module-tag linux
 
 import { describe, expect, test } from 'vitest'
 import type { LocalPods } from './local-pods.ts'

@@ -93,7 +93,7 @@ export function readPublicApi(): PublicApi {
 }
 
 function fileOf(node: ts.Node): string {
-  return relative(ROOT, node.getSourceFile().fileName)
+  return relative(ROOT, node.getSourceFile().fileName).replaceAll('\\', '/')
 }
 
 function tagsOf(node: ts.Node, name: string): ts.JSDocTag[] {

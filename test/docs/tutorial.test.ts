@@ -1,5 +1,7 @@
 // Follows docs/tutorial.md like a reader: it saves each file, runs each command in a shell, and
 // compares what the command prints with the block of text that follows it.
+//
+// @module-tag posix
 
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'

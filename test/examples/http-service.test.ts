@@ -103,7 +103,7 @@ describe('the clustered ticket list', () => {
     expect(await list(back)).toEqual(expected)
   })
 
-  test('transfers the leadership and exits with 0 after SIGTERM', async () => {
+  test('transfers the leadership and exits with 0 after SIGTERM', { tags: ['posix'] }, async () => {
     const [, , observer] = services as [ServiceProcess, ServiceProcess, ServiceProcess]
     const leader = await leaderId(observer)
     const leaving = services.findIndex(({ ready }) => ready.nodeId === leader)

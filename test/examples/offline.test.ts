@@ -1,4 +1,6 @@
 // The story of examples/offline in Chromium, and behind nginx in Firefox too. With QUORUMLITE_PICTURES=docs, it takes docs/offline.png anew.
+//
+// @module-tag posix
 
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'

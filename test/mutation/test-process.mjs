@@ -28,6 +28,7 @@ export class TestProcess {
       setupFiles: ['test/support/setup.ts'],
       env: { QUORUMLITE_SEED: '1', QUORUMLITE_MUTATION_PORT: String(server.address().port) },
       tags: [{ name: 'nightly' }],
+      strictTags: false,
       tagsFilter: ['!nightly'],
       reporters: [{}],
       // The runner finds hangs without the real time, which depends on the load of the machine.

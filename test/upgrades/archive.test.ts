@@ -1,4 +1,6 @@
 // Archivers of the previous release and of this one alternate at one URL, as in a rolling upgrade.
+//
+// @module-tag posix
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,6 @@
 // A single instance without a lasting disk is upgraded, and set back to the previous release.
+//
+// @module-tag posix
 
 import { join } from 'node:path'
 import * as current from 'quorumlite'

@@ -1,4 +1,6 @@
 // Rolling upgrades from the previous release under load, of a fleet, and of a service with devices.
+//
+// @module-tag posix
 
 import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'

@@ -1,4 +1,6 @@
 // Processes of this build and of the previous release in one cluster.
+//
+// @module-tag posix
 
 import { execFile } from 'node:child_process'
 import { copyFileSync } from 'node:fs'

@@ -1,4 +1,6 @@
 // During a reload, processes of this build and of the previous release open the same directory.
+//
+// @module-tag posix
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,4 +1,6 @@
 // The components of docs/guides/offline.md, with React, Vue and Svelte in Chromium.
+//
+// @module-tag posix
 
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'

@@ -465,7 +465,7 @@ test('a restore into a cluster keeps the size limit, and replaces only on reques
     expect((await cluster.run(client.database(name).query('select 1 from t'))).length).toBe(1)
 })
 
-test('a restore leaves no file unless it succeeds, and overwrites none', async () => {
+test('a restore leaves no file unless it succeeds, and overwrites none', { tags: ['posix'] }, async () => {
   const world = await ArchivedCluster.start()
   await world.write('main', 'insert into t (v) values (randomblob(3000000))')
   await world.backup()

@@ -74,7 +74,7 @@ test('an upload that outlasts the retirement of its key does not appear', async 
   expect(s3.objects.has(key)).toBe(false)
 })
 
-test('the commands rotate the key of a running node, which stops while its file is out of date', async () => {
+test('the commands rotate the key of a running node, which stops while its file is out of date', { tags: ['posix'] }, async () => {
   await using cluster = await ProcessCluster.prepare(1)
   const at = (name: string): string => join(cluster.directory, name)
   const [url, file, nodeFile] = [at('archive'), at('archive.keys'), at('node.keys')]

@@ -1,5 +1,7 @@
 // glibc opens the file $HOSTALIASES before it asks DNS for a name without dots. If that is a named
 // pipe, `getaddrinfo` hangs in the thread pool as it does with a silent DNS server.
+//
+// @module-tag linux
 
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'

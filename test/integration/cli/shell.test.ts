@@ -145,7 +145,7 @@ describe('at a terminal', () => {
     expect(await cluster.run(second.exit)).toBe(0)
   })
 
-  test('the history is available in the next session', async () => {
+  test('the history is available in the next session', { tags: ['posix'] }, async () => {
     const directory = mkdtempSync(join(tmpdir(), 'quorumlite-shell-'))
     onTestFinished(() => rmSync(directory, { recursive: true }))
     const historyFile = join(directory, 'history')

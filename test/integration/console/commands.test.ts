@@ -1,4 +1,6 @@
 // `quorumlite dev` and `quorumlite demo --console`, as processes.
+//
+// @module-tag posix
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -248,7 +248,7 @@ describe('a file', () => {
     expect(readdirSync(directory)).toEqual([])
   })
 
-  test('is private, and is not written through a link at its temporary name', async () => {
+  test('is private, and is not written through a link at its temporary name', { tags: ['posix'] }, async () => {
     const victim = join(directory, 'victim')
     writeFileSync(victim, 'precious')
     symlinkSync(victim, `${file}.tmp`)

@@ -198,7 +198,7 @@ describe('quorumlite changes', () => {
     expect([await exited, await errors]).toEqual([[0, null], ''])
   })
 
-  test('delivers a webhook that the library of Standard Webhooks verifies', async () => {
+  test('delivers a webhook that the library of Standard Webhooks verifies', { tags: ['posix'] }, async () => {
     const { db, flags } = await setUp()
     const [oldSecret, otherSecret] = [1, 2].map(
       (it) => `whsec_${Buffer.alloc(24, it).toString('base64')}`,

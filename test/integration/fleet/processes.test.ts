@@ -1,4 +1,6 @@
 // Services that embed their nodes make bank transfers, while the bank's database moves.
+//
+// @module-tag posix
 
 import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { connect } from 'quorumlite'

@@ -66,7 +66,7 @@ test(
 
 test(
   'a process reports what it waits for, and stops at SIGTERM',
-  async () => {
+  { tags: ['posix'], timeout: 2 * ROUND_TIMEOUT_MS }, async () => {
     await using cluster = await ProcessCluster.prepare(3)
     const child = spawn(process.execPath, [CLI, 'start', ...cluster.argumentsOf(0)], {
       timeout: ROUND_TIMEOUT_MS,
@@ -77,13 +77,11 @@ test(
         child.kill('SIGTERM')
     })
     expect(await once(child, 'exit')).toEqual([0, null])
-  },
-  2 * ROUND_TIMEOUT_MS,
-)
+})
 
 test(
   'a process reports the end of its wait',
-  async () => {
+  { tags: ['posix'], timeout: 2 * ROUND_TIMEOUT_MS }, async () => {
     await using cluster = await ProcessCluster.prepare(2)
     const child = spawn(process.execPath, [CLI, 'start', ...cluster.argumentsOf(0)], {
       timeout: ROUND_TIMEOUT_MS,
@@ -97,6 +95,4 @@ test(
     })
     await cluster.startNode(1)
     expect(await exited).toEqual([0, null])
-  },
-  2 * ROUND_TIMEOUT_MS,
-)
+})

@@ -143,7 +143,7 @@ async function startLoneGateway(
   return { child, url: (JSON.parse(line) as { url: string }).url }
 }
 
-test(`transfers are whole while ${ROUNDS} leaders and ${ROUNDS} gateways are killed`, async () => {
+test(`transfers are whole while ${ROUNDS} leaders and ${ROUNDS} gateways are killed`, { tags: ['posix'] }, async () => {
   await using cluster = await ProcessCluster.start(3, () => ({ args: ['--http', '127.0.0.1:0'] }))
   const client = await cluster.connect()
   await client.execute(

@@ -1,3 +1,5 @@
+// @module-tag posix
+
 import { execFile } from 'node:child_process'
 import { chmod, copyFile, readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

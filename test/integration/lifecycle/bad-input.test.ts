@@ -131,7 +131,7 @@ describe('a node that wants to join', () => {
     await expectHealthy()
   })
 
-  test('refuses a secret file that other users can read', async () => {
+  test('refuses a secret file that other users can read', { tags: ['posix'] }, async () => {
     const open = join(scratch, 'open.secret')
     writeFileSync(open, readFileSync(cluster.secretFile), { mode: 0o644 })
     const { code, err } = await join1(join(scratch, 'careless'), open)

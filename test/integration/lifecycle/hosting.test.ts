@@ -39,7 +39,7 @@ test('the lock holds after the service has read all files of its directory', asy
 
 test.runIf(CAN_UNSHARE)(
   'it also holds against a container with another network, until its holder is killed',
-  NIGHTLY,
+  { tags: ['linux', 'nightly'] },
   async () => {
     const cwd = directoryOfTest()
     expect(await run('readsItsFiles', { cwd, env: { SECOND_WRAPPER: 'unshare --net' } })).toEqual({
@@ -131,9 +131,9 @@ test.each(ALLOWANCES)('without %s, the error names that flag', NIGHTLY, async (m
   expect(JSON.stringify(await run('writes', { flags }))).toContain(missing.split('=')[0])
 })
 
-test.runIf(process.platform === 'linux')(
+test(
   'under a limit on the address space, the error names that limit',
-  async () => {
+  { tags: ['linux'] }, async () => {
     const wrapper = ['sh', '-c', 'ulimit -v 8000000; exec "$@"', 'sh']
     expect(JSON.stringify(await run('writes', { wrapper }))).toContain('ulimit -v')
   },

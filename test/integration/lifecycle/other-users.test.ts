@@ -1,4 +1,6 @@
 // What other users of the machine can do to a node whose directory they cannot access.
+//
+// @module-tag linux
 
 import { execFileSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
@@ -9,7 +11,7 @@ import { describe, expect, test } from 'vitest'
 import { AS_STRANGER, attack, socketNamesOf } from '../../support/stranger.ts'
 import { directoryOfTest, ServiceProcess } from './hosting/service-process.ts'
 
-describe.runIf(process.platform === 'linux')('another user', () => {
+describe('another user', () => {
   test('who takes the names of all sockets after a stop or a kill delays no start and no guest', async () => {
     const dataDir = join(directoryOfTest(), 'long'.repeat(50))
     const options = { dataDir, bootstrap: true }

@@ -131,9 +131,9 @@ test.for(['its expiry', 'a purge'])(
   },
 )
 
-test.runIf(process.platform === 'linux')(
+test(
   `after each of ${KILLS} kills of the process that runs the node, one of the other three takes over`,
-  async () => {
+  { tags: ['linux'] }, async () => {
     const options = { dataDir: directoryOfTest(), bootstrap: true, client: { timeoutMs: 60_000 } }
     const start = async (): Promise<ServiceProcess> => {
       const service = await ServiceProcess.start(options)

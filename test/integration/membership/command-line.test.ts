@@ -18,7 +18,7 @@ function run(...args: string[]): Promise<string> {
   })
 }
 
-test('policy, role, status and health work on processes, and SIGTERM drains a node that leaves', async () => {
+test('policy, role, status and health work on processes, and SIGTERM drains a node that leaves', { tags: ['posix'], timeout: 240_000 }, async () => {
   const [health = ''] = await freeAddresses(1)
   const leaving = ['--health', health, '--leave-on-stop', '--drain-ms', '120000']
   await using cluster = await ProcessCluster.start(3, (i) => ({
@@ -61,4 +61,4 @@ test('policy, role, status and health work on processes, and SIGTERM drains a no
   await expect
     .poll(() => admin('status', '--verbose'), PATIENT)
     .toContain('node 1 is removed: this was requested')
-}, 240_000)
+})

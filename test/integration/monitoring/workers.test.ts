@@ -18,7 +18,7 @@ afterAll(() => rmSync(directory, { recursive: true }))
 const runNode = (...args: string[]): Promise<{ stdout: string }> =>
   promisify(execFile)(process.execPath, args, { timeout, killSignal: 'SIGKILL' })
 
-test('a slow query of a reader thread reaches the log and top, but not /metrics', async () => {
+test('a slow query of a reader thread reaches the log and top, but not /metrics', { tags: ['posix'] }, async () => {
   const [listen = '', health = ''] = await freeAddresses(2)
   const dataDir = join(directory, 'process')
   const args = ['-d', dataDir, '-b', '-l', listen, '--health', health, '--slow-ms', '5', '--json']

@@ -81,7 +81,7 @@ const FAULTS: Record<string, (own: number) => Promise<() => unknown>> = {
 
 test(
   'no read is stale while processes are frozen, cut off or killed, and their clocks jump',
-  { timeout: 300_000 + 50 * WRITES },
+  { tags: ['posix'], timeout: 300_000 + 50 * WRITES },
   async () => {
     const random = createSeededRandom(SEED)
     writeFileSync(boardFile, new Uint8Array(8 * FIELDS * SERVICES.length))

@@ -1,3 +1,5 @@
+// @module-tag linux
+
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -5,7 +7,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ProcessCluster } from '../../support/process-cluster.ts'
 
-const traceable = process.platform === 'linux' && spawnSync('strace', ['-V']).status === 0
+const traceable = spawnSync('strace', ['-V']).status === 0
 const why = traceable ? '' : ' (skipped: needs Linux and strace)'
 const WRITES = 40
 const QUORUM = 2

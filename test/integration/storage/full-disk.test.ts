@@ -1,5 +1,7 @@
 // Runs a node on a small file system until it is full. Only on Linux, and only if the test may
 // mount a tmpfs.
+//
+// @module-tag linux
 
 import { spawnSync } from 'node:child_process'
 import {
@@ -26,7 +28,6 @@ const LEFT_BYTES = 56 * MIB
 
 /** Why this system does not allow the test. */
 const cannotMount = ((): string | undefined => {
-  if (process.platform !== 'linux') return 'only Linux has tmpfs'
   const probe = mkdtempSync(join(tmpdir(), 'quorumlite-mount-'))
   const { status, stderr, error } = mount(probe, 1)
   if (status === 0) spawnSync('umount', [probe])

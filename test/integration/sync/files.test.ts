@@ -86,7 +86,7 @@ test('a process that is killed has locked its files until then, and loses no mut
 const CONTAINER = ['--map-root-user', '--mount']
 const hasContainers = spawnSync('unshare', [...CONTAINER, '--net', 'true']).status === 0
 
-test.runIf(hasContainers)('the lock holds for containers if they share the volume', async () => {
+test.runIf(hasContainers)('the lock holds for containers if they share the volume', { tags: ['linux'] }, async () => {
   const volume = join(directory, 'v'.repeat(120))
   const options = { url, name: 'shared', mutations, storage: file(volume), fetch: offline }
   // The program ends without closing its device, as after a crash.

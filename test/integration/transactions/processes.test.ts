@@ -251,7 +251,7 @@ async function strike(load: Load, victim: Machine, fault: Fault): Promise<void> 
   await struck
 }
 
-test.runIf(CAN_UNSHARE)('a borrower is frozen, cut off or killed', LONG, async () => {
+test.runIf(CAN_UNSHARE)('a borrower is frozen, cut off or killed', { ...LONG, tags: ['linux'] }, async () => {
   const machines = await startApart()
   const load = new Load(machines)
   for (const fault of ['freeze', 'cut off', 'kill'] as const)
@@ -292,7 +292,7 @@ async function expectLocal(all: readonly Machine[], guest: Machine, load: Load):
 
 test.runIf(CAN_UNSHARE)(
   `owners and guests are frozen, cut off or killed ${FAULTS} times`,
-  { timeout: (FAULTS + 5) * 60_000 },
+  { tags: ['linux'], timeout: (FAULTS + 5) * 60_000 },
   async () => {
     const first = await startApart()
     const second = first.map((it) => it.sibling())

@@ -1,3 +1,5 @@
+// @module-tag linux
+
 import { readFileSync } from 'node:fs'
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
@@ -19,7 +21,7 @@ async function terms(client: Client): Promise<(number | undefined)[]> {
   return (await clusterOf(client).status()).nodes.map(({ status }) => status?.term)
 }
 
-test.skipIf(process.platform !== 'linux')(
+test(
   'a fragmented transaction is replicated without an election, while other databases are written',
   { timeout: 240_000 },
   async () => {

@@ -36,7 +36,6 @@ test.each([
   ['~/backups', /'~'/],
   ['file:///a?region=eu', /no parameters/],
   ['file:a#b', /'#'/],
-  ['file://host/a', /must be s3:/],
   ['file://', /must be s3:/],
 ])('the URL %j is refused', (url, message) => {
   expect(() => checkArchiveOptions({ url })).toThrow(message)
@@ -45,9 +44,13 @@ test.each([
 test.each([
   ['backups/#1?', 'backups/#1?'],
   ['file:backups', 'backups'],
-  ['file:///a%23b c', '/a#b c'],
 ])('%j is the directory %j', (url, path) => {
   expect(locate(url)).toEqual({ path: resolve(path) })
+})
+
+test('a file URL has an encoded path, and no host', { tags: ['posix'] }, () => {
+  expect(locate('file:///a%23b c')).toEqual({ path: '/a#b c' })
+  expect(locate('file://host/a')).toMatch(/must be s3:/)
 })
 
 test('the URL that a store shows leads to the same place', () => {

@@ -39,10 +39,10 @@ describe('a directory', () => {
     })
   })
 
-  test.skipIf(process.platform === 'win32').each([
+  test.each([
     ['EIO', 'ARCHIVE_UNAVAILABLE'],
     ['ENOTSUP', 'deleted'],
-  ])('whose folder fails to sync with %s after a deletion: %s', async (code, expected) => {
+  ])('whose folder fails to sync with %s after a deletion: %s', { tags: ['posix'] }, async (code, expected) => {
     const store = openStore(join(directory, code), {}, signal)
     await store.create('a/x', Buffer.from('x'))
     const open = failSystemCall('open', code)
@@ -54,7 +54,7 @@ describe('a directory', () => {
     expect(open).toHaveBeenCalled()
   })
 
-  test('lists a link to a folder as a folder', async () => {
+  test('lists a link to a folder as a folder', { tags: ['posix'] }, async () => {
     const store = openStore(join(directory, 'linked'), {}, signal)
     await store.create('a/x', Buffer.from('x'))
     symlinkSync('a', join(directory, 'linked', 'b'))

@@ -148,7 +148,7 @@ test('the chart has wins on the right, losses and higher costs on the left, and 
   expect(svg).toContain('a &lt;b> &amp; c')
 })
 
-test("PostgreSQL is found by a link in PATH, or else in Debian's newest complete version", () => {
+test("PostgreSQL is found by a link in PATH, or else in Debian's newest complete version", { tags: ['posix'] }, () => {
   const root = realpathSync(mkdtempSync(join(tmpdir(), 'quorumlite-programs-')))
   onTestFinished(() => rmSync(root, { recursive: true }))
   const server = ['postgres', 'initdb', 'pg_basebackup']

@@ -1,3 +1,5 @@
+// @module-tag linux
+
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import {
@@ -40,7 +42,7 @@ async function start(interpreter: string, script: string): Promise<number> {
   return Number(child.pid)
 }
 
-describe.runIf(process.platform === 'linux')('the inspection', () => {
+describe('the inspection', () => {
   test('lists only databases that are open for writing, and not deleted', async () => {
     for (const name of ['a b', 'read', 'deleted']) writeFileSync(at(name), DATABASE)
     writeFileSync(at('log.db'), 'text'.repeat(200))

@@ -1,3 +1,5 @@
+// @module-tag linux
+
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import {
@@ -60,7 +62,7 @@ async function launch(script: string, options: Partial<LauncherOptions> = {}): P
   return launcher
 }
 
-describe.runIf(process.platform === 'linux')('a program', () => {
+describe('a program', () => {
   test('is paused, resumed and killed with all its processes, and without others', async () => {
     const other = await (await launch('exec sleep 100')).start()
     const program = await (await launch(FAMILY)).start()

@@ -6,9 +6,9 @@ import { connectInDirectory, listenInDirectory } from '@quorumlite/runtime'
 import { expect, onTestFinished, test } from 'vitest'
 import { attack, socketNamesOf } from '../../support/stranger.ts'
 
-test.runIf(process.platform === 'linux')(
+test(
   'one of many simultaneous listeners gets the socket, also while an impostor has its name',
-  async () => {
+  { tags: ['linux'] }, async () => {
     const directory = mkdtempSync(join(tmpdir(), 'quorumlite-socket-'))
     onTestFinished(() => rmSync(directory, { recursive: true }))
     const listen = () => listenInDirectory(directory, 'test', (socket) => socket.end('holder'))

@@ -95,7 +95,7 @@ describe('a failed sync', () => {
 })
 
 describe('a directory', () => {
-  it('is accessible only to its owner', async () => {
+  it('is accessible only to its owner', { tags: ['posix'] }, async () => {
     await using directory = await temporaryDirectory()
     const location = join(directory.location, 'a', 'b')
     await (await openStorage({ location })).close()
@@ -148,7 +148,7 @@ const isRoot = process.getuid?.() === 0
 
 it.skipIf(!isRoot)(
   'a full disk fails with DISK_FULL, and acknowledged data is available once there is free space (needs root to mount a tmpfs)',
-  async (context) => {
+  { tags: ['linux'] }, async (context) => {
     await using directory = await temporaryDirectory()
     const mounted = join(directory.location, 'disk')
     await mkdir(mounted)

@@ -20,7 +20,7 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true }))
 
 describe('an identity', () => {
-  it('is created once, readable only by its owner, and loaded afterwards', async () => {
+  it('is created once, readable only by its owner, and loaded afterwards', { tags: ['posix'] }, async () => {
     const created = await loadOrCreateIdentity(file)
     expect(created.peerId).toMatch(/^12D3KooW/)
     expect((await stat(file)).mode & 0o777).toBe(0o600)
@@ -40,13 +40,13 @@ describe('an identity', () => {
     expect((await createIdentity()).peerId).not.toBe((await createIdentity()).peerId)
   })
 
-  it.each([0o440, 0o660])('is accepted if its group has access', async (mode) => {
+  it.each([0o440, 0o660])('is accepted if its group has access', { tags: ['posix'] }, async (mode) => {
     const { peerId } = await loadOrCreateIdentity(file)
     await chmod(file, mode)
     expect(await loadOrCreateIdentity(file)).toMatchObject({ peerId })
   })
 
-  it('is refused if others may read its file', async () => {
+  it('is refused if others may read its file', { tags: ['posix'] }, async () => {
     await loadOrCreateIdentity(file)
     await chmod(file, 0o644)
     await expect(loadOrCreateIdentity(file)).rejects.toMatchObject({
@@ -73,7 +73,7 @@ describe('an identity', () => {
 })
 
 describe('a secret', () => {
-  it('is created once, readable only by its owner, and is the same as text and as file', async () => {
+  it('is created once, readable only by its owner, and is the same as text and as file', { tags: ['posix'] }, async () => {
     const secret = await createSecretFile(file)
     expect(secret).toMatch(/^qls_[\w-]{48}$/)
     expect((await stat(file)).mode & 0o777).toBe(0o600)
@@ -85,7 +85,7 @@ describe('a secret', () => {
     expect(await loadSecret({ file })).toEqual(key)
   })
 
-  it('is refused if it is missing, short, or open to others', async () => {
+  it('is refused if it is missing, short, or open to others', { tags: ['posix'] }, async () => {
     const short = 'too short'
     await expect(loadSecret(short)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
     await expect(loadSecret({ file })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })

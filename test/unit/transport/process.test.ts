@@ -117,7 +117,7 @@ it('reports a killed process as gone, until it is back', async () => {
   expect(events).not.toContain('gone 2')
 })
 
-it('does not report a stopped process, whose dials time out', async () => {
+it('does not report a stopped process, whose dials time out', { tags: ['posix'] }, async () => {
   events.length = 0
   child.kill('SIGSTOP')
   connections.send(2, Buffer.from('hello'))

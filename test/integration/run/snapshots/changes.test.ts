@@ -1,3 +1,5 @@
+// @module-tag linux
+
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
@@ -5,12 +7,12 @@ import { tmpdir } from 'node:os'
 import { describe, expect, test, vi } from 'vitest'
 import { readTree } from '../../../../packages/extensions/run/src/directory/scan.ts'
 import { scrub } from '../../../../packages/extensions/run/src/directory/scrub.ts'
-import { createFolder, isLinux, type Primary, useMachines, writeAt } from './machines.ts'
+import { createFolder, type Primary, useMachines, writeAt } from './machines.ts'
 import { FRAME_BYTES, walOf } from './wal-file.ts'
 
 const start = useMachines()
 
-describe.runIf(isLinux)('a snapshot', () => {
+describe('a snapshot', () => {
   test('is one instant, although the pause has no effect', async () => {
     const writers = { pause: vi.fn(), resume: vi.fn() }
     const { primary, expectReplicated } = await start({ writers })
@@ -100,7 +102,7 @@ describe.runIf(isLinux)('a snapshot', () => {
   })
 })
 
-describe.runIf(isLinux)('the scrubber', () => {
+describe('the scrubber', () => {
   const hasPython = spawnSync('python3', ['-V']).status === 0
 
   async function findMissed(primary: Primary): Promise<string[]> {
@@ -145,7 +147,7 @@ describe.runIf(isLinux)('the scrubber', () => {
   })
 })
 
-describe.runIf(isLinux)('a WAL', () => {
+describe('a WAL', () => {
   /** Writes each version over the start of the file, and expects it at the standby. */
   async function overwrite(...versions: Buffer[]) {
     const machines = await start()
@@ -205,7 +207,7 @@ describe.runIf(isLinux)('a WAL', () => {
   })
 })
 
-describe.runIf(isLinux)('what is left out', () => {
+describe('what is left out', () => {
   const database = 'SQLite format 3\0'
   const index = Buffer.alloc(32_768)
   index.writeUInt32LE(3_007_000)

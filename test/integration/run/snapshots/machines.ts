@@ -26,7 +26,6 @@ import {
   Store,
 } from '../../../../packages/extensions/run/src/store/store.ts'
 
-export const isLinux = process.platform === 'linux'
 export const { signal } = new AbortController()
 
 const UNSTOPPABLE: Writers = { pause: () => undefined, resume: () => undefined }

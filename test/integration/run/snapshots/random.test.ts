@@ -1,4 +1,6 @@
 // Each snapshot has to be a state that a crash could have left. Only those with a change count.
+//
+// @module-tag linux
 
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -8,7 +10,7 @@ import { createInterface } from 'node:readline'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { SeededRandom } from '../../../sim/random.ts'
 import { SEED } from '../../../support/seed.ts'
-import { createFolder, describeFiles, isLinux, Standby, useMachines } from './machines.ts'
+import { createFolder, describeFiles, Standby, useMachines } from './machines.ts'
 import { RandomFiles } from './random-files.ts'
 
 const SNAPSHOTS = Number(process.env['QUORUMLITE_RUN_SNAPSHOTS'] ?? 200)
@@ -16,7 +18,7 @@ const NOBODY = 65_534
 
 const start = useMachines()
 
-describe.runIf(isLinux)('random file operations', () => {
+describe('random file operations', () => {
   test('reach all standbys, through failovers', () => changeFiles(SEED, 0.3 * SNAPSHOTS))
 
   test('are restored without the rights of root', async () => {
@@ -88,7 +90,7 @@ async function changeFiles(seed: number, snapshots: number): Promise<void> {
 
 const hasPython = spawnSync('python3', ['-c', 'import sqlite3']).status === 0
 
-test.runIf(isLinux && hasPython).each([
+test.runIf(hasPython).each([
   { mode: 'wal', processes: 1 },
   { mode: 'wal', processes: 2 },
   { mode: 'delete', processes: 1 },

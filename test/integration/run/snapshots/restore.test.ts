@@ -1,3 +1,5 @@
+// @module-tag linux
+
 import * as fs from 'node:fs'
 import { basename, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -9,7 +11,6 @@ import { withSnapshot } from '../../../../packages/extensions/run/src/store/snap
 import {
   createFolder,
   describeFiles,
-  isLinux,
   listPaths,
   signal,
   Standby,
@@ -23,7 +24,7 @@ const linkTo = (target: string): EntryRecord => ({ ...DIRECTORY, mode: 0o120777,
 
 const start = useMachines()
 
-describe.runIf(isLinux)('hostile records', () => {
+describe('hostile records', () => {
   async function startHostile() {
     const { primary, standby } = await start()
     const outside = createFolder()
@@ -81,7 +82,7 @@ describe.runIf(isLinux)('hostile records', () => {
   )
 })
 
-describe.runIf(isLinux)('a standby', () => {
+describe('a standby', () => {
   test.each(['changed', 'new', 'removed/old', 'removed/new'])(
     'does not destroy what was written to its file %s',
     async (path) => {
@@ -126,7 +127,7 @@ describe.runIf(isLinux)('a standby', () => {
   })
 })
 
-describe.runIf(isLinux)('files that are set aside', () => {
+describe('files that are set aside', () => {
   test('are those that differ and their databases, in a private folder', async () => {
     const { store, primary, standby, replicate } = await start()
     for (const path of ['db', 'db-wal', 'same']) primary.write(path)

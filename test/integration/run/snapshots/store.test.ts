@@ -1,3 +1,5 @@
+// @module-tag linux
+
 import * as fs from 'node:fs'
 import { buffer } from 'node:stream/consumers'
 import type { SqlStatement } from '@quorumlite/client'
@@ -7,7 +9,7 @@ import {
   REMOVAL_KEPT_IDS,
   type SnapshotPosition,
 } from '../../../../packages/extensions/run/src/store/store.ts'
-import { claim, isLinux, type Machines, signal, Standby, useMachines } from './machines.ts'
+import { claim, type Machines, signal, Standby, useMachines } from './machines.ts'
 
 const LEASE_LOST = { code: 'LEASE_LOST' }
 const LARGE = Buffer.alloc(1_500_000, 'large')
@@ -20,7 +22,7 @@ async function backUp({ client, store }: Machines): Promise<() => Promise<unknow
   return () => client.importDatabase(store.db.name, file)
 }
 
-describe.runIf(isLinux)('a primary', () => {
+describe('a primary', () => {
   test('commits and confirms nothing after another claim', async () => {
     const { store, primary, standby } = await start()
     await claim(store)
@@ -53,7 +55,7 @@ describe.runIf(isLinux)('a primary', () => {
   )
 })
 
-describe.runIf(isLinux)('a stored snapshot', () => {
+describe('a stored snapshot', () => {
   test('descends only from those that a restore has not undone', async () => {
     const machines = await start()
     const { store, primary, standby } = machines
@@ -127,7 +129,7 @@ describe.runIf(isLinux)('a stored snapshot', () => {
   })
 })
 
-describe.runIf(isLinux)('the garbage collection', () => {
+describe('the garbage collection', () => {
   test('leaves no block of a removed file', async () => {
     const { store, primary } = await start()
     primary.write('a', Buffer.alloc(1_200 * 4_096))

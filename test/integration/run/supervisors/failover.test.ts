@@ -1,4 +1,6 @@
 // The core of `quorumlite run`, for each change. The other files of this folder run nightly.
+//
+// @module-tag linux
 
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

@@ -1,4 +1,6 @@
 // The cluster is the truth, but nobody's files are deleted.
+//
+// @module-tag linux
 
 import { spawn } from 'node:child_process'
 import * as fs from 'node:fs'

@@ -1,4 +1,6 @@
 // The command `quorumlite program`. The tests share a cluster with an archive.
+//
+// @module-tag linux
 
 import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

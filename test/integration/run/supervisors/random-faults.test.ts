@@ -1,4 +1,6 @@
 // A service on better-sqlite3 with clients at all gates, while its machines fail at random.
+//
+// @module-tag linux
 
 import * as fs from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,6 @@
 // A wrong set-up is loud.
+//
+// @module-tag linux
 
 import * as fs from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,6 @@
 // When the program stays on its machine, and when it goes to another one. The tests share a cluster.
+//
+// @module-tag linux
 
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'

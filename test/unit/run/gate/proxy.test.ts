@@ -237,7 +237,7 @@ describe('HTTP', () => {
     })
   })
 
-  test.runIf(process.platform === 'linux')('requests do not come from 127.0.0.1', async () => {
+  test('requests do not come from 127.0.0.1', { tags: ['linux'] }, async () => {
     const port = await start(
       createServer(({ socket }, response) => response.end(socket.remoteAddress)),
     )

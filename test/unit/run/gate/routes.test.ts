@@ -161,9 +161,9 @@ test('a port that is taken is an error, unless it is the default for forwarding'
   expect(warnings).toEqual([expect.stringContaining('--forward-port')])
 })
 
-test.runIf(process.platform === 'linux')(
+test(
   'an upload waits for a snapshot after each step',
-  async () => {
+  { tags: ['linux'] }, async () => {
     let receivedBytes = 0
     const program = createServer((request, response) => {
       request.on('data', (chunk: Buffer) => (receivedBytes += chunk.length))

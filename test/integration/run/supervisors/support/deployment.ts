@@ -9,7 +9,7 @@ import { ProcessCluster } from '../../../../support/process-cluster.ts'
 import { Machine, mishapFlags, type StartOptions } from './machine.ts'
 
 export const CAN_RUN =
-  process.platform === 'linux' && spawnSync('sqlite3', ['--version']).status === 0
+  spawnSync('sqlite3', ['--version']).status === 0
 const LOG_LINES = 40
 
 interface Outcome {
