@@ -18,6 +18,7 @@ import { Journal } from './journal.ts'
 import { writeReport } from './report.ts'
 import { compareLevels, FIGURES, GROWTH_MAX, type Sample, takeSample } from './samples.ts'
 import type { ServiceSettings } from './service-process.ts'
+import { judge } from './verdict.ts'
 import { Workload } from './workload.ts'
 
 const HELP = `Usage: npm run soak -- [OPTION...]
@@ -73,12 +74,8 @@ await run().catch((error: unknown) =>
   journal.violate(error instanceof Error ? error.stack! : JSON.stringify(error)),
 )
 over.abort()
+const { text: verdict, exitCode } = judge(journal, isInterrupted)
 const hasFailed = journal.violations.length > 0
-const verdict = hasFailed
-  ? 'FAILED'
-  : isInterrupted
-    ? 'Interrupted, with no violation so far'
-    : 'Passed'
 await Promise.allSettled(deployment.instances.map(async (it) => it.end('SIGKILL')))
 if (hasFailed)
   cpSync(cluster.directory, join(directory, 'data'), {
@@ -93,7 +90,7 @@ writeReport(journal, samples, verdict, `${setting}\n\n${summary}`)
 progress.clear()
 for (const text of journal.violations.slice(0, 5)) console.log(text)
 console.log(`${verdict}: ${summary} See ${join(directory, 'report.md')}`)
-process.exit(hasFailed ? 1 : isInterrupted ? 130 : 0)
+process.exit(exitCode)
 
 async function run(): Promise<void> {
   await deployment.found()
@@ -114,8 +111,6 @@ async function run(): Promise<void> {
     if (!sound) journal.violate(`the directory of ${name} is damaged: ${JSON.stringify(findings)}`)
   }
   await (await openArchive(deployment.archiveUrl)).verify()
-  if (!isInterrupted && !journal.counts['transactions checked'])
-    journal.violate('no transaction was checked: raise --minutes or --rate')
   if (!judgesGrowth()) return
   for (const { figure, line, early, late, hasGrown } of compareLevels(samples))
     if (hasGrown)

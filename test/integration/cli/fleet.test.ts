@@ -3,6 +3,7 @@
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { FleetClient } from '../../../packages/extensions/fleet/src/fleet-client.ts'
 import { NodeProcess } from '../../../packages/quorumlite/dist/cli/demo/node-process.js'
 import { quorumlite, quorumliteWith } from '../../support/command-line.ts'
 import { ServedFleet } from '../../support/served-fleet.ts'
@@ -110,7 +111,7 @@ test('fleet moves, pins, mirrors and drains, and explains what it has done', asy
     '--json',
   )
   expect(JSON.parse(moved.out)).toEqual({ database: 'big', cluster: 'c2', done: true })
-  expect(progress.at(-1)).toMatch(/^\w+: [\d.]+ (KiB|B) of [\d.]+ (KiB|B)$/)
+  expect(progress.at(-1)).toMatch(/^\w+: [\d.]+ ([KM]i)?B of [\d.]+ ([KM]i)?B$/)
   expect(await at('c1', 'fleet', 'status')).toMatch(/^big +c1 +c2 +done .* it was requested$/m)
 
   await at('c1', 'fleet', 'global', 'main')
@@ -130,8 +131,14 @@ test('fleet moves, pins, mirrors and drains, and explains what it has done', asy
   })
 })
 
-test('fleet cancel says where the database stays, and two clusters are not dissolved', async () => {
+test('fleet cancel says where the database stays', async () => {
+  // Only virtual time can hold a move open, so fleet/operations.test.ts checks the effect of the call.
+  const cancelMove = vi.spyOn(FleetClient.prototype, 'cancelMove')
   expect(await at('c2', 'fleet', 'cancel', 'big')).toBe('big stays in c1')
+  expect(cancelMove).toHaveBeenCalledWith('big', expect.anything())
+})
+
+test('two clusters are not dissolved', async () => {
   await expect(at('c1', 'fleet', 'dissolve')).rejects.toThrow(/drain/i)
 })
 

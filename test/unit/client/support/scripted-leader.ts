@@ -168,8 +168,11 @@ export class ScriptedLeader {
       }
       case 'write':
         return { text: writeText(value), serve }
-      case 'outcome':
-        return { text: 'OUTCOME', serve }
+      case 'outcome': {
+        // A real node refuses such a request, since it would delete the result that it asks for.
+        const isInvalid = value.request.lowWatermark > value.request.sequenceNumber
+        return { text: words('OUTCOME', isInvalid && 'below its own low watermark'), serve }
+      }
       default:
         return undefined
     }

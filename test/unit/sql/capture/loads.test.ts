@@ -1,5 +1,6 @@
 import { exportDatabase, type PageStore } from '@quorumlite/sqlite'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { OwnStatements } from '../../../../packages/core/sql/src/capture/own-statements.ts'
 import { CapturedWorker } from '../support/captured-worker.ts'
 
 let db: CapturedWorker
@@ -108,4 +109,27 @@ test('such objects from a load of an older release do not stop the database', as
   await db.enable()
   await db.run('insert into t values (1, 1)')
   expect(await db.follow()).toHaveLength(1)
+})
+
+test.each([0, 1])('rows expire from a feed whose numbers begin above 2^52 + %i', async (offset) => {
+  await db.enable({ keepMs: 1000 })
+  const store = follower()
+  using writer = store.connect({ view: 'speculative', writable: true, profile: 'unrestricted' })
+  const raise = `update sqlite_quorumlite_changes set number = number + ${2 ** 52 + offset}`
+  writer.exec(`pragma writable_schema = on; ${raise}`)
+  db.worker.post({ kind: 'applyCommit', database: 1, pages: store.takeCommit(1 << 20)!.bytes })
+  // An endless search would block this thread, and with it the time limit of the test.
+  // oxlint-disable-next-line typescript/unbound-method
+  const { get } = OwnStatements.prototype
+  let queries = 0
+  vi.spyOn(OwnStatements.prototype, 'get').mockImplementation(function (this: OwnStatements, ...args) {
+    if (++queries > 1000) throw new Error('the search does not end')
+    return get.apply(this, args)
+  })
+  for (let i = 0; i < 6; i++) {
+    await db.worker.clock.advance(3_600_000)
+    await db.run('insert into other values (1)')
+  }
+  const numbers = `select number - ${2 ** 52 + offset} from sqlite_quorumlite_changes`
+  expect((await db.rows(numbers)).flat()).toEqual([5n, 6n, 7n])
 })
