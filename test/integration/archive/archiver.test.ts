@@ -465,31 +465,37 @@ test('a restore into a cluster keeps the size limit, and replaces only on reques
     expect((await cluster.run(client.database(name).query('select 1 from t'))).length).toBe(1)
 })
 
-test('a restore leaves no file unless it succeeds, and overwrites none', { tags: ['posix'] }, async () => {
-  const world = await ArchivedCluster.start()
-  await world.write('main', 'insert into t (v) values (randomblob(3000000))')
-  await world.backup()
-  const { sha256 } = await world.cluster.run(sample(world.client, 'main'))
-  const [archive, path] = [await world.open(), join(world.directory, 'out.db')]
-  const controller = new AbortController()
-  const aborting = { signal: controller.signal, onProgress: () => controller.abort() }
-  await expect(archive.restoreFile('main', path, aborting)).rejects.toMatchObject({
-    code: 'ABORTED',
-  })
-  await expect(archive.restoreFile('mian', path)).rejects.toMatchObject({
-    hint: expect.stringContaining('then: main.'),
-  })
-  await expect(archive.restoreFile('main', path, { databaseId: 9 })).rejects.toThrow(/the id 9/)
-  expect(readdirSync(world.directory)).toEqual([])
-  symlinkSync(devNull, path)
-  await expect(archive.restoreFile('main', path, { replace: true })).rejects.toThrow(
-    /not a regular/,
-  )
-  rmSync(path)
-  writeFileSync(`${path}-wal`, 'frames')
-  await expect(archive.restoreFile('main', path, { replace: true })).rejects.toThrow(/-wal exists/)
-  expect(existsSync(path)).toBe(false)
-  await expect(archive.restoreFile('main', `${path}-wal`)).rejects.toThrow(/-wal exists/)
-  await expect((await openArchive(world.directory)).verify()).rejects.toThrow(/has no archive/)
-  expect(await world.restore(archive, 'main')).toMatchObject({ sha256 })
-})
+test(
+  'a restore leaves no file unless it succeeds, and overwrites none',
+  { tags: ['posix'] },
+  async () => {
+    const world = await ArchivedCluster.start()
+    await world.write('main', 'insert into t (v) values (randomblob(3000000))')
+    await world.backup()
+    const { sha256 } = await world.cluster.run(sample(world.client, 'main'))
+    const [archive, path] = [await world.open(), join(world.directory, 'out.db')]
+    const controller = new AbortController()
+    const aborting = { signal: controller.signal, onProgress: () => controller.abort() }
+    await expect(archive.restoreFile('main', path, aborting)).rejects.toMatchObject({
+      code: 'ABORTED',
+    })
+    await expect(archive.restoreFile('mian', path)).rejects.toMatchObject({
+      hint: expect.stringContaining('then: main.'),
+    })
+    await expect(archive.restoreFile('main', path, { databaseId: 9 })).rejects.toThrow(/the id 9/)
+    expect(readdirSync(world.directory)).toEqual([])
+    symlinkSync(devNull, path)
+    await expect(archive.restoreFile('main', path, { replace: true })).rejects.toThrow(
+      /not a regular/,
+    )
+    rmSync(path)
+    writeFileSync(`${path}-wal`, 'frames')
+    await expect(archive.restoreFile('main', path, { replace: true })).rejects.toThrow(
+      /-wal exists/,
+    )
+    expect(existsSync(path)).toBe(false)
+    await expect(archive.restoreFile('main', `${path}-wal`)).rejects.toThrow(/-wal exists/)
+    await expect((await openArchive(world.directory)).verify()).rejects.toThrow(/has no archive/)
+    expect(await world.restore(archive, 'main')).toMatchObject({ sha256 })
+  },
+)

@@ -74,49 +74,57 @@ test('an upload that outlasts the retirement of its key does not appear', async 
   expect(s3.objects.has(key)).toBe(false)
 })
 
-test('the commands rotate the key of a running node, which stops while its file is out of date', { tags: ['posix'] }, async () => {
-  await using cluster = await ProcessCluster.prepare(1)
-  const at = (name: string): string => join(cluster.directory, name)
-  const [url, file, nodeFile] = [at('archive'), at('archive.keys'), at('node.keys')]
-  const archiveCommand = async (...args: string[]): Promise<string> =>
-    (await runCommand('archive', ...args)).trim()
-  const distribute = (): void => {
-    copyFileSync(file, at('copy'))
-    renameSync(at('copy'), nodeFile)
-  }
-  const oldId = await archiveCommand('keys', 'add', file)
-  expect(statSync(file).mode & 0o777).toBe(0o600)
-  distribute()
-  cluster.startOptions.push({
-    args: ['--archive', url, '--archive-keys', nodeFile, '--archive-every', '50ms'],
-  })
-  await cluster.startNode(0)
-  await using client = await cluster.connect()
-  const status = async () => (await clusterOf(client).status()).archive
-  await expect.poll(status).toMatchObject({ state: 'following' })
-  await client.execute('create table t (a)')
+test(
+  'the commands rotate the key of a running node, which stops while its file is out of date',
+  { tags: ['posix'] },
+  async () => {
+    await using cluster = await ProcessCluster.prepare(1)
+    const at = (name: string): string => join(cluster.directory, name)
+    const [url, file, nodeFile] = [at('archive'), at('archive.keys'), at('node.keys')]
+    const archiveCommand = async (...args: string[]): Promise<string> =>
+      (await runCommand('archive', ...args)).trim()
+    const distribute = (): void => {
+      copyFileSync(file, at('copy'))
+      renameSync(at('copy'), nodeFile)
+    }
+    const oldId = await archiveCommand('keys', 'add', file)
+    expect(statSync(file).mode & 0o777).toBe(0o600)
+    distribute()
+    cluster.startOptions.push({
+      args: ['--archive', url, '--archive-keys', nodeFile, '--archive-every', '50ms'],
+    })
+    await cluster.startNode(0)
+    await using client = await cluster.connect()
+    const status = async () => (await clusterOf(client).status()).archive
+    await expect.poll(status).toMatchObject({ state: 'following' })
+    await client.execute('create table t (a)')
 
-  const newId = await archiveCommand('keys', 'add', file)
-  await archiveCommand('keys', 'retire', file, oldId, url)
-  const { position } = await client.execute("insert into t values ('after the retirement')")
-  await expect.poll(async () => (await status())?.error).toContain('ARCHIVE_WRONG_KEYS')
-  distribute()
-  await expect.poll(async () => (await status())?.to?.index).toBeGreaterThanOrEqual(position.index)
+    const newId = await archiveCommand('keys', 'add', file)
+    await archiveCommand('keys', 'retire', file, oldId, url)
+    const { position } = await client.execute("insert into t values ('after the retirement')")
+    await expect.poll(async () => (await status())?.error).toContain('ARCHIVE_WRONG_KEYS')
+    distribute()
+    await expect
+      .poll(async () => (await status())?.to?.index)
+      .toBeGreaterThanOrEqual(position.index)
 
-  expect(await archiveCommand('keys', 'list', file)).toBe(newId)
-  expect(await archiveCommand('verify', url, '--keys', file)).toMatch(
-    new RegExp(`in use: ${newId}$`),
-  )
-  await expect(archiveCommand('list', url)).rejects.toThrow(/ARCHIVE_WRONG_KEYS/)
-  const query = ['sql', 'select a from t', '--archive']
-  expect(await runCommand(...query, url, '--archive-keys', file)).toContain('after the retirement')
-  await archiveCommand('decrypt', url, at('plain'), '--keys', file)
-  await runCommand('restore', at('plain'), '-o', at('plain.db'))
-  await runCommand('restore', url, '--keys', file, '-o', at('restored.db'))
-  expect(readFileSync(at('plain.db'))).toEqual(readFileSync(at('restored.db')))
-  await expect(archiveCommand('decrypt', url, at('plain'), '--keys', file)).rejects.toThrow(
-    /not empty/,
-  )
-  writeFileSync(file, 'a chosen phrase')
-  await expect(archiveCommand('keys', 'add', file)).rejects.toThrow(/not a generated archive key/)
-})
+    expect(await archiveCommand('keys', 'list', file)).toBe(newId)
+    expect(await archiveCommand('verify', url, '--keys', file)).toMatch(
+      new RegExp(`in use: ${newId}$`),
+    )
+    await expect(archiveCommand('list', url)).rejects.toThrow(/ARCHIVE_WRONG_KEYS/)
+    const query = ['sql', 'select a from t', '--archive']
+    expect(await runCommand(...query, url, '--archive-keys', file)).toContain(
+      'after the retirement',
+    )
+    await archiveCommand('decrypt', url, at('plain'), '--keys', file)
+    await runCommand('restore', at('plain'), '-o', at('plain.db'))
+    await runCommand('restore', url, '--keys', file, '-o', at('restored.db'))
+    expect(readFileSync(at('plain.db'))).toEqual(readFileSync(at('restored.db')))
+    await expect(archiveCommand('decrypt', url, at('plain'), '--keys', file)).rejects.toThrow(
+      /not empty/,
+    )
+    writeFileSync(file, 'a chosen phrase')
+    await expect(archiveCommand('keys', 'add', file)).rejects.toThrow(/not a generated archive key/)
+  },
+)

@@ -40,7 +40,9 @@ describe('with a node that runs', () => {
   test('--data is enough, also for an action of a command', async () => {
     await expectFound('--data', dataDir)
     expect(await quorumlite('databases', 'create', 'a', '-d', dataDir)).toMatchObject({ code: 0 })
-    expect((await quorumlite('sql', '-d', dataDir, '--db', 'a', 'select 6 * 7')).out).toContain('42')
+    expect((await quorumlite('sql', '-d', dataDir, '--db', 'a', 'select 6 * 7')).out).toContain(
+      '42',
+    )
   })
 
   test('QUORUMLITE_DATA is enough, and an empty variable counts as absent', async () => {
@@ -125,8 +127,13 @@ describe('without a node that runs', () => {
     void ownership.whenWanted.then(onWanted)
     const starting = ownership.describe()
     const info = { nodeId: 1, peerId: '', clusterId: '', addresses: ['a:1'], members: [] }
-    ownership.describe = vi.fn().mockReturnValueOnce(starting).mockReturnValue({ ...starting, info })
-    expect(await connectOptions({ data: dataDir, token: 't' })).toMatchObject({ addresses: ['a:1'] })
+    ownership.describe = vi
+      .fn()
+      .mockReturnValueOnce(starting)
+      .mockReturnValue({ ...starting, info })
+    expect(await connectOptions({ data: dataDir, token: 't' })).toMatchObject({
+      addresses: ['a:1'],
+    })
     expect(onWanted).not.toHaveBeenCalled()
   })
 
@@ -137,6 +144,8 @@ describe('without a node that runs', () => {
     onTestFinished(() => socket.close())
     const line = ['sql', '--data', directory, 'select 1']
     expect((await quorumlite(...line, '--timeout-ms', '1')).err).toContain('does not answer')
-    expect((await quorumliteWith({ signal: AbortSignal.abort() }, ...line)).err).toContain('ABORTED')
+    expect((await quorumliteWith({ signal: AbortSignal.abort() }, ...line)).err).toContain(
+      'ABORTED',
+    )
   })
 })

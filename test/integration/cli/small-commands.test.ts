@@ -224,6 +224,8 @@ test.each(['copy.db', 'copy.sqlite', 'COPY.SQLITE3'])('backup %s leads to export
 })
 
 test('backup accepts the name of a database file with a slash, or if it is a directory', async () => {
-  expect((await run('backup', `${path('kept.db')}/`)).out).toMatch(/; [1-9][\d.]* (B|KiB) were written$/)
+  expect((await run('backup', `${path('kept.db')}/`)).out).toMatch(
+    /; [1-9][\d.]* (B|KiB) were written$/,
+  )
   expect(await run('backup', path('kept.db'))).toMatchObject({ code: 0 })
 })

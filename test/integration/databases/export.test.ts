@@ -248,14 +248,18 @@ describe('a file', () => {
     expect(readdirSync(directory)).toEqual([])
   })
 
-  test('is private, and is not written through a link at its temporary name', { tags: ['posix'] }, async () => {
-    const victim = join(directory, 'victim')
-    writeFileSync(victim, 'precious')
-    symlinkSync(victim, `${file}.tmp`)
-    await exportToFile(database('one'), file)
-    expect(readFileSync(victim, 'utf8')).toBe('precious')
-    expect(statSync(file).mode & 0o777).toBe(0o600)
-  })
+  test(
+    'is private, and is not written through a link at its temporary name',
+    { tags: ['posix'] },
+    async () => {
+      const victim = join(directory, 'victim')
+      writeFileSync(victim, 'precious')
+      symlinkSync(victim, `${file}.tmp`)
+      await exportToFile(database('one'), file)
+      expect(readFileSync(victim, 'utf8')).toBe('precious')
+      expect(statSync(file).mode & 0o777).toBe(0o600)
+    },
+  )
 
   test('that appears meanwhile is not replaced without the option', async () => {
     const onProgress = (): void => writeFileSync(file, 'precious')

@@ -198,41 +198,48 @@ describe('quorumlite changes', () => {
     expect([await exited, await errors]).toEqual([[0, null], ''])
   })
 
-  test('delivers a webhook that the library of Standard Webhooks verifies', { tags: ['posix'] }, async () => {
-    const { db, flags } = await setUp()
-    const [oldSecret, otherSecret] = [1, 2].map(
-      (it) => `whsec_${Buffer.alloc(24, it).toString('base64')}`,
-    )
-    const received: { body: string; headers: Record<string, string> }[] = []
-    await using server = createServer((request, response) => {
-      void text(request).then((body) => {
-        received.push({ body, headers: request.headers as Record<string, string> })
-        response.writeHead(received.length === 1 ? 503 : 200).end('thanks')
+  test(
+    'delivers a webhook that the library of Standard Webhooks verifies',
+    { tags: ['posix'] },
+    async () => {
+      const { db, flags } = await setUp()
+      const [oldSecret, otherSecret] = [1, 2].map(
+        (it) => `whsec_${Buffer.alloc(24, it).toString('base64')}`,
+      )
+      const received: { body: string; headers: Record<string, string> }[] = []
+      await using server = createServer((request, response) => {
+        void text(request).then((body) => {
+          received.push({ body, headers: request.headers as Record<string, string> })
+          response.writeHead(received.length === 1 ? 503 : 200).end('thanks')
+        })
       })
-    })
-    await once(server.listen(0, '127.0.0.1'), 'listening')
-    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
-    const env = { QUORUMLITE_WEBHOOK_SECRET: `${oldSecret}\n${SIGNING_SECRET}\n` }
-    const { child, nextLine, exited, errors } = start(
-      ['webhook', 'search', url, '--header', 'X-Key: 1', ...flags],
-      env,
-    )
-    await nextLine()
-    await db.execute("insert into t values (1, 'é😀')")
-    await expect.poll(() => received.length).toBe(2)
-    child.kill('SIGTERM')
-    expect([await exited, await errors]).toEqual([[0, null], expect.stringContaining('status 503')])
-    const { body, headers } = received[1]!
-    new Webhook(oldSecret!).verify(body, headers)
-    expect(() => new Webhook(otherSecret!).verify(body, headers)).toThrow('No matching signature')
-    const { data } = new Webhook(SIGNING_SECRET).verify(body, headers) as WebhookBody
-    expect(data.batches).toMatchObject([
-      { cursor: headers['webhook-id'], changes: [{ after: { v: 'é😀' } }] },
-    ])
-    expect(headers['x-key']).toBe('1')
-    expect((await quorumlite('changes', 'status', ...flags)).out).toMatch(/search\W+no\W+20/)
-    expect(await quorumlite('changes', 'remove-webhook', 'search', ...flags)).toMatchObject({
-      code: 0,
-    })
-  })
+      await once(server.listen(0, '127.0.0.1'), 'listening')
+      const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
+      const env = { QUORUMLITE_WEBHOOK_SECRET: `${oldSecret}\n${SIGNING_SECRET}\n` }
+      const { child, nextLine, exited, errors } = start(
+        ['webhook', 'search', url, '--header', 'X-Key: 1', ...flags],
+        env,
+      )
+      await nextLine()
+      await db.execute("insert into t values (1, 'é😀')")
+      await expect.poll(() => received.length).toBe(2)
+      child.kill('SIGTERM')
+      expect([await exited, await errors]).toEqual([
+        [0, null],
+        expect.stringContaining('status 503'),
+      ])
+      const { body, headers } = received[1]!
+      new Webhook(oldSecret!).verify(body, headers)
+      expect(() => new Webhook(otherSecret!).verify(body, headers)).toThrow('No matching signature')
+      const { data } = new Webhook(SIGNING_SECRET).verify(body, headers) as WebhookBody
+      expect(data.batches).toMatchObject([
+        { cursor: headers['webhook-id'], changes: [{ after: { v: 'é😀' } }] },
+      ])
+      expect(headers['x-key']).toBe('1')
+      expect((await quorumlite('changes', 'status', ...flags)).out).toMatch(/search\W+no\W+20/)
+      expect(await quorumlite('changes', 'remove-webhook', 'search', ...flags)).toMatchObject({
+        code: 0,
+      })
+    },
+  )
 })

@@ -66,7 +66,8 @@ test(
 
 test(
   'a process reports what it waits for, and stops at SIGTERM',
-  { tags: ['posix'], timeout: 2 * ROUND_TIMEOUT_MS }, async () => {
+  { tags: ['posix'], timeout: 2 * ROUND_TIMEOUT_MS },
+  async () => {
     await using cluster = await ProcessCluster.prepare(3)
     const child = spawn(process.execPath, [CLI, 'start', ...cluster.argumentsOf(0)], {
       timeout: ROUND_TIMEOUT_MS,
@@ -77,11 +78,13 @@ test(
         child.kill('SIGTERM')
     })
     expect(await once(child, 'exit')).toEqual([0, null])
-})
+  },
+)
 
 test(
   'a process reports the end of its wait',
-  { tags: ['posix'], timeout: 2 * ROUND_TIMEOUT_MS }, async () => {
+  { tags: ['posix'], timeout: 2 * ROUND_TIMEOUT_MS },
+  async () => {
     await using cluster = await ProcessCluster.prepare(2)
     const child = spawn(process.execPath, [CLI, 'start', ...cluster.argumentsOf(0)], {
       timeout: ROUND_TIMEOUT_MS,
@@ -95,4 +98,5 @@ test(
     })
     await cluster.startNode(1)
     expect(await exited).toEqual([0, null])
-})
+  },
+)

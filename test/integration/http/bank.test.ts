@@ -143,66 +143,70 @@ async function startLoneGateway(
   return { child, url: (JSON.parse(line) as { url: string }).url }
 }
 
-test(`transfers are whole while ${ROUNDS} leaders and ${ROUNDS} gateways are killed`, { tags: ['posix'] }, async () => {
-  await using cluster = await ProcessCluster.start(3, () => ({ args: ['--http', '127.0.0.1:0'] }))
-  const client = await cluster.connect()
-  await client.execute(
-    'create table account (id integer primary key, balance); create table note (transfer)',
-  )
-  await client.executeMany(
-    'insert into account values (?, ?)',
-    Array.from({ length: ACCOUNTS }, (_, id) => [id, BALANCE]),
-  )
-  await clusterOf(client).access.grant('bank', 'write', 'main')
-  const bank = new Bank((await clusterOf(client).access.createToken('bank')).token)
-  onTestFinished(() => void (bank.isOpen = false))
-  let lone = await startLoneGateway(cluster.peers)
-  bank.urls.push(...cluster.nodes.map(({ ready }) => ready.http!), lone.url)
-  const workers = Array.from({ length: 6 }, () => bank.work())
-  const commitMore = async (): Promise<void> => {
-    const wanted = bank.committed + 25
-    await expect.poll(() => bank.committed).toBeGreaterThan(wanted)
-  }
+test(
+  `transfers are whole while ${ROUNDS} leaders and ${ROUNDS} gateways are killed`,
+  { tags: ['posix'] },
+  async () => {
+    await using cluster = await ProcessCluster.start(3, () => ({ args: ['--http', '127.0.0.1:0'] }))
+    const client = await cluster.connect()
+    await client.execute(
+      'create table account (id integer primary key, balance); create table note (transfer)',
+    )
+    await client.executeMany(
+      'insert into account values (?, ?)',
+      Array.from({ length: ACCOUNTS }, (_, id) => [id, BALANCE]),
+    )
+    await clusterOf(client).access.grant('bank', 'write', 'main')
+    const bank = new Bank((await clusterOf(client).access.createToken('bank')).token)
+    onTestFinished(() => void (bank.isOpen = false))
+    let lone = await startLoneGateway(cluster.peers)
+    bank.urls.push(...cluster.nodes.map(({ ready }) => ready.http!), lone.url)
+    const workers = Array.from({ length: 6 }, () => bank.work())
+    const commitMore = async (): Promise<void> => {
+      const wanted = bank.committed + 25
+      await expect.poll(() => bank.committed).toBeGreaterThan(wanted)
+    }
 
-  // Every second kill hits a transaction for certain. The others hit whatever the workers do.
-  for (let round = 0; round < ROUNDS; round++) {
+    // Every second kill hits a transaction for certain. The others hit whatever the workers do.
+    for (let round = 0; round < ROUNDS; round++) {
+      await commitMore()
+      const leader = await cluster.leader(client)
+      let resume = round % 2 === 0 ? await bank.pause(3) : undefined
+      await cluster.nodes[leader]!.kill()
+      // Whether it goes on with the next leader depends on who takes the next rowid of a note first.
+      await resume?.()
+      await commitMore()
+      bank.urls[leader] = (await cluster.startNode(leader)).ready.http!
+      resume = round % 2 === 0 ? await bank.pause(3) : undefined
+      lone.child.kill('SIGKILL')
+      await once(lone.child, 'exit')
+      expect(await resume?.()).not.toBe('committed')
+      lone = await startLoneGateway(cluster.peers)
+      bank.urls[3] = lone.url
+    }
     await commitMore()
-    const leader = await cluster.leader(client)
-    let resume = round % 2 === 0 ? await bank.pause(3) : undefined
-    await cluster.nodes[leader]!.kill()
-    // Whether it goes on with the next leader depends on who takes the next rowid of a note first.
-    await resume?.()
-    await commitMore()
-    bank.urls[leader] = (await cluster.startNode(leader)).ready.http!
-    resume = round % 2 === 0 ? await bank.pause(3) : undefined
-    lone.child.kill('SIGKILL')
-    await once(lone.child, 'exit')
-    expect(await resume?.()).not.toBe('committed')
-    lone = await startLoneGateway(cluster.peers)
-    bank.urls[3] = lone.url
-  }
-  await commitMore()
-  bank.isOpen = false
-  await Promise.all(workers)
+    bank.isOpen = false
+    await Promise.all(workers)
 
-  const balances = (await client.query<{ balance: number }>('select balance from account')).map(
-    (row) => row.balance,
-  )
-  expect(checkBank([...bank.reads, { at: Infinity, balances }], ACCOUNTS * BALANCE)).toEqual([])
-  const counted = await client.query('select transfer, count(*) from note group by 1', [], {
-    values: true,
-  })
-  const notes = new Map(counted.map(([id, count]) => [Number(id), Number(count)]))
-  const allowed = { committed: [3], failed: [0], unknown: [0, 3] }
-  expect(
-    [...bank.verdicts.entries()].filter(
-      ([id, verdict]) => !allowed[verdict].includes(notes.get(id) ?? 0),
-    ),
-  ).toEqual([])
-  expect(bank.lostStatements).toBeGreaterThanOrEqual(3)
-  lone.child.kill('SIGTERM')
-  expect(await once(lone.child, 'exit')).toEqual([0, null])
-  console.log(
-    `${bank.committed} transfers, ${bank.reads.length} reads, ${bank.lostStatements} statements of lost transactions`,
-  )
-})
+    const balances = (await client.query<{ balance: number }>('select balance from account')).map(
+      (row) => row.balance,
+    )
+    expect(checkBank([...bank.reads, { at: Infinity, balances }], ACCOUNTS * BALANCE)).toEqual([])
+    const counted = await client.query('select transfer, count(*) from note group by 1', [], {
+      values: true,
+    })
+    const notes = new Map(counted.map(([id, count]) => [Number(id), Number(count)]))
+    const allowed = { committed: [3], failed: [0], unknown: [0, 3] }
+    expect(
+      [...bank.verdicts.entries()].filter(
+        ([id, verdict]) => !allowed[verdict].includes(notes.get(id) ?? 0),
+      ),
+    ).toEqual([])
+    expect(bank.lostStatements).toBeGreaterThanOrEqual(3)
+    lone.child.kill('SIGTERM')
+    expect(await once(lone.child, 'exit')).toEqual([0, null])
+    console.log(
+      `${bank.committed} transfers, ${bank.reads.length} reads, ${bank.lostStatements} statements of lost transactions`,
+    )
+  },
+)

@@ -133,7 +133,8 @@ test.each(ALLOWANCES)('without %s, the error names that flag', NIGHTLY, async (m
 
 test(
   'under a limit on the address space, the error names that limit',
-  { tags: ['linux'] }, async () => {
+  { tags: ['linux'] },
+  async () => {
     const wrapper = ['sh', '-c', 'ulimit -v 8000000; exec "$@"', 'sh']
     expect(JSON.stringify(await run('writes', { wrapper }))).toContain('ulimit -v')
   },

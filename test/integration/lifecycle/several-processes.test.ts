@@ -133,7 +133,8 @@ test.for(['its expiry', 'a purge'])(
 
 test(
   `after each of ${KILLS} kills of the process that runs the node, one of the other three takes over`,
-  { tags: ['linux'] }, async () => {
+  { tags: ['linux'] },
+  async () => {
     const options = { dataDir: directoryOfTest(), bootstrap: true, client: { timeoutMs: 60_000 } }
     const start = async (): Promise<ServiceProcess> => {
       const service = await ServiceProcess.start(options)

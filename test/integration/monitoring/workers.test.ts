@@ -18,60 +18,68 @@ afterAll(() => rmSync(directory, { recursive: true }))
 const runNode = (...args: string[]): Promise<{ stdout: string }> =>
   promisify(execFile)(process.execPath, args, { timeout, killSignal: 'SIGKILL' })
 
-test('a slow query of a reader thread reaches the log and top, but not /metrics', { tags: ['posix'] }, async () => {
-  const [listen = '', health = ''] = await freeAddresses(2)
-  const dataDir = join(directory, 'process')
-  const args = ['-d', dataDir, '-b', '-l', listen, '--health', health, '--slow-ms', '5', '--json']
-  const functions = join(import.meta.dirname, '../../support/sql-functions.js')
-  const child = spawn(process.execPath, [CLI, 'start', ...args, '--functions', functions])
-  onTestFinished(() => void child.kill('SIGKILL'))
-  const exited = once(child, 'exit')
-  let log = ''
-  child.stderr.on('data', (text) => (log += text))
-  await expect.poll(() => log, { timeout }).toMatch(/"ready".*\n/)
-  expect(JSON.parse(/.*"ready".*/.exec(log)![0])).toMatchObject({
-    time: expect.any(String),
-    level: 'info',
-    msg: 'the node is ready',
-    node: 1,
-  })
+test(
+  'a slow query of a reader thread reaches the log and top, but not /metrics',
+  { tags: ['posix'] },
+  async () => {
+    const [listen = '', health = ''] = await freeAddresses(2)
+    const dataDir = join(directory, 'process')
+    const args = ['-d', dataDir, '-b', '-l', listen, '--health', health, '--slow-ms', '5', '--json']
+    const functions = join(import.meta.dirname, '../../support/sql-functions.js')
+    const child = spawn(process.execPath, [CLI, 'start', ...args, '--functions', functions])
+    onTestFinished(() => void child.kill('SIGKILL'))
+    const exited = once(child, 'exit')
+    let log = ''
+    child.stderr.on('data', (text) => (log += text))
+    await expect.poll(() => log, { timeout }).toMatch(/"ready".*\n/)
+    expect(JSON.parse(/.*"ready".*/.exec(log)![0])).toMatchObject({
+      time: expect.any(String),
+      level: 'info',
+      msg: 'the node is ready',
+      node: 1,
+    })
 
-  const file = join(dataDir, 'cluster.secret')
-  await using client = await connect({ addresses: [listen], secret: { file }, timeoutMs: timeout })
-  expect(await client.query('select twice(2) as v')).toEqual([{ v: 4 }])
-  await client.createDatabase('tenant')
-  const sql =
-    'with n(i) as (select 1 union all select i + 1 from n limit 300000) select max(i), ? from n'
-  await client
-    .database('tenant')
-    .transaction((tx) => tx.query(sql, ['private']), { readOnly: true })
-  await client.close()
-  await expect.poll(() => log, { timeout }).toContain('max(i)')
-  expect(log).not.toContain('private')
-  expect(log).not.toContain(readFileSync(file, 'utf8').trim())
+    const file = join(dataDir, 'cluster.secret')
+    await using client = await connect({
+      addresses: [listen],
+      secret: { file },
+      timeoutMs: timeout,
+    })
+    expect(await client.query('select twice(2) as v')).toEqual([{ v: 4 }])
+    await client.createDatabase('tenant')
+    const sql =
+      'with n(i) as (select 1 union all select i + 1 from n limit 300000) select max(i), ? from n'
+    await client
+      .database('tenant')
+      .transaction((tx) => tx.query(sql, ['private']), { readOnly: true })
+    await client.close()
+    await expect.poll(() => log, { timeout }).toContain('max(i)')
+    expect(log).not.toContain('private')
+    expect(log).not.toContain(readFileSync(file, 'utf8').trim())
 
-  const text = await (await fetch(`http://${health}/metrics`)).text()
-  expect(text).toContain('quorumlite_databases 2\n')
-  expect(text).toMatch(/quorumlite_memory_resident_bytes [1-9]/)
-  expect(text).not.toMatch(/tenant|select/)
+    const text = await (await fetch(`http://${health}/metrics`)).text()
+    expect(text).toContain('quorumlite_databases 2\n')
+    expect(text).toMatch(/quorumlite_memory_resident_bytes [1-9]/)
+    expect(text).not.toMatch(/tenant|select/)
 
-  const top = await runNode(
-    CLI,
-    'top',
-    '-c',
-    listen,
-    '-s',
-    file,
-    '-i100',
-    `--timeout-ms=${timeout}`,
-  )
-  expect(top.stdout).toMatch(/1 of 1 nodes ready[^]* leader [^]*tenant: with n/)
+    const top = await runNode(
+      CLI,
+      'top',
+      '-c',
+      listen,
+      '-s',
+      file,
+      '-i100',
+      `--timeout-ms=${timeout}`,
+    )
+    expect(top.stdout).toMatch(/1 of 1 nodes ready[^]* leader [^]*tenant: with n/)
 
-  // The last lines of the log have no reader, which must not fail the node.
-  await once(child.stderr.destroy(), 'close')
-  child.kill('SIGTERM')
-  expect(await exited).toEqual([0, null])
-})
+    // The last lines of the log have no reader, which must not fail the node.
+    await once(child.stderr.destroy(), 'close')
+    child.kill('SIGTERM')
+    expect(await exited).toEqual([0, null])
+  },
+)
 
 test('an embedded node logs its life, and has metrics until it is closed', async () => {
   const write = vi.fn()

@@ -62,7 +62,8 @@ describe.skipIf(!hasStockShell)('a file in WAL mode', () => {
 
   test.each([512, 4096, 65_536])(
     'has its commits, through links, with pages of %i',
-    { tags: ['posix'] }, async (size) => {
+    { tags: ['posix'] },
+    async (size) => {
       const file = withWal(TWO_COMMITS, size)
       const [near, far] = [newPath(), newPath()]
       fs.symlinkSync(file, near)
@@ -140,7 +141,8 @@ describe.skipIf(!hasStockShell)('a file with a journal', () => {
 
   test.each(['synchronous = full', 'synchronous = off', 'page_size = 1024'])(
     'lacks the incomplete transaction, with %s',
-    { tags: ['posix'] }, async (setting) => {
+    { tags: ['posix'] },
+    async (setting) => {
       const link = newPath()
       fs.symlinkSync(crashed(`pragma ${setting}`), link)
       expect(await expectAsStock(link, ...SUM)).toContain('200,200')

@@ -86,27 +86,31 @@ test('a process that is killed has locked its files until then, and loses no mut
 const CONTAINER = ['--map-root-user', '--mount']
 const hasContainers = spawnSync('unshare', [...CONTAINER, '--net', 'true']).status === 0
 
-test.runIf(hasContainers)('the lock holds for containers if they share the volume', { tags: ['linux'] }, async () => {
-  const volume = join(directory, 'v'.repeat(120))
-  const options = { url, name: 'shared', mutations, storage: file(volume), fetch: offline }
-  // The program ends without closing its device, as after a crash.
-  const program = `import { file, openSynced } from '@quorumlite/sync/node'
+test.runIf(hasContainers)(
+  'the lock holds for containers if they share the volume',
+  { tags: ['linux'] },
+  async () => {
+    const volume = join(directory, 'v'.repeat(120))
+    const options = { url, name: 'shared', mutations, storage: file(volume), fetch: offline }
+    // The program ends without closing its device, as after a crash.
+    const program = `import { file, openSynced } from '@quorumlite/sync/node'
     const options = { url: '${url}', name: 'shared', mutations: {}, storage: file('${volume}') }
     process.stdout.write(await openSynced(options).then(() => 'open', (error) => error.code))
     process.kill(process.pid, 'SIGKILL')`
-  const node = [process.execPath, '--input-type=module', '--eval', program]
-  const openInContainer = (...args: string[]): string =>
-    spawnSync('unshare', [...CONTAINER, ...args, ...node], { cwd: ROOT, encoding: 'utf8' }).stdout
-  const withOwnVolume = ['sh', '-c', 'mount -t tmpfs none "$0" && exec "$@"', volume]
+    const node = [process.execPath, '--input-type=module', '--eval', program]
+    const openInContainer = (...args: string[]): string =>
+      spawnSync('unshare', [...CONTAINER, ...args, ...node], { cwd: ROOT, encoding: 'utf8' }).stdout
+    const withOwnVolume = ['sh', '-c', 'mount -t tmpfs none "$0" && exec "$@"', volume]
 
-  await using first = await openSynced(options)
-  expect.soft(openInContainer('--net')).toBe('STORAGE_LOCKED')
-  expect.soft(openInContainer(...withOwnVolume)).toBe('open')
-  await first.close()
-  expect(openInContainer('--net')).toBe('open')
-  await (await openSynced(options)).close()
-  expect(readdirSync(join(volume, 'shared'))).toEqual(['queue.db'])
-})
+    await using first = await openSynced(options)
+    expect.soft(openInContainer('--net')).toBe('STORAGE_LOCKED')
+    expect.soft(openInContainer(...withOwnVolume)).toBe('open')
+    await first.close()
+    expect(openInContainer('--net')).toBe('open')
+    await (await openSynced(options)).close()
+    expect(readdirSync(join(volume, 'shared'))).toEqual(['queue.db'])
+  },
+)
 
 test('a device works in a directory with a long path, and its errors name that path', async () => {
   const deep = join(directory, 'é ?#%'.repeat(30), 'x'.repeat(200), 'y'.repeat(200))

@@ -251,18 +251,22 @@ async function strike(load: Load, victim: Machine, fault: Fault): Promise<void> 
   await struck
 }
 
-test.runIf(CAN_UNSHARE)('a borrower is frozen, cut off or killed', { ...LONG, tags: ['linux'] }, async () => {
-  const machines = await startApart()
-  const load = new Load(machines)
-  for (const fault of ['freeze', 'cut off', 'kill'] as const)
-    for (const strikesLeader of [false, true, false, true]) {
-      await load.progress()
-      const leader = await leaderOf(machines)
-      const victim = strikesLeader ? leader : machines.find((it) => it !== leader)!
-      await strike(load, victim, fault)
-    }
-  await load.check(machines[0]!)
-})
+test.runIf(CAN_UNSHARE)(
+  'a borrower is frozen, cut off or killed',
+  { ...LONG, tags: ['linux'] },
+  async () => {
+    const machines = await startApart()
+    const load = new Load(machines)
+    for (const fault of ['freeze', 'cut off', 'kill'] as const)
+      for (const strikesLeader of [false, true, false, true]) {
+        await load.progress()
+        const leader = await leaderOf(machines)
+        const victim = strikesLeader ? leader : machines.find((it) => it !== leader)!
+        await strike(load, victim, fault)
+      }
+    await load.check(machines[0]!)
+  },
+)
 
 /** Returns the processes that run a node, and how many local transactions their nodes have verified. */
 async function findOwners(all: readonly Machine[]): Promise<{ owners: Machine[]; local: number }> {

@@ -42,17 +42,21 @@ describe('a directory', () => {
   test.each([
     ['EIO', 'ARCHIVE_UNAVAILABLE'],
     ['ENOTSUP', 'deleted'],
-  ])('whose folder fails to sync with %s after a deletion: %s', { tags: ['posix'] }, async (code, expected) => {
-    const store = openStore(join(directory, code), {}, signal)
-    await store.create('a/x', Buffer.from('x'))
-    const open = failSystemCall('open', code)
-    const outcome = await store.delete(['a/x']).then(
-      () => 'deleted',
-      (error: { code: string }) => error.code,
-    )
-    expect(outcome).toBe(expected)
-    expect(open).toHaveBeenCalled()
-  })
+  ])(
+    'whose folder fails to sync with %s after a deletion: %s',
+    { tags: ['posix'] },
+    async (code, expected) => {
+      const store = openStore(join(directory, code), {}, signal)
+      await store.create('a/x', Buffer.from('x'))
+      const open = failSystemCall('open', code)
+      const outcome = await store.delete(['a/x']).then(
+        () => 'deleted',
+        (error: { code: string }) => error.code,
+      )
+      expect(outcome).toBe(expected)
+      expect(open).toHaveBeenCalled()
+    },
+  )
 
   test('lists a link to a folder as a folder', { tags: ['posix'] }, async () => {
     const store = openStore(join(directory, 'linked'), {}, signal)

@@ -148,20 +148,24 @@ test('the chart has wins on the right, losses and higher costs on the left, and 
   expect(svg).toContain('a &lt;b> &amp; c')
 })
 
-test("PostgreSQL is found by a link in PATH, or else in Debian's newest complete version", { tags: ['posix'] }, () => {
-  const root = realpathSync(mkdtempSync(join(tmpdir(), 'quorumlite-programs-')))
-  onTestFinished(() => rmSync(root, { recursive: true }))
-  const server = ['postgres', 'initdb', 'pg_basebackup']
-  for (const [version, names] of [
-    ['9.6', server],
-    ['15', server],
-    ['16', ['psql']],
-  ] as const) {
-    mkdirSync(join(root, version, 'bin'), { recursive: true })
-    for (const name of names) writeFileSync(join(root, version, 'bin', name), '', { mode: 0o755 })
-  }
-  expect(findPostgres('', root)).toBe(join(root, '15', 'bin'))
-  symlinkSync(join(root, '9.6', 'bin', 'postgres'), join(root, '16', 'postgres'))
-  expect(findPostgres(join(root, '16'), root)).toBe(join(root, '9.6', 'bin'))
-  expect(() => findPostgres('', join(root, 'none'))).toThrow('not found in PATH: postgres')
-})
+test(
+  "PostgreSQL is found by a link in PATH, or else in Debian's newest complete version",
+  { tags: ['posix'] },
+  () => {
+    const root = realpathSync(mkdtempSync(join(tmpdir(), 'quorumlite-programs-')))
+    onTestFinished(() => rmSync(root, { recursive: true }))
+    const server = ['postgres', 'initdb', 'pg_basebackup']
+    for (const [version, names] of [
+      ['9.6', server],
+      ['15', server],
+      ['16', ['psql']],
+    ] as const) {
+      mkdirSync(join(root, version, 'bin'), { recursive: true })
+      for (const name of names) writeFileSync(join(root, version, 'bin', name), '', { mode: 0o755 })
+    }
+    expect(findPostgres('', root)).toBe(join(root, '15', 'bin'))
+    symlinkSync(join(root, '9.6', 'bin', 'postgres'), join(root, '16', 'postgres'))
+    expect(findPostgres(join(root, '16'), root)).toBe(join(root, '9.6', 'bin'))
+    expect(() => findPostgres('', join(root, 'none'))).toThrow('not found in PATH: postgres')
+  },
+)

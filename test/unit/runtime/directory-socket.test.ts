@@ -8,7 +8,8 @@ import { attack, socketNamesOf } from '../../support/stranger.ts'
 
 test(
   'one of many simultaneous listeners gets the socket, also while an impostor has its name',
-  { tags: ['linux'] }, async () => {
+  { tags: ['linux'] },
+  async () => {
     const directory = mkdtempSync(join(tmpdir(), 'quorumlite-socket-'))
     onTestFinished(() => rmSync(directory, { recursive: true }))
     const listen = () => listenInDirectory(directory, 'test', (socket) => socket.end('holder'))

@@ -15,6 +15,9 @@ test.each([
   const journal = new Journal(directory.location)
   journal.count('transactions checked', checked)
   if (run.includes('wrong')) journal.violate('a write was lost')
-  expect(judge(journal, run.includes('interrupted'))).toEqual({ text: expect.stringContaining(text), exitCode })
+  expect(judge(journal, run.includes('interrupted'))).toEqual({
+    text: expect.stringContaining(text),
+    exitCode,
+  })
   expect(journal.violations).toHaveLength(text === 'FAILED' ? 1 : 0)
 })

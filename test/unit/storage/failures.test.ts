@@ -148,7 +148,8 @@ const isRoot = process.getuid?.() === 0
 
 it.skipIf(!isRoot)(
   'a full disk fails with DISK_FULL, and acknowledged data is available once there is free space (needs root to mount a tmpfs)',
-  { tags: ['linux'] }, async (context) => {
+  { tags: ['linux'] },
+  async (context) => {
     await using directory = await temporaryDirectory()
     const mounted = join(directory.location, 'disk')
     await mkdir(mounted)

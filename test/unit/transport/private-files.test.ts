@@ -20,15 +20,19 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true }))
 
 describe('an identity', () => {
-  it('is created once, readable only by its owner, and loaded afterwards', { tags: ['posix'] }, async () => {
-    const created = await loadOrCreateIdentity(file)
-    expect(created.peerId).toMatch(/^12D3KooW/)
-    expect((await stat(file)).mode & 0o777).toBe(0o600)
-    const loaded = await loadOrCreateIdentity(file)
-    expect(loaded.peerId).toBe(created.peerId)
-    expect(Buffer.compare(loaded.privateKey, created.privateKey)).toBe(0)
-    expect(await readdir(directory)).toEqual(['file'])
-  })
+  it(
+    'is created once, readable only by its owner, and loaded afterwards',
+    { tags: ['posix'] },
+    async () => {
+      const created = await loadOrCreateIdentity(file)
+      expect(created.peerId).toMatch(/^12D3KooW/)
+      expect((await stat(file)).mode & 0o777).toBe(0o600)
+      const loaded = await loadOrCreateIdentity(file)
+      expect(loaded.peerId).toBe(created.peerId)
+      expect(Buffer.compare(loaded.privateKey, created.privateKey)).toBe(0)
+      expect(await readdir(directory)).toEqual(['file'])
+    },
+  )
 
   it('is the same for several processes that create it concurrently', async () => {
     const all = await Promise.all(Array.from({ length: 8 }, () => loadOrCreateIdentity(file)))
@@ -40,11 +44,15 @@ describe('an identity', () => {
     expect((await createIdentity()).peerId).not.toBe((await createIdentity()).peerId)
   })
 
-  it.each([0o440, 0o660])('is accepted if its group has access', { tags: ['posix'] }, async (mode) => {
-    const { peerId } = await loadOrCreateIdentity(file)
-    await chmod(file, mode)
-    expect(await loadOrCreateIdentity(file)).toMatchObject({ peerId })
-  })
+  it.each([0o440, 0o660])(
+    'is accepted if its group has access',
+    { tags: ['posix'] },
+    async (mode) => {
+      const { peerId } = await loadOrCreateIdentity(file)
+      await chmod(file, mode)
+      expect(await loadOrCreateIdentity(file)).toMatchObject({ peerId })
+    },
+  )
 
   it('is refused if others may read its file', { tags: ['posix'] }, async () => {
     await loadOrCreateIdentity(file)
@@ -73,17 +81,21 @@ describe('an identity', () => {
 })
 
 describe('a secret', () => {
-  it('is created once, readable only by its owner, and is the same as text and as file', { tags: ['posix'] }, async () => {
-    const secret = await createSecretFile(file)
-    expect(secret).toMatch(/^qls_[\w-]{48}$/)
-    expect((await stat(file)).mode & 0o777).toBe(0o600)
-    const key = await loadSecret({ file })
-    expect(await loadSecret(secret)).toEqual(key)
-    expect(await loadSecret(`  ${secret}\n`)).toEqual(key)
-    expect(await loadSecret(new TextEncoder().encode(secret))).toEqual(key)
-    await expect(createSecretFile(file)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
-    expect(await loadSecret({ file })).toEqual(key)
-  })
+  it(
+    'is created once, readable only by its owner, and is the same as text and as file',
+    { tags: ['posix'] },
+    async () => {
+      const secret = await createSecretFile(file)
+      expect(secret).toMatch(/^qls_[\w-]{48}$/)
+      expect((await stat(file)).mode & 0o777).toBe(0o600)
+      const key = await loadSecret({ file })
+      expect(await loadSecret(secret)).toEqual(key)
+      expect(await loadSecret(`  ${secret}\n`)).toEqual(key)
+      expect(await loadSecret(new TextEncoder().encode(secret))).toEqual(key)
+      await expect(createSecretFile(file)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
+      expect(await loadSecret({ file })).toEqual(key)
+    },
+  )
 
   it('is refused if it is missing, short, or open to others', { tags: ['posix'] }, async () => {
     const short = 'too short'

@@ -49,7 +49,10 @@ export function withCredentials(
   return command
     .optionsGroup(CONNECTION_GROUP)
     .addOption(token.conflicts('secret'))
-    .option('-s, --secret <FILE>', "the cluster's secret (default: $QUORUMLITE_SECRET_FILE, else cluster.secret in the node's directory)")
+    .option(
+      '-s, --secret <FILE>',
+      "the cluster's secret (default: $QUORUMLITE_SECRET_FILE, else cluster.secret in the node's directory)",
+    )
     .option('--timeout-ms <N>', `the time for an answer (default: ${TIMEOUT_MS})`, integer(1))
     .optionsGroup('Options:')
 }
@@ -71,7 +74,10 @@ export async function connectToAllBy(
 }
 
 /** @throws a usage error if a credential is missing; as `addressesOf` */
-export async function connectOptions(flags: ConnectFlags, signal?: AbortSignal): Promise<ConnectOptions> {
+export async function connectOptions(
+  flags: ConnectFlags,
+  signal?: AbortSignal,
+): Promise<ConnectOptions> {
   const { timeoutMs = TIMEOUT_MS } = flags
   const addresses = await addressesOf(flags, signal)
   return { addresses, ...(await credentialOf(flags)), timeoutMs, integers: 'mixed' }
@@ -103,7 +109,9 @@ export function dataDirectoryOf({ data }: ConnectFlags): string | undefined {
  * has priority over the secret, because it allows less. The secret in the node's directory comes
  * last, as it does for the node itself.
  */
-async function credentialOf(flags: ConnectFlags): Promise<Pick<ConnectOptions, 'secret' | 'token'>> {
+async function credentialOf(
+  flags: ConnectFlags,
+): Promise<Pick<ConnectOptions, 'secret' | 'token'>> {
   const { token, secret } = flags
   if (token !== undefined) return { token: { file: token } }
   if (secret !== undefined) return { secret: { file: secret } }

@@ -8,14 +8,7 @@ import { findDiffering } from '../../../../packages/extensions/run/src/directory
 import { readTree } from '../../../../packages/extensions/run/src/directory/scan.ts'
 import { setAside } from '../../../../packages/extensions/run/src/directory/set-aside.ts'
 import { withSnapshot } from '../../../../packages/extensions/run/src/store/snapshot-reader.ts'
-import {
-  createFolder,
-  describeFiles,
-  listPaths,
-  signal,
-  Standby,
-  useMachines,
-} from './machines.ts'
+import { createFolder, describeFiles, listPaths, signal, Standby, useMachines } from './machines.ts'
 
 const DAMAGED = { code: 'STORAGE_DAMAGED' }
 const FILE: EntryRecord = { mode: 0o100644, size: 0, mtimeMs: 0, target: '', fileId: 1_000 }

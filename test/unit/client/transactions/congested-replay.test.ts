@@ -1,7 +1,15 @@
 import { withResolvers } from '@quorumlite/runtime'
 import { createVirtualClock } from '@quorumlite/testing'
 import type { Channel } from '@quorumlite/transport'
-import { decodeClientRequest, decodeStatement, encodeClientResponse, encodeStatementResult, NO_PARAMETERS, PROTOCOL_VERSION, StatementLog } from '@quorumlite/wire'
+import {
+  decodeClientRequest,
+  decodeStatement,
+  encodeClientResponse,
+  encodeStatementResult,
+  NO_PARAMETERS,
+  PROTOCOL_VERSION,
+  StatementLog,
+} from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { NodeConnection } from '../../../../packages/core/client/src/connections/node-connection.ts'
 import { Deadline } from '../../../../packages/core/client/src/timing/deadline.ts'
@@ -26,7 +34,9 @@ class CongestedChannel {
     const statement = decodeStatement(body.value.statement as Uint8Array)
     this.statements.push(statement.sql)
     const value = encodeStatementResult(resultOf(statement))
-    queueMicrotask(() => this.#receive(encodeClientResponse({ id, body: { kind: 'stepResult', value } })))
+    queueMicrotask(() =>
+      this.#receive(encodeClientResponse({ id, body: { kind: 'stepResult', value } })),
+    )
     return false
   }
 

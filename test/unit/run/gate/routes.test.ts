@@ -161,19 +161,16 @@ test('a port that is taken is an error, unless it is the default for forwarding'
   expect(warnings).toEqual([expect.stringContaining('--forward-port')])
 })
 
-test(
-  'an upload waits for a snapshot after each step',
-  { tags: ['linux'] }, async () => {
-    let receivedBytes = 0
-    const program = createServer((request, response) => {
-      request.on('data', (chunk: Buffer) => (receivedBytes += chunk.length))
-      request.on('end', () => response.end())
-    })
-    const { gate, port } = await startGate({ appPort: await listen(program) })
-    const receivedAtSnapshots: number[] = []
-    gate.serve(async () => void receivedAtSnapshots.push(receivedBytes))
-    const answer = await exchange(port, 'PUT /', ['Content-Length: 5000000'], 'x'.repeat(5e6))
-    expect(answer).toContain('200 OK')
-    expect(receivedAtSnapshots.filter((bytes) => bytes < 5e6)).toHaveLength(4)
-  },
-)
+test('an upload waits for a snapshot after each step', { tags: ['linux'] }, async () => {
+  let receivedBytes = 0
+  const program = createServer((request, response) => {
+    request.on('data', (chunk: Buffer) => (receivedBytes += chunk.length))
+    request.on('end', () => response.end())
+  })
+  const { gate, port } = await startGate({ appPort: await listen(program) })
+  const receivedAtSnapshots: number[] = []
+  gate.serve(async () => void receivedAtSnapshots.push(receivedBytes))
+  const answer = await exchange(port, 'PUT /', ['Content-Length: 5000000'], 'x'.repeat(5e6))
+  expect(answer).toContain('200 OK')
+  expect(receivedAtSnapshots.filter((bytes) => bytes < 5e6)).toHaveLength(4)
+})

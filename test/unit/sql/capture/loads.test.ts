@@ -122,7 +122,10 @@ test.each([0, 1])('rows expire from a feed whose numbers begin above 2^52 + %i',
   // oxlint-disable-next-line typescript/unbound-method
   const { get } = OwnStatements.prototype
   let queries = 0
-  vi.spyOn(OwnStatements.prototype, 'get').mockImplementation(function (this: OwnStatements, ...args) {
+  vi.spyOn(OwnStatements.prototype, 'get').mockImplementation(function (
+    this: OwnStatements,
+    ...args
+  ) {
     if (++queries > 1000) throw new Error('the search does not end')
     return get.apply(this, args)
   })

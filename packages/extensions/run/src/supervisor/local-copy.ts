@@ -69,7 +69,8 @@ export class LocalCopy {
     const progress = createProgressLog(log)
     const options: RestoreOptions = {
       signal,
-      onProgress: (bytes, total) => progress(`restoring files: ${describeBytes(bytes)} of ${describeBytes(total)}`),
+      onProgress: (bytes, total) =>
+        progress(`restoring files: ${describeBytes(bytes)} of ${describeBytes(total)}`),
     }
     await withSnapshot(store.db, signal, async (snapshot) => {
       const { state } = snapshot

@@ -8,8 +8,7 @@ import { MAIN } from '../../../../../packages/quorumlite/dist/cli/demo/node-proc
 import { ProcessCluster } from '../../../../support/process-cluster.ts'
 import { Machine, mishapFlags, type StartOptions } from './machine.ts'
 
-export const CAN_RUN =
-  spawnSync('sqlite3', ['--version']).status === 0
+export const CAN_RUN = spawnSync('sqlite3', ['--version']).status === 0
 const LOG_LINES = 40
 
 interface Outcome {

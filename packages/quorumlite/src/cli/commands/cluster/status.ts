@@ -1,7 +1,13 @@
 import type { Client } from '@quorumlite/client'
 import { clusterOf, type ClusterStatus } from '@quorumlite/cluster'
 import { type ProgramStatus, readProgramStatus, RUN_DATABASE } from '@quorumlite/run'
-import { describeBytes, describeRoleChange, type NodeStatus, type SnapshotProgress, type SqlValue } from '@quorumlite/wire'
+import {
+  describeBytes,
+  describeRoleChange,
+  type NodeStatus,
+  type SnapshotProgress,
+  type SqlValue,
+} from '@quorumlite/wire'
 import type { DefineCommand } from '../../command-types.ts'
 import { connectBy, withConnection } from '../../connection-flags.ts'
 import { counted, printable, toJson } from '../../output.ts'

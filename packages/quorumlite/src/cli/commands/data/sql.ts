@@ -57,7 +57,8 @@ copy.`)
       const { archive: url, at, timeline, databaseId, timeoutMs } = options
       if (url === undefined) {
         if (options.archiveKeys) throw usage('--archive-keys needs --archive URL')
-        if ((at ?? timeline ?? databaseId) === undefined) return run(await connectOptions(options, io.signal))
+        if ((at ?? timeline ?? databaseId) === undefined)
+          return run(await connectOptions(options, io.signal))
         throw usage('--at, --timeline and --database-id need --archive URL')
       }
       if (options.connect) throw usage('give either --archive or --connect')

@@ -23,7 +23,12 @@ import {
   withPointFlags,
 } from '../../archive-flags.ts'
 import { type CommandIo, type DefineCommand, usage } from '../../command-types.ts'
-import { connectBy, type ConnectFlags, dataDirectoryOf, withConnection } from '../../connection-flags.ts'
+import {
+  connectBy,
+  type ConnectFlags,
+  dataDirectoryOf,
+  withConnection,
+} from '../../connection-flags.ts'
 import { nodeReference } from '../../option-parsers.ts'
 import { counted, printable, toJson } from '../../output.ts'
 import { describeProgress } from '../../parse-size.ts'

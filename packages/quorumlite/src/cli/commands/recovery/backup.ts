@@ -49,7 +49,9 @@ ${URL_HELP}`)
       const { databases, bytesWritten } = result
       if (options.json) return io.out(toJson({ ...result, databases: databases.length }))
       const content = counted(databases.length, 'database')
-      io.out(`${content} as of ${describeMoment(result)}; ${describeBytes(bytesWritten)} were written`)
+      io.out(
+        `${content} as of ${describeMoment(result)}; ${describeBytes(bytesWritten)} were written`,
+      )
     })
 }
 

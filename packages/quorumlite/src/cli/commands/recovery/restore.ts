@@ -34,7 +34,11 @@ ${URL_HELP}`)
     .option('--db <NAME>', 'the database, also a dropped one (default: main)', databaseName)
     .option('-o, --output <FILE>', 'the SQLite file; only its owner may read it')
     .option('--as <NAME>', 'its name in the cluster (default: the same)', databaseName)
-    .option('-c, --connect <ADDRESS>', 'host:port of any node; repeatable (default with --as: $QUORUMLITE_PEERS, else the node of $QUORUMLITE_DATA)', commaSeparated)
+    .option(
+      '-c, --connect <ADDRESS>',
+      'host:port of any node; repeatable (default with --as: $QUORUMLITE_PEERS, else the node of $QUORUMLITE_DATA)',
+      commaSeparated,
+    )
     .option('--replace', 'replaces an existing file, or the content of an existing database')
     .option('-d, --data <DIR>', 'the new directory of the first node')
     .option('--keep-tokens', KEEP_TOKENS_HELP)
@@ -100,7 +104,9 @@ function checkForm(given: readonly string[]): void {
   if (forms.length === 0 && given.includes('as')) forms.push(['as', FORMS.connect])
   const [form, ...others] = forms
   if (!form || others.length > 0)
-    throw usage('give one of --output (a file), --as or --connect (a running cluster), and --data (a new cluster)')
+    throw usage(
+      'give one of --output (a file), --as or --connect (a running cluster), and --data (a new cluster)',
+    )
   const [name, allowed] = form
   const special = Object.values(FORMS).flat()
   const misplaced = given.find((each) => special.includes(each) && !allowed.includes(each))
