@@ -72,7 +72,7 @@ describe('with a node that runs', () => {
   test('restore uses the variables only with --as', async () => {
     setVariables({ DATA: dataDir })
     await ql.db.execute('create table kept (n)')
-    expect(await quorumlite('backup', path('archive'))).toMatchObject({ code: 0 })
+    expect((await quorumlite('backup', path('archive'))).out).toMatch(/\d (Ki)?B were written$/)
     expect((await quorumlite('restore', path('archive'), '--replace')).err).toContain('give one of')
     expect(await quorumlite('restore', path('archive'), '--as', 'past')).toMatchObject({ code: 0 })
     expect(await ql.database('past').query('select * from kept')).toHaveLength(0)
