@@ -13,6 +13,7 @@ import { readLines } from '../../utf8-lines.ts'
 
 export const define: DefineCommand = (command, io) => {
   withConnection(command)
+    .usage('FILE --db NAME [options]')
     .description(`Replaces the content of database NAME, in one write, by that of an SQLite file
 or an SQL script. Both may have any size. The file is read as SQLite would, with its -wal or -journal
 file, and is not changed. A script is run locally first, to create such a file in TMPDIR.

@@ -67,6 +67,7 @@ export function defineDecrypt(command: Command, io: CommandIo, isJson: () => boo
     .summary('writes a plain copy of an encrypted archive, which Litestream can read')
     .description(`Writes a plain copy of the encrypted archive at URL to the new or empty directory DIR.
 The copy needs no keys. 'quorumlite archive list DIR --db NAME' shows the URL for Litestream.`)
+    .usage('URL DIR --keys FILE [options]')
     .argument('<URL>')
     .argument('<DIR>')
     .option('--keys <FILE>', KEYS_HELP, keyFile)

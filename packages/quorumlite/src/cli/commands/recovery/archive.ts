@@ -85,6 +85,7 @@ ${URL_HELP}`)
     })
   command
     .command('prune')
+    .usage('URL --keep DURATION [options]')
     .description('deletes what is older than --keep; for archivers whose credentials cannot delete')
     .argument('<URL>')
     .option('--keys <FILE>', KEYS_HELP, keyFile)
