@@ -14,8 +14,7 @@ export async function checkOfflineGuide(project, versions) {
   project.configure({ type: 'commonjs' })
   const follow = (heading) => {
     for (const { language, code } of blocksOf(GUIDE, heading)) {
-      if (language === 'sh')
-        project.run(code.replace(/\S+$/gm, pin))
+      if (language === 'sh') project.run(code.replace(/\S+$/gm, pin))
       else project.write(/^\S+ (\S+)/.exec(code)[1], code.replaceAll('3000', api.port))
     }
   }
