@@ -116,7 +116,8 @@ test('fleet moves, pins, mirrors and drains, and explains what it has done', asy
 
   await at('c1', 'fleet', 'global', 'main')
   await at('c1', 'fleet', 'policy', 'suggest')
-  expect(await at('c2', 'fleet')).toContain('balance: suggest; global databases: main')
+  // If the home is slow to answer, the command shows what c2 has learned so far.
+  await expect.poll(() => at('c2', 'fleet')).toContain('balance: suggest; global databases: main')
   await at('c1', 'fleet', 'global', 'main', '--off')
   expect(await at('c1', 'fleet', 'plan')).toBe('nothing to move')
 
