@@ -56,6 +56,8 @@ async function embedded(dataDir, copy) {
  * killed.
  */
 async function threeProcesses() {
-  const { stdout } = await run(process.execPath, [main, 'demo', '--seconds', '3'])
+  // The nodes of the demo would not start if they obeyed the variables of the user's own cluster.
+  const env = { ...process.env, QUORUMLITE_BOOTSTRAP: 'true' }
+  const { stdout } = await run(process.execPath, [main, 'demo', '--seconds', '3'], { env })
   console.log(stdout.trim())
 }

@@ -30,6 +30,11 @@ export interface NodeProcessOptions {
 export const MAIN: string = fileURLToPath(new URL('../main.js', import.meta.url))
 const START_TIMEOUT_MS = 60_000
 const ERROR_LINES_KEPT = 20
+/**
+ * A node does not inherit these variables. In the shell of an operator they describe a real cluster,
+ * such as its archive or its fleet. The two exceptions only instrument a process.
+ */
+const NODE_SETTING = /^QUORUMLITE_(?!THREAD_OPTIONS$|COVERAGE$)/
 
 /** A node in its own process, started by `quorumlite start`. */
 export class NodeProcess {
@@ -60,7 +65,9 @@ export class NodeProcess {
     }: NodeProcessOptions = {},
   ): Promise<NodeProcess> {
     const [command, ...rest] = [...wrapper, process.execPath, ...execArgv, main]
+    const variables = Object.entries(process.env).filter(([name]) => !NODE_SETTING.test(name))
     const child = spawn(command, [...rest, 'start', ...args], {
+      env: Object.fromEntries(variables),
       stdio: ['ignore', 'pipe', 'pipe'],
       detached,
     })
