@@ -51,7 +51,7 @@ test('a thread of the gateway that cannot be loaded fails the start, with the ca
 
 test('a thread of the gateway that does not close is terminated', async () => {
   const gateway = await startGatewayThread(
-    `${IGNORES_COMMANDS}.postMessage({ kind: 'report', report: { kind: 'listening', url: ':1' } })`,
+    `${IGNORES_COMMANDS}.postMessage({ notify: 'onReport', args: [{ kind: 'listening', url: ':1' }] })`,
   )
   const setTimer = vi.spyOn(systemClock, 'setTimer')
   const closed = gateway.close(0)
@@ -88,17 +88,18 @@ test(
       (await send(`${fixture.url}/db/query`, token, ['select 1'])).status
     expect(await query()).toBe(200)
 
-    // The worker gets `null` in place of the command that collects the metrics.
+    // The worker gets an invalid notification in place of the call that collects the metrics.
+    const invalid = { notify: 'acceptConnections', args: [null] }
     const post = Reflect.get(MessagePort.prototype, 'postMessage') as (...values: unknown[]) => void
     vi.spyOn(MessagePort.prototype, 'postMessage').mockImplementation(function (
       this: MessagePort,
-      batch,
+      message,
       ...rest
     ) {
-      post.call(this, batch?.[0]?.kind === 'collectMetrics' ? [null] : batch, ...rest)
+      post.call(this, message?.m === 'collectMetrics' ? invalid : message, ...rest)
     })
-    await expect(fixture.ql.metrics()).rejects.toThrow("reading 'kind'")
-    expect((await fixture.ql.failed).message).toContain("reading 'kind'")
+    await expect(fixture.ql.metrics()).rejects.toThrow("reading 'on'")
+    expect((await fixture.ql.failed).message).toContain("reading 'on'")
     await expect.poll(query).toBe(503)
   },
 )

@@ -26,6 +26,7 @@ export {
 export { RunningFunction, trackAsyncContext } from './running-function.ts'
 export { createScopedClock, type ScopedClock } from './scoped-clock.ts'
 export { createDirectory, syncDirectory, syncFile } from './sync-directory.ts'
+export { type ErrorCodec, ThreadCalls } from './thread-calls.ts'
 export { createParentPort, createThreadPort, holdMessages, type PortCodecs } from './thread-port.ts'
 export { type Backoff, backoffMs } from './backoff.ts'
 export { nextTurn, settlesWithin, sleep, Wakeup, withResolvers } from './waiting.ts'

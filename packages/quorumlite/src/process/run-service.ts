@@ -1,11 +1,8 @@
 // The host's side of a service: it starts its thread, restarts it, and ends it.
 
-import {
-  MessageChannel,
-  type MessagePort,
-  type ResourceLimits,
-  type Worker,
-} from 'node:worker_threads'
+import assert from 'node:assert'
+import { MessageChannel, type ResourceLimits, type Worker } from 'node:worker_threads'
+import type { S3Credentials } from '@quorumlite/archive'
 import type { Node } from '@quorumlite/node'
 import {
   backoffMs,
@@ -13,17 +10,16 @@ import {
   sleep,
   startWorker,
   systemClock,
+  ThreadCalls,
   type Timer,
 } from '@quorumlite/runtime'
 import { type ServiceContext, type ServiceTask, stopOf } from './service.ts'
 import {
-  type CredentialsAnswer,
-  fromSentError,
-  type HostMessage,
+  type HostFunctions,
+  SERVICE_ERRORS,
+  type ServiceFunctions,
   type ServiceThreadData,
-  type ThreadMessage,
-  toSentError,
-} from './service-messages.ts'
+} from './service-calls.ts'
 import { type ServiceName, type ServiceReports, SERVICES, type ServiceTasks } from './services.ts'
 
 export interface RunServiceOptions<Report> extends ServiceContext<Report, Node> {
@@ -33,6 +29,8 @@ export interface RunServiceOptions<Report> extends ServiceContext<Report, Node> 
   readonly exitMs: number
   readonly resourceLimits?: ResourceLimits
 }
+
+type ServiceCalls<Report> = ThreadCalls<ServiceFunctions, HostFunctions<Report>>
 
 const RESTART_BACKOFF = { firstMs: 100, maxMs: 5_000 }
 
@@ -50,21 +48,25 @@ export async function runService<Name extends ServiceName>(
   if (options.isInline) return (await SERVICES[name]())(task, options)
   const { signal, exitMs } = options
   const worker = startThread(name, task, options.resourceLimits)
-  const send = (message: HostMessage, ...ports: MessagePort[]): void =>
-    worker.postMessage(message, ports)
   let outcome: { readonly error: Error | undefined } | undefined
   let timer: Timer | undefined
   worker.on('error', (error: Error) => (outcome ??= { error }))
-  worker.on('message', (message: ThreadMessage<ServiceReports[Name]>) => {
-    if (message.kind === 'report') options.report(message.report)
-    else if (message.kind === 'credentials') void sendCredentials(task, message.port)
-    else outcome = { error: message.error && fromSentError(message.error) }
-  })
-  const thread: { send?: typeof send } = { send }
+  const functions: HostFunctions<ServiceReports[Name]> = {
+    provideCredentials: () => provideCredentials(task),
+    onReport: (report) => options.report(report),
+    onEnded: (error) => (outcome = { error: error && SERVICE_ERRORS.decode(error) }),
+  }
+  // This end only notifies, so it has no calls to reject when the thread ends.
+  const calls: ServiceCalls<ServiceReports[Name]> = new ThreadCalls(
+    worker,
+    functions,
+    SERVICE_ERRORS,
+  )
+  const thread: { calls?: typeof calls } = { calls }
   void connectThread(options.node, thread)
   using _listener = onAbort(signal, () => {
     const stop = stopOf(signal)
-    send({ kind: 'stop', stop })
+    calls.notify('stop', stop)
     timer = systemClock.setTimer(stop.drainMs + exitMs, () => {
       outcome ??= { error: new Error('its thread did not finish in time') }
       void worker.terminate()
@@ -72,7 +74,7 @@ export async function runService<Name extends ServiceName>(
   })
   const code = await new Promise<number>((resolve) => worker.once('exit', resolve))
   timer?.cancel()
-  delete thread.send
+  delete thread.calls
   if (!outcome) throw new Error(`the exit code of its thread is ${code}`)
   if (outcome.error) throw outcome.error
 }
@@ -104,19 +106,20 @@ export async function keepRunning(
 
 /**
  * Tells a thread of the start and of the failure of its node. This waits as long as the node lives,
- * so it must not keep a thread in memory that has ended: `thread` then loses its function.
+ * so it must not keep a thread in memory that has ended: `thread` then loses its `calls`.
  */
-async function connectThread(
+async function connectThread<Report>(
   starting: Promise<Node>,
-  thread: { readonly send?: (message: HostMessage, ...ports: MessagePort[]) => void },
+  thread: { readonly calls?: ServiceCalls<Report> },
 ): Promise<void> {
   const node = await starting
-  if (!thread.send) return
+  if (!thread.calls) return
   const { port1, port2: connector } = new MessageChannel()
-  node.acceptConnections!(port1)
-  thread.send({ kind: 'node', info: node.info, connector }, connector)
+  assert(node.acceptConnections !== undefined, 'the services of an inline node have no threads')
+  node.acceptConnections(port1)
+  thread.calls.notifyWithPorts([connector], 'onNodeStarted', node.info, connector)
   await node.failed
-  thread.send?.({ kind: 'nodeFailed' })
+  thread.calls?.notify('onNodeFailed')
 }
 
 function startThread(name: ServiceName, task: ServiceTask, limits?: ResourceLimits): Worker {
@@ -132,15 +135,10 @@ function startThread(name: ServiceName, task: ServiceTask, limits?: ResourceLimi
   return startWorker(entry, { workerData, ...(limits && { resourceLimits: limits }) })
 }
 
-async function sendCredentials({ archive }: ServiceTask, port: MessagePort): Promise<void> {
-  const provide = archive!.credentials
-  if (typeof provide !== 'function') return
-  try {
-    // Other fields of the application's result may not be sendable.
-    const { accessKeyId, secretAccessKey, sessionToken } = await provide()
-    const value = { accessKeyId, secretAccessKey, sessionToken }
-    port.postMessage({ value } satisfies CredentialsAnswer)
-  } catch (error) {
-    port.postMessage({ error: toSentError(error) } satisfies CredentialsAnswer)
-  }
+async function provideCredentials({ archive }: ServiceTask): Promise<S3Credentials> {
+  const provide = archive?.credentials
+  assert(typeof provide === 'function', 'the thread has all other credentials in its task')
+  // Other fields of the application's result may not be sendable.
+  const { accessKeyId, secretAccessKey, sessionToken } = await provide()
+  return { accessKeyId, secretAccessKey, sessionToken }
 }

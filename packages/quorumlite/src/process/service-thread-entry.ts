@@ -1,52 +1,47 @@
 // Entry point of the thread of a service. Started by run-service.ts.
 
-import { once } from 'node:events'
-import { MessageChannel, parentPort, workerData } from 'node:worker_threads'
-import type { S3Credentials } from '@quorumlite/archive'
+import assert from 'node:assert'
+import { parentPort, workerData } from 'node:worker_threads'
 import { connectThrough } from '@quorumlite/node/thread-channel'
-import { withResolvers } from '@quorumlite/runtime'
+import { ThreadCalls, withResolvers } from '@quorumlite/runtime'
 import type { LocalNode } from './in-process-transport.ts'
 import type { Service, ServiceTask } from './service.ts'
 import {
-  type CredentialsAnswer,
-  fromSentError,
-  type HostMessage,
+  type HostFunctions,
+  SERVICE_ERRORS,
+  type ServiceFunctions,
   type ServiceThreadData,
-  type ThreadMessage,
-  toSentError,
-} from './service-messages.ts'
+} from './service-calls.ts'
 import { SERVICES } from './services.ts'
 
+assert(parentPort, 'this runs in a thread')
 const { name, task, asksForCredentials } = workerData as ServiceThreadData
-const host = parentPort!
 const stopping = new AbortController()
 const node = withResolvers<LocalNode>()
 const failed = withResolvers<Error>()
 
-host.on('message', (message: HostMessage) => {
-  if (message.kind === 'stop') return stopping.abort(message.stop)
-  if (message.kind === 'nodeFailed') return failed.resolve(new Error('the node has failed'))
-  const { info, connector } = message
-  const connect: LocalNode['connect'] = (peerId) => connectThrough(connector, peerId, info.peerId)
-  node.resolve({ info, connect, failed: failed.promise })
-})
-
-async function askForCredentials(): Promise<S3Credentials> {
-  const { port1: answers, port2: port } = new MessageChannel()
-  host.postMessage({ kind: 'credentials', port } satisfies ThreadMessage, [port])
-  const [answer] = (await once(answers, 'message')) as [CredentialsAnswer]
-  answers.close()
-  if ('error' in answer) throw fromSentError(answer.error)
-  return answer.value
+const functions: ServiceFunctions = {
+  onNodeStarted(info, connector) {
+    const connect: LocalNode['connect'] = (peerId) => connectThrough(connector, peerId, info.peerId)
+    node.resolve({ info, connect, failed: failed.promise })
+  },
+  onNodeFailed: () => failed.resolve(new Error('the node has failed')),
+  stop: (stop) => stopping.abort(stop),
 }
+const host = new ThreadCalls<HostFunctions, ServiceFunctions>(parentPort, functions, SERVICE_ERRORS)
 
 const service = (await SERVICES[name]()) as Service<ServiceTask, unknown>
-const archive = asksForCredentials && { ...task.archive!, credentials: askForCredentials }
-const error = await service(archive ? { ...task, archive } : task, {
-  node: node.promise,
-  signal: stopping.signal,
-  report: (report) => host.postMessage({ kind: 'report', report } satisfies ThreadMessage),
-}).then(() => undefined, toSentError)
-host.postMessage({ kind: 'ended', error } satisfies ThreadMessage)
+const credentials = () => host.call('provideCredentials')
+const archive = asksForCredentials && task.archive && { ...task.archive, credentials }
+try {
+  await service(archive ? { ...task, archive } : task, {
+    node: node.promise,
+    signal: stopping.signal,
+    report: (report) => host.notify('onReport', report),
+  })
+  host.notify('onEnded', undefined)
+} catch (error) {
+  host.notify('onEnded', SERVICE_ERRORS.encode(error))
+}
 // In a worker this ends only the thread, also if a socket is still open.
 process.exit()

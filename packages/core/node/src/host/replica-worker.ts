@@ -1,12 +1,14 @@
 // The replica worker's side of a node that runs in threads: it starts the `NodeServer`, and
-// exchanges the messages below with the host thread. worker-node.ts is the host thread's side.
+// offers its functions to the host thread. worker-node.ts is the host thread's side.
 
+import assert from 'node:assert'
 import type { MessagePort } from 'node:worker_threads'
 import {
   createScopedClock,
   createThreadPort,
   startBufferCollector,
   systemClock,
+  ThreadCalls,
 } from '@quorumlite/runtime'
 import {
   type OpenReader,
@@ -17,62 +19,16 @@ import {
   type SqlReport,
   toFailingFunctions,
 } from '@quorumlite/sql'
-import { errorToFailure, failureToError, type Failure, type NodeMetrics } from '@quorumlite/wire'
-import type { NodeEvent } from '../api/events.ts'
-import type { NodeHealth, NodeInfo } from '../api/node.ts'
+import { errorToFailure } from '@quorumlite/wire'
 import type { ResolvedNodeOptions } from '../api/options.ts'
-import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { openNodeStorage } from '../lifecycle/data-directory.ts'
 import { NodeServer } from '../lifecycle/node-server.ts'
 import { systemPlatform } from '../lifecycle/platform.ts'
-import type { CallingThreadQueries } from '../monitoring/request-metrics.ts'
 import { SharedLease } from '../replica/leases/shared-lease.ts'
+import { type HostFunctions, REPLICA_ERRORS, type ReplicaFunctions } from './replica-calls.ts'
 import { SharedTimeline } from './shared-timeline.ts'
 import { type ConnectRequest, openPortChannel } from './thread-channel.ts'
 import { ThreadHeartbeat } from './thread-heartbeat.ts'
-
-/** Messages from the host thread to the replica worker. */
-export type HostCommand =
-  /** Opens a client stream. Its frames travel on `port`, which is transferred. */
-  | { readonly kind: 'connect'; readonly port: MessagePort; readonly peerId: string }
-  /** Lets another thread open client streams. Each message on `port` is a `ConnectRequest`. */
-  | { readonly kind: 'acceptConnections'; readonly port: MessagePort }
-  /** Asks for a `metrics` report. The reports come in the order of the commands. */
-  | { readonly kind: 'collectMetrics' }
-  | { readonly kind: 'countQueries'; readonly queries: CallingThreadQueries }
-  /** Answers the report `openBlocks`. `error` is the error of LevelDB if opening has failed. */
-  | { readonly kind: 'blocksOpened'; readonly error?: { message: string; code: unknown } }
-  /** Answers the report `mayFound`, with a refusal, a reason to wait, or undefined if it may. */
-  | { readonly kind: 'foundingDecided'; readonly obstacle: FoundingObstacle }
-  /** Calls `Node.endRemoteWrites`. The worker answers with the report `remoteWritesEnded`. */
-  | { readonly kind: 'endRemoteWrites'; readonly drainMs: number }
-  /** Ends the wait for other nodes. */
-  | { readonly kind: 'abortStart' }
-  | { readonly kind: 'announceStop' }
-  | { readonly kind: 'drain'; readonly options: ResolvedStopOptions }
-  | { readonly kind: 'stop' }
-
-/** Messages from the replica worker to the host thread. */
-export type HostReport =
-  /**
-   * Asks the host thread to open the LevelDB of the page blocks first. The first handle has to be
-   * closed last (see `openBlockLevel`), and the host thread outlives all workers.
-   */
-  | { readonly kind: 'openBlocks'; readonly location: string }
-  | { readonly kind: 'mayFound'; readonly isFounder: boolean }
-  | { readonly kind: 'remoteWritesEnded' }
-  | { readonly kind: 'ready'; readonly info: NodeInfo }
-  | { readonly kind: 'health'; readonly health: NodeHealth }
-  | { readonly kind: 'event'; readonly event: NodeEvent }
-  | { readonly kind: 'metrics'; readonly metrics: NodeMetrics }
-  /** The node did not start, or has failed since. No other report follows. */
-  | { readonly kind: 'failed'; readonly failure: Failure }
-  | { readonly kind: 'drained'; readonly failure: Failure | undefined }
-  /**
-   * The node has stopped. `isClosed` is false if the storage is still open because the disk hangs.
-   * The worker then exits by itself once it has closed the storage.
-   */
-  | { readonly kind: 'stopped'; readonly isClosed: boolean }
 
 /** The `workerData` of the replica worker. */
 export interface ReplicaWorkerData {
@@ -88,114 +44,100 @@ export interface ReplicaWorkerData {
 }
 
 /** Runs the node in this thread. */
-export function startReplicaWorker({
-  options,
-  sqlPort,
-  hostPort,
-  timelineMemory,
-  leaseMemory,
-  heartbeatMemory,
-}: ReplicaWorkerData): void {
+export function startReplicaWorker(data: ReplicaWorkerData): void {
   startBufferCollector(systemClock)
   const heartbeatClock = createScopedClock(systemClock)
-  new ThreadHeartbeat(heartbeatClock, heartbeatMemory).beat()
-  const host = createThreadPort<HostReport, HostCommand>(hostPort, systemClock)
-  const fail = (cause: unknown): void =>
-    host.post({ kind: 'failed', failure: errorToFailure(cause) })
+  new ThreadHeartbeat(heartbeatClock, data.heartbeatMemory).beat()
+  const starting = new AbortController()
+  const functions: ReplicaFunctions = {
+    async connect({ port, peerId }) {
+      const server = await started
+      const channel = openPortChannel(port, peerId)
+      // If the handshake fails, the client gets the reason on its channel.
+      if (server) await server.serveLocal(channel).catch(() => undefined)
+      else channel.abort(new Error('the node did not start'))
+    },
+    acceptConnections(port) {
+      port.on('message', (request: ConnectRequest) => void functions.connect(request)).unref()
+    },
+    async collectMetrics() {
+      const server = await started
+      assert(server, 'only a node that has started is asked for its metrics')
+      return server.replica.collectMetrics()
+    },
+    countQueries: async (queries) => (await started)?.listener.countQueries(queries),
+    abortStart: () => starting.abort(),
+    announceStop: async () => (await started)?.announceStop(),
+    endRemoteWrites: async (drainMs) => (await started)?.endRemoteWrites(drainMs).catch(onBug),
+    drain: async (options) => (await started)?.drain(options),
+    async stop() {
+      starting.abort()
+      const server = await started
+      await server?.stop().catch((cause: unknown) => {
+        reportFailure(host, cause)
+        throw cause
+      })
+      data.sqlPort.close()
+      heartbeatClock.close()
+      return server?.isClosed ?? true
+    },
+  }
+  const host: Host = new ThreadCalls(data.hostPort, functions, REPLICA_ERRORS)
 
   // An uncaught exception is a bug of this package. It ends the node, but not the process of the
   // application.
-  process.on('uncaughtException', (cause) => {
-    fail(cause)
+  function onBug(cause: unknown): void {
+    reportFailure(host, cause)
     void started.then((server) => server?.stop())
-  })
+  }
+  process.on('uncaughtException', onBug)
 
+  const started = startServer(data, host, starting.signal).catch((cause: unknown) => {
+    reportFailure(host, cause)
+    return undefined
+  })
+  void started.then((server) => server && host.notify('onReady', server.info))
+}
+
+type Host = ThreadCalls<HostFunctions, ReplicaFunctions>
+
+function startServer(
+  { options, sqlPort, timelineMemory, leaseMemory }: ReplicaWorkerData,
+  host: Host,
+  signal: AbortSignal,
+): Promise<NodeServer> {
   const port = createThreadPort<SqlCommand, SqlReport>(sqlPort, systemClock, {
     out: SQL_COMMAND_PACKING,
     in: SQL_REPORT_PACKING,
   })
   const timeline = new SharedTimeline(timelineMemory)
-  let onBlocksOpened: (error: object | undefined) => void = () => undefined
   const openInHost = async (location: string): Promise<void> => {
-    host.post({ kind: 'openBlocks', location })
-    const error = await new Promise<object | undefined>((resolve) => (onBlocksOpened = resolve))
-    if (error) throw Object.assign(new Error(), error)
+    const failure = await host.call('openBlocks', location)
+    if (failure) throw Object.assign(new Error(), failure)
   }
-  let onFoundingDecided: (obstacle: FoundingObstacle) => void = () => undefined
-  const askToFound = async (isFounder: boolean): Promise<string | undefined> => {
-    host.post({ kind: 'mayFound', isFounder })
-    const obstacle = await new Promise<FoundingObstacle>((done) => (onFoundingDecided = done))
-    if (typeof obstacle === 'object') throw failureToError(obstacle)
-    return obstacle
-  }
-  const openStorage = () => openNodeStorage(options, openInHost)
   const platform = {
     ...systemPlatform,
-    openStorage,
+    openStorage: () => openNodeStorage(options, openInHost),
     openReader: readerOpener(options),
     sharedLease: new SharedLease(leaseMemory),
   }
-  const starting = new AbortController()
-  const started = NodeServer.start(
+  return NodeServer.start(
     options,
     port,
     {
-      signal: starting.signal,
-      askToFound,
-      onFailure: fail,
-      onHealth: (health) => host.post({ kind: 'health', health }),
+      signal,
+      askToFound: (isFounder) => host.call('askToFound', isFounder),
+      onFailure: (cause) => reportFailure(host, cause),
+      onHealth: (health) => host.notify('onHealth', health),
       onApplied: (state) => timeline.update(state.timelineId),
-      onEvent: (event) => host.post({ kind: 'event', event }),
+      onEvent: (event) => host.notify('onEvent', event),
     },
     platform,
-  ).catch((cause: unknown) => {
-    fail(cause)
-    return undefined
-  })
+  )
+}
 
-  host.onBatch((batch) => {
-    for (const command of batch) void handle(command)
-  })
-  void started.then((server) => server && host.post({ kind: 'ready', info: server.info }))
-
-  async function handle(command: HostCommand): Promise<void> {
-    if (command.kind === 'blocksOpened') return onBlocksOpened(command.error)
-    if (command.kind === 'foundingDecided') return onFoundingDecided(command.obstacle)
-    if (command.kind === 'acceptConnections') {
-      const connect = (request: ConnectRequest): void =>
-        void handle({ kind: 'connect', ...request })
-      return command.port.on('message', connect).unref()
-    }
-    if (command.kind === 'stop' || command.kind === 'abortStart') starting.abort()
-    if (command.kind === 'abortStart') return
-    const server = await started
-    if (command.kind === 'announceStop') return server?.announceStop()
-    if (command.kind === 'endRemoteWrites') {
-      await server?.endRemoteWrites(command.drainMs)
-      return host.post({ kind: 'remoteWritesEnded' })
-    }
-    if (command.kind === 'drain') {
-      const failure = await server?.drain(command.options).then(() => undefined, errorToFailure)
-      return host.post({ kind: 'drained', failure })
-    }
-    if (command.kind === 'stop') {
-      await server?.stop()
-      sqlPort.close()
-      host.post({ kind: 'stopped', isClosed: server?.isClosed ?? true })
-      host.close()
-      heartbeatClock.close()
-      return
-    }
-    if (command.kind === 'countQueries') return server?.listener.countQueries(command.queries)
-    if (command.kind === 'collectMetrics') {
-      if (server) host.post({ kind: 'metrics', metrics: await server.replica.collectMetrics() })
-      return
-    }
-    const channel = openPortChannel(command.port, command.peerId)
-    // If the handshake fails, the client gets the reason on its channel.
-    if (server) await server.serveLocal(channel).catch(() => undefined)
-    else channel.abort(new Error('the node did not start'))
-  }
+function reportFailure(host: Host, cause: unknown): void {
+  host.notify('onFailure', errorToFailure(cause))
 }
 
 /**
@@ -210,5 +152,3 @@ function readerOpener({ functions }: ResolvedNodeOptions): OpenReader {
     return engine
   }
 }
-
-type FoundingObstacle = Failure | string | undefined

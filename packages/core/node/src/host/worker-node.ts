@@ -1,10 +1,10 @@
 import assert from 'node:assert'
 import { MessageChannel, type Worker, type MessagePort } from 'node:worker_threads'
 import { type OpenBlocks, openBlocks } from '@quorumlite/pages'
-import { createThreadPort, onAbort, startWorker, systemClock } from '@quorumlite/runtime'
+import { onAbort, startWorker, systemClock, ThreadCalls, withResolvers } from '@quorumlite/runtime'
 import { type AddedHostThread, Publications, startSqlWorker } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
-import { errorToFailure, QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
+import { QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
 import type {
   LocalAccess,
   LocalAccessKey,
@@ -27,7 +27,13 @@ import { SharedTimeline } from './shared-timeline.ts'
 import { installationFault } from './installed-files.ts'
 import { restrictionFault } from './process-restrictions.ts'
 import { openLocalAccess } from './local-access.ts'
-import type { HostCommand, HostReport, ReplicaWorkerData } from './replica-worker.ts'
+import {
+  type HostFunctions,
+  type LevelFailure,
+  REPLICA_ERRORS,
+  type ReplicaFunctions,
+} from './replica-calls.ts'
+import type { ReplicaWorkerData } from './replica-worker.ts'
 import { openPortChannel } from './thread-channel.ts'
 import { ThreadHeartbeat } from './thread-heartbeat.ts'
 
@@ -53,9 +59,10 @@ export async function openWorkerNode(
 }
 
 class WorkerNode implements Node {
-  readonly ready: Promise<void>
-  readonly failed: Promise<Error>
-  readonly #listeners: Listeners
+  readonly #start = withResolvers<void>()
+  readonly ready: Promise<void> = this.#start.promise
+  readonly #failure = withResolvers<Error>()
+  readonly failed: Promise<Error> = this.#failure.promise
   #info: NodeInfo | undefined
   readonly #hostPort: MessagePort
   readonly #accessKey: LocalAccessKey
@@ -64,20 +71,15 @@ class WorkerNode implements Node {
   readonly #tally: QueryTally | undefined
   readonly #sqlWorker: Worker
   readonly #replicaWorker: Worker
-  readonly #metricsWaiters: ((metrics: NodeMetrics) => void)[] = []
+  readonly #replica: ThreadCalls<ReplicaFunctions, HostFunctions>
   #blocks: Promise<OpenBlocks | undefined> | undefined
   #blocksLocation: string | undefined
   /** Resolves when both workers have ended. */
   readonly #exited: Promise<unknown>
-  #fail: (cause: Error) => void = () => undefined
-  #onStopped: (isClosed: boolean) => void = () => undefined
-  #onDrained: (error: Error | undefined) => void = () => undefined
-  #onRemoteWritesEnded: () => void = () => undefined
   #draining: Promise<void> | undefined
   #stopping: Promise<void> | undefined
 
   constructor(options: ResolvedNodeOptions, listeners: Listeners) {
-    this.#listeners = listeners
     const sql = new MessageChannel()
     const host = new MessageChannel()
     const local = new MessageChannel()
@@ -110,17 +112,9 @@ class WorkerNode implements Node {
       heartbeatMemory: this.#heartbeat.memory,
     }
     this.#replicaWorker = startReplicaWorker(data)
-    this.failed = new Promise((resolve) => (this.#fail = resolve))
-    this.ready = new Promise((resolve, reject) => {
-      const onReady = (): void => {
-        this.#heartbeat.watch(options.timing.electionTimeoutMs)
-        resolve()
-      }
-      createThreadPort<HostCommand, HostReport>(this.#hostPort, systemClock).onBatch((batch) => {
-        for (const report of batch) this.#onReport(report, onReady)
-      })
-      void this.failed.then(reject)
-    })
+    const functions = this.#hostFunctions(options, listeners)
+    this.#replica = new ThreadCalls(this.#hostPort, functions, REPLICA_ERRORS)
+    void this.failed.then(this.#start.reject)
     this.#exited = Promise.all([this.#sqlWorker, this.#replicaWorker].map((it) => this.#watch(it)))
   }
 
@@ -135,12 +129,12 @@ class WorkerNode implements Node {
 
   connect(peerId: string): Channel {
     const { port1, port2: port } = new MessageChannel()
-    this.#hostPort.postMessage([{ kind: 'connect', port, peerId } satisfies HostCommand], [port])
+    this.#replica.notifyWithPorts([port], 'connect', { port, peerId })
     return openPortChannel(port1, this.info.peerId)
   }
 
   acceptConnections(port: MessagePort): void {
-    this.#hostPort.postMessage([{ kind: 'acceptConnections', port } satisfies HostCommand], [port])
+    this.#replica.notifyWithPorts([port], 'acceptConnections', port)
   }
 
   async openLocalDatabases(options: LocalDatabasesOptions = {}): Promise<LocalAccess> {
@@ -164,21 +158,20 @@ class WorkerNode implements Node {
 
   collectMetrics(): Promise<NodeMetrics> {
     this.#tally?.flush()
-    this.#hostPort.postMessage([{ kind: 'collectMetrics' } satisfies HostCommand])
-    return new Promise((resolve) => this.#metricsWaiters.push(resolve))
+    return this.#replica.call('collectMetrics')
   }
 
   abortStart(): void {
-    this.#hostPort.postMessage([{ kind: 'abortStart' } satisfies HostCommand])
+    this.#replica.notify('abortStart')
   }
 
   announceStop(): void {
-    this.#hostPort.postMessage([{ kind: 'announceStop' } satisfies HostCommand])
+    this.#replica.notify('announceStop')
   }
 
   async endRemoteWrites(drainMs: number): Promise<void> {
-    const ended = new Promise<void>((resolve) => (this.#onRemoteWritesEnded = resolve))
-    this.#hostPort.postMessage([{ kind: 'endRemoteWrites', drainMs } satisfies HostCommand])
+    // The call fails only if the worker has ended, and then it takes no writes either.
+    const ended = this.#replica.call('endRemoteWrites', drainMs).catch(() => undefined)
     await this.#heartbeat.unlessStalled(Promise.race([ended, this.failed]), undefined)
   }
 
@@ -197,8 +190,7 @@ class WorkerNode implements Node {
   }
 
   async #drain(options: ResolvedStopOptions): Promise<void> {
-    const drained = new Promise<Error | undefined>((resolve) => (this.#onDrained = resolve))
-    this.#hostPort.postMessage([{ kind: 'drain', options } satisfies HostCommand])
+    const drained = this.#replica.call('drain', options).catch((cause: Error) => cause)
     const error = await this.#heartbeat.unlessStalled(
       Promise.race([drained, this.failed]),
       new QuorumliteError(
@@ -211,11 +203,10 @@ class WorkerNode implements Node {
 
   async #stop(): Promise<void> {
     this.#tally?.flush()
-    const stopped = new Promise<boolean>((resolve) => (this.#onStopped = resolve))
-    this.#hostPort.postMessage([{ kind: 'stop' } satisfies HostCommand])
-    // A worker that has exited has the thread id -1, and would never answer.
-    const isClosed =
-      this.#replicaWorker.threadId === -1 || (await this.#heartbeat.unlessStalled(stopped, false))
+    // If the call fails, a worker has exited or the node has failed, so no disk is being waited for.
+    const stopped = this.#replica.call('stop').catch(() => true)
+    const isClosed = await this.#heartbeat.unlessStalled(stopped, false)
+    this.#replica.close(new QuorumliteError('CLOSED', 'the node has stopped'))
     // A thread cannot be terminated while it waits for a disk.
     if (isClosed) void this.#replicaWorker.terminate()
     void this.#sqlWorker.terminate()
@@ -227,57 +218,37 @@ class WorkerNode implements Node {
   }
 
   readonly #countQueries = (queries: CallingThreadQueries): void =>
-    this.#hostPort.postMessage([{ kind: 'countQueries', queries } satisfies HostCommand])
+    this.#replica.notify('countQueries', queries)
 
-  #onReport(report: HostReport, onReady: () => void): void {
-    switch (report.kind) {
-      case 'openBlocks':
-        this.#blocksLocation = report.location
-        this.#blocks = this.#openBlocks(report.location)
-        return
-      case 'mayFound':
-        return void this.#decideFounding(report.isFounder)
-      case 'remoteWritesEnded':
-        return this.#onRemoteWritesEnded()
-      case 'ready':
-        this.#info = report.info
-        return onReady()
-      case 'failed':
-        return this.#fail(
-          failureToError({
-            ...report.failure,
-            ...restrictionFault(failureToError(report.failure)),
-          }),
-        )
-      case 'drained':
-        return this.#onDrained(report.failure && failureToError(report.failure))
-      case 'stopped':
-        return this.#onStopped(report.isClosed)
-      case 'health':
-        return this.#listeners.onHealth?.(report.health)
-      case 'metrics':
-        return this.#metricsWaiters.shift()?.(report.metrics)
-      case 'event':
-        return this.#listeners.onEvent?.(report.event)
+  #hostFunctions({ timing }: ResolvedNodeOptions, listeners: Listeners): HostFunctions {
+    return {
+      openBlocks: (location) => this.#openBlocks(location),
+      askToFound: async (isFounder) => listeners.askToFound?.(isFounder),
+      onReady: (info) => {
+        this.#info = info
+        this.#heartbeat.watch(timing.electionTimeoutMs)
+        this.#start.resolve()
+      },
+      onHealth: (health) => listeners.onHealth?.(health),
+      onEvent: (event) => listeners.onEvent?.(event),
+      onFailure: (failure) => {
+        const fault = restrictionFault(failureToError(failure))
+        this.#failure.resolve(failureToError({ ...failure, ...fault }))
+      },
     }
   }
 
-  async #decideFounding(isFounder: boolean): Promise<void> {
-    const obstacle = await this.#listeners.askToFound?.(isFounder).catch(errorToFailure)
-    this.#hostPort.postMessage([{ kind: 'foundingDecided', obstacle } satisfies HostCommand])
-  }
-
-  async #openBlocks(location: string): Promise<OpenBlocks | undefined> {
-    const answer = (command: HostCommand): void => this.#hostPort.postMessage([command])
+  async #openBlocks(location: string): Promise<LevelFailure | undefined> {
+    const opening = openBlocks(location)
+    this.#blocksLocation = location
+    this.#blocks = opening.catch(() => undefined)
     try {
-      const blocks = await openBlocks(location)
+      await opening
       this.#sqlWorker.postMessage(location)
-      answer({ kind: 'blocksOpened' })
-      return blocks
+      return undefined
     } catch (error) {
       const { message, code } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
-      answer({ kind: 'blocksOpened', error: { message, code } })
-      return undefined
+      return { message, code }
     }
   }
 
@@ -287,13 +258,14 @@ class WorkerNode implements Node {
    */
   #watch(worker: Worker): Promise<unknown> {
     const onExit = (cause: Error): void => {
-      if (this.#stopping) return this.#onStopped(true)
-      this.#fail(
-        new QuorumliteError('NODE_FAILED', `a worker exited: ${cause.message}`, {
-          cause,
-          ...(restrictionFault(cause) ?? installationFault(cause)),
-        }),
-      )
+      const error = new QuorumliteError('NODE_FAILED', `a worker exited: ${cause.message}`, {
+        cause,
+        ...(restrictionFault(cause) ?? installationFault(cause)),
+      })
+      if (this.#stopping) return this.#replica.close(error)
+      this.#failure.resolve(error)
+      // After the end of the SQL worker, the replica worker still has to answer `stop`.
+      if (worker === this.#replicaWorker) this.#replica.close(error)
     }
     worker.on('error', onExit)
     worker.on('exit', (code) => onExit(new Error(`its exit code is ${code}`)))
