@@ -190,6 +190,11 @@ test('objects that are made to exhaust the reader are damage', async () => {
       /databases\[0\].name is not/,
       (s3) => editCatalog(s3, catalog, (it) => (it.databases[0].name = '../x')),
     ],
+    // The message must not repeat the value, which could control a terminal.
+    [
+      /parent is not of the type Object(?!.*2J)/,
+      (s3) => editCatalog(s3, catalog, (it) => (it.parent = '\u001B[2J')),
+    ],
     [
       /beyond its end/,
       (s3) => editCatalog(s3, catalog, (it) => (it.databases[0].base.holes = [[1, 2 ** 27]])),

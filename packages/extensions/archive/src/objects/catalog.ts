@@ -14,6 +14,7 @@ import {
   type TermStart,
   type TokenState,
 } from '@quorumlite/wire'
+import * as v from 'valibot'
 import { damaged } from '../api/archive-error.ts'
 import type { Moment, RestorableRange } from '../api/results.ts'
 import { LOCK_PAGE } from '../ltx/ltx-format.ts'
@@ -22,22 +23,26 @@ import {
   CHECKSUM,
   COUNT,
   DATABASE_FIELDS,
-  decodeDocument,
-  encodeDocument,
+  type Fields,
+  integer,
+  list,
   MOMENT,
   NAME,
   PAGE_COUNT,
   PLACEMENT,
+  type Schema,
+  text,
   TIME,
-} from './json-document.ts'
+} from './field-schemas.ts'
+import { decodeDocument, encodeDocument } from './json-document.ts'
 import type { CatalogName, Layout } from './object-layout.ts'
 import { TIME_MS_MAX } from './object-names.ts'
-import { array, integer, object, oneOf, optional, refine, text, type Shape } from './json-shape.ts'
 
 export interface ArchiveCatalog
-  extends CatalogName, Pick<Catalog, 'databasePagesMax' | 'policy' | 'principals'> {
+  extends CatalogName, Pick<Catalog, 'databasePagesMax' | 'principals'> {
+  readonly policy?: Catalog['policy']
   /** The catalog that its writer started from. */
-  readonly parent: CatalogName | undefined
+  readonly parent?: CatalogName | undefined
   /**
    * The name (start index) of a segment that begins at `index` or before. The log has no gap from
    * there to `index`.
@@ -165,108 +170,121 @@ const NAME_FIELDS = { index: COUNT, timeMs: TIME, generation: integer(1) }
 const VERIFIER = text(/^[\da-f]{64}$/)
 const UINT32 = integer(0, 2 ** 32 - 1)
 
-const HOLE = refine(array(integer(1, DATABASE_PAGES_MAX), 2), 'is no pair', (it) => it.length === 2)
+const HOLE = v.pipe(
+  v.strictTuple([integer(1, DATABASE_PAGES_MAX), integer(1, DATABASE_PAGES_MAX)], 'is no pair'),
+  // Valibot's array has room to grow, which would triple the memory of a catalog's many holes.
+  v.transform(([pgno, count]) => [pgno, count] as const),
+)
 
-const BASE = refine(
-  object<Base>({
+const BASE = v.pipe(
+  v.object({
     sequence: COUNT,
     pageCount: PAGE_COUNT,
     checksum: CHECKSUM,
     index: COUNT,
     segment: COUNT,
-    holes: array(HOLE as Shape<[number, number]>, DATABASE_PAGES_MAX),
+    holes: list(HOLE, DATABASE_PAGES_MAX),
     // The pattern matches the 4096 bytes of a page in base64.
-    lockPage: optional(text(/^[\w+/]{5462}==$/)),
+    lockPage: v.optional(text(/^[\w+/]{5462}==$/)),
     snapshotTxid: integer(1),
     snapshotBytes: COUNT,
     increments: COUNT,
     incrementBytes: COUNT,
-    firstIncrementMs: optional(TIME),
-  }),
-  'has pages or files beyond its end',
-  ({ holes, pageCount, lockPage, snapshotTxid, sequence }) =>
-    holes.every(([pgno, count], i) => pgno + count <= (holes[i + 1]?.[0] ?? pageCount + 1)) &&
-    (lockPage === undefined || pageCount >= LOCK_PAGE) &&
-    snapshotTxid <= sequence + 1,
+    firstIncrementMs: v.optional(TIME),
+  } satisfies Fields<Base>),
+  v.check(
+    ({ holes, pageCount, lockPage, snapshotTxid, sequence }) =>
+      holes.every(([pgno, count], i) => pgno + count <= (holes[i + 1]?.[0] ?? pageCount + 1)) &&
+      (lockPage === undefined || pageCount >= LOCK_PAGE) &&
+      snapshotTxid <= sequence + 1,
+    'has pages or files beyond its end',
+  ),
 )
 
-const PRINCIPAL = object<PrincipalState>({
+const PRINCIPAL = v.object({
   id: COUNT,
   name: NAME,
-  grants: array(
-    object<Grant>({
-      database: (name) => (name === ALL_DATABASES ? ALL_DATABASES : NAME(name)),
-      role: oneOf(ACCESS_ROLES),
-    }),
+  grants: list(
+    v.object({
+      database: v.union([NAME, v.literal(ALL_DATABASES)]),
+      role: v.picklist(ACCESS_ROLES),
+    } satisfies Fields<Grant>),
     ACCESS_RECORDS_MAX,
   ),
-})
+} satisfies Fields<PrincipalState>)
 
-const TOKEN = object<ArchiveCatalog['tokens'][number]>({
+const TOKEN = v.object({
   id: text(/^[\w-]{1,64}$/),
   principal: NAME,
   createdAtMs: integer(0, TIME_MS_MAX),
   expiresAtMs: COUNT,
   storedKey: VERIFIER,
   serverKey: VERIFIER,
-  claimedBy: optional(text(/^\w{0,128}$/)),
-})
+  claimedBy: v.optional(text(/^\w{0,128}$/)),
+} satisfies Fields<ArchiveCatalog['tokens'][number]>)
 
-const VERIFICATION = object<Verification>({
-  verifiedAtMs: optional(TIME),
-  pass: optional(
-    object<NonNullable<Verification['pass']>>({ beganMs: TIME, throughId: integer(-1) }),
+const VERIFICATION = v.object({
+  verifiedAtMs: v.optional(TIME),
+  pass: v.optional(
+    v.object({ beganMs: TIME, throughId: integer(-1) } satisfies Fields<
+      NonNullable<Verification['pass']>
+    >),
   ),
-})
+} satisfies Fields<Verification>)
 
-const CATALOG = refine(
-  object<ArchiveCatalog>({
+const CATALOG: Schema<ArchiveCatalog> = v.pipe(
+  v.object({
     ...NAME_FIELDS,
-    parent: optional(object<CatalogName>(NAME_FIELDS)),
+    parent: v.optional(v.object(NAME_FIELDS satisfies Fields<CatalogName>)),
     segment: COUNT,
     databases: withUnique(
       'id',
-      array(
-        object<CatalogEntry>({ ...DATABASE_FIELDS, created: MOMENT, base: BASE }),
+      list(
+        v.object({
+          ...DATABASE_FIELDS,
+          created: MOMENT,
+          base: BASE,
+        } satisfies Fields<CatalogEntry>),
         2 * DATABASES_MAX,
       ),
     ),
     lastDatabaseId: COUNT,
     databasePagesMax: UINT32,
-    policy: optional(
-      object<NonNullable<Catalog['policy']>>({
+    policy: v.optional(
+      v.object({
         voters: UINT32,
         standbys: UINT32,
         replaceAfterMs: COUNT,
-      }),
+      } satisfies Fields<NonNullable<Catalog['policy']>>),
     ),
-    principals: withUnique('name', array(PRINCIPAL, ACCESS_RECORDS_MAX)),
-    tokens: withUnique('id', array(TOKEN, ACCESS_RECORDS_MAX)),
-    ranges: refine(
-      array(object<RestorableRange>({ from: MOMENT, to: MOMENT }), LISTED_MAX),
-      'is empty',
-      (ranges) => ranges.length > 0,
+    principals: withUnique('name', list(PRINCIPAL, ACCESS_RECORDS_MAX)),
+    tokens: withUnique('id', list(TOKEN, ACCESS_RECORDS_MAX)),
+    ranges: v.pipe(
+      list(v.object({ from: MOMENT, to: MOMENT } satisfies Fields<RestorableRange>), LISTED_MAX),
+      v.nonEmpty('is empty'),
     ),
-    dropped: array(
-      object<Lifetime>({
+    dropped: list(
+      v.object({
         id: integer(1),
         name: NAME,
         pageCount: PAGE_COUNT,
         created: MOMENT,
-        last: optional(MOMENT),
-        placement: optional(PLACEMENT),
-      }),
+        last: v.optional(MOMENT),
+        placement: v.optional(PLACEMENT),
+      } satisfies Fields<Lifetime>),
       LISTED_MAX,
     ),
-    clockSteps: array(object<ClockStep>({ before: MOMENT, after: MOMENT }), LISTED_MAX),
-    termStart: optional(MOMENT),
-    verification: optional(VERIFICATION),
-  }),
-  'refers to the log after its own index',
-  ({ index, segment }) => segment <= index,
+    clockSteps: list(
+      v.object({ before: MOMENT, after: MOMENT } satisfies Fields<ClockStep>),
+      LISTED_MAX,
+    ),
+    termStart: v.optional(MOMENT),
+    verification: v.optional(VERIFICATION),
+  } satisfies Fields<ArchiveCatalog>),
+  v.check(({ index, segment }) => segment <= index, 'refers to the log after its own index'),
 )
 
-function withUnique<Item>(field: keyof Item & string, items: Shape<Item[]>): Shape<Item[]> {
+function withUnique<Item>(field: keyof Item & string, items: Schema<Item[]>): Schema<Item[]> {
   const isUnique = (all: Item[]): boolean => new Set(all.map((it) => it[field])).size === all.length
-  return refine(items, `has two items with the same ${field}`, isUnique)
+  return v.pipe(items, v.check(isUnique, `has two items with the same ${field}`))
 }

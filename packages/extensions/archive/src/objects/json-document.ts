@@ -1,24 +1,15 @@
 // Catalogs, and the tables of contents of segments, are stored as gzipped JSON documents. Each
 // states its format and its object key, so that a document stored under another key is noticed. An
 // attacker who can write to the store can choose their bytes, so the memory for decoding is
-// bounded, and the result is checked against a shape.
+// bounded, and the result is checked against a schema. Fields that the schema lacks, such as those
+// of a later release, are dropped.
 
 import { gunzipSync, gzipSync } from 'node:zlib'
-import type { StoredDatabase } from '@quorumlite/client'
-import {
-  DATABASE_PAGES_MAX,
-  isValidDatabaseName,
-  type Placement,
-  PLACEMENT_STATES,
-  QuorumliteError,
-  unknownFormat,
-} from '@quorumlite/wire'
+import { QuorumliteError, unknownFormat } from '@quorumlite/wire'
+import * as v from 'valibot'
 import { damaged } from '../api/archive-error.ts'
-import type { Moment } from '../api/results.ts'
 import { refuseEncrypted } from '../encryption/key-errors.ts'
-import { TIME_MS_MAX } from './object-names.ts'
-import * as shape from './json-shape.ts'
-import { ShapeError, type Shape } from './json-shape.ts'
+import type { Schema } from './field-schemas.ts'
 
 const ARCHIVE_FORMAT = 1
 /** A catalog with 10,000 databases, as many dropped ones, and 100,000 tokens has about 40 MiB. */
@@ -51,7 +42,7 @@ export function encodeDocument(key: string, content: object): Buffer {
 export function decodeDocument<Content>(
   key: string,
   bytes: Uint8Array,
-  content: Shape<Content>,
+  schema: Schema<Content>,
 ): Content {
   refuseEncrypted(key, bytes)
   const parsed = parse(key, bytes)
@@ -60,12 +51,23 @@ export function decodeDocument<Content>(
     throw unknownFormat(key, format as number, ARCHIVE_FORMAT)
   if (format !== ARCHIVE_FORMAT) throw damaged(key, 'is altered: it states no format')
   if (ownKey !== key) throw damaged(key, 'has the content of another object')
-  try {
-    return content(parsed)
-  } catch (error) {
-    if (!(error instanceof ShapeError)) throw error
-    throw damaged(key, `is altered: ${error.path.slice(1) || 'it'} ${error.message}`)
-  }
+  // A list of all issues could take many times the memory of the document.
+  const result = v.safeParse(schema, parsed, { abortEarly: true, message: describeProblem })
+  if (result.success) return result.output
+  const [issue] = result.issues
+  throw damaged(key, `is altered: ${describePath(issue)} ${issue.message}`)
+}
+
+/** Replaces the messages of Valibot, which repeat a value that may have control characters. */
+function describeProblem({ input, expected }: v.BaseIssue<unknown>): string {
+  return input === undefined ? 'is missing' : `is not of the type ${expected}`
+}
+
+/** Says where a value is in its document, such as `databases[3].name`. */
+function describePath({ path }: v.BaseIssue<unknown>): string {
+  if (!path) return 'it'
+  const steps = path.map(({ key }) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`))
+  return steps.join('').slice(1)
 }
 
 function parse(key: string, bytes: Uint8Array): unknown {
@@ -93,52 +95,4 @@ function isTooLarge(json: Buffer): boolean {
   let bytes = 0
   for (let at = 0; at < json.length; at++) bytes += PARSED_BYTES[json[at]!]!
   return json.length > JSON_BYTES_MAX || bytes > PARSED_BYTES_MAX
-}
-
-// The shapes that catalogs and the tables of contents of segments share.
-
-export const COUNT: Shape<number> = shape.integer(0)
-export const PAGE_COUNT: Shape<number> = shape.integer(0, DATABASE_PAGES_MAX)
-export const CHECKSUM: Shape<string> = shape.text(/^[\da-f]{16}$/)
-export const TIME: Shape<number> = shape.where(
-  'a time',
-  (it) => typeof it === 'number' && Math.abs(it) < TIME_MS_MAX,
-)
-/** Database names are validated because they become parts of object keys and paths. */
-export const NAME: Shape<string> = shape.where('a valid name', (it) =>
-  isValidDatabaseName(it as string),
-)
-export const MOMENT: Shape<Moment> = shape.object<Moment>({ index: COUNT, timeMs: TIME })
-
-/** A restored cluster continues no copying, so it needs only these fields. */
-export const PLACEMENT: Shape<Placement> = shape.object<
-  Pick<
-    Placement,
-    'state' | 'identity' | 'generation' | 'revision' | 'changedAtMs' | 'peer' | 'fence' | 'pinned'
-  >
->({
-  state: shape.oneOf(Object.keys(PLACEMENT_STATES)),
-  identity: shape.text(/^[\w-]{1,64}$/),
-  generation: COUNT,
-  revision: COUNT,
-  changedAtMs: COUNT,
-  peer: shape.optional(NAME),
-  fence: shape.optional(COUNT),
-  pinned: shape.optional(shape.boolean),
-})
-
-export const DATABASE_FIELDS: {
-  readonly [Name in keyof Required<StoredDatabase>]: Shape<StoredDatabase[Name]>
-} = {
-  id: shape.integer(1),
-  name: NAME,
-  sequence: COUNT,
-  pageCount: PAGE_COUNT,
-  checksum: CHECKSUM,
-  createdIndex: COUNT,
-  family: COUNT,
-  pagesMax: shape.integer(0, 2 ** 32 - 1),
-  provisional: shape.boolean,
-  draftOf: shape.where('absent', (it) => it === undefined),
-  placement: shape.optional(PLACEMENT),
 }

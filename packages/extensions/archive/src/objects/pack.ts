@@ -1,12 +1,13 @@
 // Encodes and decodes packs. A pack has many old objects of one folder, byte for byte, so that the
 // number of files, and the time to list the recent ones, stay small.
 
+import assert from 'node:assert'
 import { hash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
+import * as v from 'valibot'
 import { damaged } from '../api/archive-error.ts'
 import { readBytes, type ByteRange, type ObjectSource } from '../stores/object-store.ts'
-import { COUNT } from './json-document.ts'
-import { array, object, refine, text } from './json-shape.ts'
+import { COUNT, type Fields, list, text } from './field-schemas.ts'
 import { hex, numbersOf } from './object-names.ts'
 import { encodeTable, readTable, type TableFormat } from './table-of-contents.ts'
 
@@ -55,7 +56,8 @@ export function positionOf(key: string): number {
 
 export function parsePackName(folder: string, name: string): Pack | undefined {
   const [high, low] = numbersOf(PACK, name)
-  return high === undefined ? undefined : { key: folder + PACKS_FOLDER + name, low: low!, high }
+  if (high === undefined || low === undefined) return undefined
+  return { key: folder + PACKS_FOLDER + name, low, high }
 }
 
 /**
@@ -64,7 +66,8 @@ export function parsePackName(folder: string, name: string): Pack | undefined {
  * have the same objects at the same offsets.
  */
 export function encodePack(members: readonly Member[]): Member {
-  const folder = folderOf(members[0]!.key)
+  const [folder, ...others] = new Set(members.map(({ key }) => folderOf(key)))
+  assert(folder && others.length === 0, 'a pack has objects of exactly one folder')
   const names = members.map(({ key }) => key.slice(folder.length))
   const lengths = members.map(({ bytes }) => bytes.length)
   const positions = members.map(({ key }) => positionOf(key))
@@ -104,15 +107,17 @@ export async function readWholePack(source: ObjectSource, key: string): Promise<
 const FORMAT: TableFormat<Contents> = {
   noun: 'pack',
   magic: 'QLPK',
-  shape: refine(
-    object<Contents>({
-      names: array(text(/^(\w{1,4}\/){0,2}[\da-f-]{16,50}\.[a-z.]{1,8}$/), MEMBERS_MAX),
-      lengths: array(COUNT, MEMBERS_MAX),
+  schema: v.pipe(
+    v.object({
+      names: list(text(/^(\w{1,4}\/){0,2}[\da-f-]{16,50}\.[a-z.]{1,8}$/), MEMBERS_MAX),
+      lengths: list(COUNT, MEMBERS_MAX),
       crc: COUNT,
-    }),
-    'has members without a name or a length, or is too long',
-    ({ names, lengths }) =>
-      names.length === lengths.length &&
-      lengths.reduce((sum, length) => sum + length, 0) <= PACK_BYTES + MEMBER_BYTES_MAX,
+    } satisfies Fields<Contents>),
+    v.check(
+      ({ names, lengths }) =>
+        names.length === lengths.length &&
+        lengths.reduce((sum, length) => sum + length, 0) <= PACK_BYTES + MEMBER_BYTES_MAX,
+      'has members without a name or a length, or is too long',
+    ),
   ),
 }

@@ -5,25 +5,25 @@
 import { crc32, gunzipSync, gzipSync } from 'node:zlib'
 import type { CommitEvent, StoredDatabase } from '@quorumlite/client'
 import { PAGE_BYTES, type TermStart, TRANSACTION_BYTES_MAX } from '@quorumlite/wire'
+import * as v from 'valibot'
 import { damaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { readBytes, type ObjectSource } from '../stores/object-store.ts'
 import type { ClockStep } from './catalog.ts'
 import { isValidCommit } from './encoded-commit.ts'
-import { COUNT, DATABASE_FIELDS, MOMENT, TIME } from './json-document.ts'
+import {
+  COUNT,
+  DATABASE_FIELDS,
+  type Fields,
+  integer,
+  list,
+  MOMENT,
+  type Schema,
+  TIME,
+} from './field-schemas.ts'
 import { startOfSegment } from './object-layout.ts'
 import { TIME_MS_MAX } from './object-names.ts'
 import { encodeTable, readTable, type TableFormat } from './table-of-contents.ts'
-import {
-  array,
-  boolean,
-  integer,
-  object,
-  oneOf,
-  optional,
-  refine,
-  type Shape,
-} from './json-shape.ts'
 
 /** What has happened to a database, other than a commit. */
 export type LogEvent = Moment &
@@ -35,7 +35,7 @@ export type LogEvent = Moment &
         readonly database: StoredDatabase
         readonly sourceId: number
       }
-    | { readonly kind: 'settings'; readonly database: StoredDatabase | undefined }
+    | { readonly kind: 'settings'; readonly database?: StoredDatabase | undefined }
   )
 
 export interface SegmentRange {
@@ -310,59 +310,57 @@ function bodyBytesOf({ sections }: Contents): number {
   return sections.reduce((sum, number, at) => (at % 3 === 1 ? sum + number : sum), 0)
 }
 
-const DATABASE = object<StoredDatabase>(DATABASE_FIELDS)
-const DRAFT = object<StoredDatabase>({ ...DATABASE_FIELDS, name: oneOf(['']), draftOf: integer(1) })
+const NAMED = v.object(DATABASE_FIELDS)
+const DRAFT = v.object({ ...DATABASE_FIELDS, name: v.literal(''), draftOf: integer(1) })
+const DATABASE = v.lazy((input) => ('draftOf' in Object(input) ? DRAFT : NAMED))
 
-const EVENT = refine(
-  object<
-    Moment & {
-      kind: LogEvent['kind']
-      database?: StoredDatabase | undefined
-      sourceId?: number | undefined
-    }
-  >({
-    kind: oneOf(['created', 'dropped', 'copied', 'adopted', 'settings']),
-    index: COUNT,
-    timeMs: TIME,
-    database: optional((it) => ('draftOf' in Object(it) ? DRAFT(it) : DATABASE(it))),
-    sourceId: optional(integer(1)),
-  }),
-  'lacks a field of its kind, or has one of another kind',
-  ({ kind, database, sourceId }) =>
-    (kind === 'settings' || database !== undefined) &&
-    (kind === 'copied' || kind === 'adopted') === (sourceId !== undefined),
-) as Shape<LogEvent>
+const EVENT_FIELDS = {
+  index: COUNT,
+  timeMs: TIME,
+  database: DATABASE,
+  sourceId: v.optional(v.never('belongs to another kind of event')),
+}
 
-const CONTENTS = refine(
-  object<Contents>({
+const EVENT: Schema<LogEvent> = v.variant('kind', [
+  v.object({ ...EVENT_FIELDS, kind: v.picklist(['created', 'dropped']) }),
+  v.object({ ...EVENT_FIELDS, kind: v.picklist(['copied', 'adopted']), sourceId: integer(1) }),
+  v.object({ ...EVENT_FIELDS, kind: v.literal('settings'), database: v.optional(DATABASE) }),
+])
+
+const CONTENTS = v.pipe(
+  v.object({
     after: MOMENT,
     through: MOMENT,
-    isGap: boolean,
-    termStart: optional(MOMENT),
-    events: array(EVENT, CHANGES_MAX),
-    times: array(TIME, 2 * CHANGES_MAX),
-    sections: array(COUNT, 3 * CHANGES_MAX),
-  }),
-  'has changes outside of its range, or sections that are repeated or too long',
-  (contents) => {
-    const { after, through, events, times, sections } = contents
-    const ascends = (moments: readonly Moment[]): boolean =>
-      moments.every(
-        ({ index, timeMs }, i) =>
-          Number.isInteger(index) &&
-          index > (moments[i - 1] ?? after).index &&
-          index <= through.index &&
-          Math.abs(timeMs) < TIME_MS_MAX,
-      )
-    return (
-      after.index < through.index &&
-      times.length % 2 === 0 &&
-      new Set(sections.filter((_, at) => at % 3 === 0)).size === sections.length / 3 &&
-      bodyBytesOf(contents) <= BODY_BYTES_MAX &&
-      ascends(events) &&
-      ascends([...momentsOf(contents)])
-    )
-  },
+    isGap: v.boolean(),
+    termStart: v.optional(MOMENT),
+    events: list(EVENT, CHANGES_MAX),
+    times: list(TIME, 2 * CHANGES_MAX),
+    sections: list(COUNT, 3 * CHANGES_MAX),
+  } satisfies Fields<Contents>),
+  v.check(
+    (contents) => isConsistent(contents),
+    'has changes outside of its range, or sections that are repeated or too long',
+  ),
 )
 
-const FORMAT: TableFormat<Contents> = { noun: 'segment', magic: 'QLSG', shape: CONTENTS }
+const FORMAT: TableFormat<Contents> = { noun: 'segment', magic: 'QLSG', schema: CONTENTS }
+
+function isConsistent(contents: Contents): boolean {
+  const { after, through, events, times, sections } = contents
+  const ascends = (moments: readonly Moment[]): boolean =>
+    moments.every(
+      ({ index, timeMs }, i) =>
+        Number.isInteger(index) &&
+        index > (moments[i - 1] ?? after).index &&
+        index <= through.index &&
+        Math.abs(timeMs) < TIME_MS_MAX,
+    )
+  return (
+    after.index < through.index &&
+    times.length % 2 === 0 &&
+    new Set(sections.filter((_, at) => at % 3 === 0)).size === sections.length / 3 &&
+    bodyBytesOf(contents) <= BODY_BYTES_MAX &&
+    ascends(events) &&
+    ascends([...momentsOf(contents)])
+  )
+}

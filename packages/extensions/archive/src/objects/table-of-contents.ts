@@ -6,14 +6,14 @@ import { damaged } from '../api/archive-error.ts'
 import { refuseEncrypted } from '../encryption/key-errors.ts'
 import { readBytes, type ObjectSource } from '../stores/object-store.ts'
 import { decodeDocument, encodeDocument, JSON_BYTES_MAX } from './json-document.ts'
-import type { Shape } from './json-shape.ts'
+import type { Schema } from './field-schemas.ts'
 
 export interface TableFormat<Contents> {
   /** What error messages call an object of this kind. */
   readonly noun: string
   /** The first four characters of the object. */
   readonly magic: string
-  readonly shape: Shape<Contents>
+  readonly schema: Schema<Contents>
 }
 
 const HEADER_BYTES = 12
@@ -40,7 +40,7 @@ export function encodeTable<Contents extends object>(
  * @throws ArchiveError ARCHIVE_DAMAGED
  */
 export async function readTable<Contents>(
-  { noun, magic, shape }: TableFormat<Contents>,
+  { noun, magic, schema }: TableFormat<Contents>,
   source: ObjectSource,
   key: string,
   start?: Buffer,
@@ -57,5 +57,5 @@ export async function readTable<Contents>(
   if (bodyOffset > head.length) throw damaged(key, 'is truncated')
   const table = head.subarray(HEADER_BYTES, bodyOffset)
   if (crc32(table) !== head.readUInt32LE(8)) throw damaged(key, 'does not match its checksum')
-  return { ...decodeDocument(key, table, shape), bodyOffset }
+  return { ...decodeDocument(key, table, schema), bodyOffset }
 }

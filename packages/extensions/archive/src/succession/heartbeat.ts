@@ -1,12 +1,14 @@
 // A heartbeat is an object that a process replaces again and again, to show that it runs. It has no
 // time in it: a reader measures with its own clock for how long the content has stayed the same.
 
+import assert from 'node:assert'
 import { AbortScope, type Clock, sleep, systemClock, systemRandom } from '@quorumlite/runtime'
+import * as v from 'valibot'
 import { unlessDamaged } from '../api/archive-error.ts'
 import type { StoreOptions, WriterOptions } from '../api/options.ts'
 import { type ArchiveSettings, silenceTimeoutMsOf } from '../check-options.ts'
-import { COUNT, decodeDocument, encodeDocument } from '../objects/json-document.ts'
-import { array, object, optional, text } from '../objects/json-shape.ts'
+import { COUNT, type Fields, list, text } from '../objects/field-schemas.ts'
+import { decodeDocument, encodeDocument } from '../objects/json-document.ts'
 import { NODES_FOLDER } from '../objects/object-layout.ts'
 import { type ObjectStore, readBytes } from '../stores/object-store.ts'
 import { openStore } from '../stores/open-store.ts'
@@ -39,12 +41,12 @@ const CLOSE_MS = 3_000
 /** The last beat is also kept under this suffix, because a delayed earlier one may replace it. */
 const CLOSED_SUFFIX = '.closed'
 const NODE_NAME = /^node-(\d+)-([\da-f]{32})$/
-const BEAT = object<Beat>({
+const BEAT = v.object({
   writer: text(/^[\da-f]{32}$/),
   count: COUNT,
   timeoutMs: COUNT,
-  closedAmong: optional(array(COUNT, 1_000)),
-})
+  closedAmong: v.optional(list(COUNT, 1_000)),
+} satisfies Fields<Beat>)
 
 /** Writes one heartbeat. Disposing it stops the beats, and leaves the object as a crash would. */
 export class Heartbeat implements Disposable {
@@ -123,6 +125,7 @@ export class Heartbeat implements Disposable {
   }
 
   async #writeLast(): Promise<void> {
+    assert(this.#closedAmong, 'the last beat records that the process has stopped')
     using _scope = this.#scope.abortAfter(this.#clock, CLOSE_MS)
     await this.#writing?.catch(() => undefined)
     await this.beat().catch(() => (this.#hasFailedToClose = true))
