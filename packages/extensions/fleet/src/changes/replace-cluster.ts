@@ -1,9 +1,10 @@
 // The explicit step by which other nodes take the place of a cluster. It only binds the name anew.
 // The controller then compares their databases with those of the other clusters, and confirms them.
 
+import assert from 'node:assert'
 import type { Deadline } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
-import { entryOf, isOtherFleet, overlaps, withEntry } from '../clusters/binding.ts'
+import { entryOf, isOtherFleet, overlaps, withAddresses, withEntry } from '../clusters/binding.ts'
 import type { ClusterLink, Listing } from '../clusters/cluster-link.ts'
 import { ANSWER_MS, type Clusters } from '../clusters/clusters.ts'
 import { hasPassed, listWithTermTime, markOf } from '../clusters/history-marks.ts'
@@ -55,7 +56,8 @@ async function presentAddresses(
   // This updates the members that the client knows.
   await link?.client.waitForLeader({ timeoutMs: ANSWER_MS }).catch(() => undefined)
   if (recorded && (!link || !clusters.isElsewhere(link))) return recorded
-  return link!.client.members.flatMap((member) => member.addresses)
+  assert(link, 'without recorded addresses, a failure to connect was thrown')
+  return link.client.members.flatMap((member) => member.addresses)
 }
 
 /** The agent of new or restored nodes gives them their name soon after their start. */
@@ -67,7 +69,7 @@ async function awaitEnrolled(
   const endMs = clusters.clock.nowMs() + 3 * ANSWER_MS
   for (; clusters.clock.nowMs() < endMs; await deadline.sleep(POLL_MS)) {
     const { fleet } = await link.list('none', deadline)
-    if (fleet?.cluster && !isOtherFleet(fleet.config, clusters.config!))
+    if (fleet?.cluster && !isOtherFleet(fleet.config, clusters.knownConfig))
       return listWithTermTime(link, deadline)
   }
   const message = `the nodes that should replace cluster ${link.name} are not a part of this fleet`
@@ -93,7 +95,7 @@ async function bind(
     (config, revision) => {
       const old = entryOf(config, name)
       // A cluster that has only moved keeps its admission, so that its marks still apply.
-      if (isSame) return { clusters: withEntry(config, { ...old!, addresses }) }
+      if (isSame) return { clusters: withAddresses(config, name, addresses) }
       const state = old?.state === 'draining' ? old.state : 'serving'
       return {
         clusters: withEntry(config, { name, addresses, state, timeline, admission: revision }),

@@ -29,15 +29,20 @@ export function isFenced(
   config: FleetConfig | undefined,
 ): boolean {
   const entry = entryOf(config, name)
-  if (!entry) return false
-  if (fleet && isOtherFleet(fleet.config, config!)) return true
+  if (!config || !entry) return false
+  if (fleet && isOtherFleet(fleet.config, config)) return true
   if (fleet?.fencedAdmission === (entry.admission ?? 0)) return true
   // The name of a cluster that joins is not bound yet. The home never joins.
-  return entry.timeline !== timeline && (entry.timeline !== '' || entry === config!.clusters[0])
+  return entry.timeline !== timeline && (entry.timeline !== '' || entry === config.clusters[0])
 }
 
 export function isOtherFleet(a: FleetConfig, b: FleetConfig): boolean {
   return Boolean(a.foundedAtMs && b.foundedAtMs && a.foundedAtMs !== b.foundedAtMs)
+}
+
+/** Whether `a` belongs to a fleet that was founded after that of `b`. */
+export function isLaterFleet(a: FleetConfig, b: FleetConfig): boolean {
+  return Boolean(a.foundedAtMs && b.foundedAtMs && a.foundedAtMs > b.foundedAtMs)
 }
 
 export function entryOf(config: FleetConfig | undefined, name: string): FleetCluster | undefined {
@@ -48,6 +53,15 @@ export function entryOf(config: FleetConfig | undefined, name: string): FleetClu
 export function withEntry({ clusters }: FleetConfig, entry: FleetCluster): FleetCluster[] {
   const at = clusters.findIndex(({ name }) => name === entry.name)
   return at < 0 ? [...clusters, entry] : clusters.with(at, entry)
+}
+
+/** Returns the clusters of a configuration with new addresses for one of them. */
+export function withAddresses(
+  { clusters }: FleetConfig,
+  name: string,
+  addresses: readonly string[],
+): FleetCluster[] {
+  return clusters.map((it) => (it.name === name ? { ...it, addresses } : it))
 }
 
 /**

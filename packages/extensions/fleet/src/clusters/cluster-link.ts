@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import type { Client, OperationOptions } from '@quorumlite/client'
 import {
   type ClientContext,
@@ -48,6 +49,21 @@ export interface Listing {
   readonly isConfirmed: boolean
   /** Whether it cannot be confirmed until an operator has called `replace`. */
   readonly isFenced: boolean
+}
+
+/** The listing of a cluster that is a part of a fleet, whether or not that has confirmed it. */
+export interface EnrolledListing extends Listing {
+  readonly fleet: FleetState
+}
+
+export function isEnrolled(listing: Listing): listing is EnrolledListing {
+  return listing.fleet !== undefined
+}
+
+/** The load of a cluster that the controller has listed. */
+export function loadOf({ load }: Listing): ClusterLoad {
+  assert(load, 'the controller has the secret, so it may read all databases')
+  return load
 }
 
 /** With `identity`, the answer has the drop of that database if the cluster has recorded one. */

@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import type { Client } from '@quorumlite/client'
 import { Deadline, fleetStateOf } from '@quorumlite/client/internal'
 import { AbortScope, type Clock, type Random } from '@quorumlite/runtime'
@@ -63,6 +64,12 @@ export class Clusters implements FleetKnowledge {
     this.random = options.random
     this.lifetime = new Deadline({ clock: options.clock })
     void this.#refreshPeriodically()
+  }
+
+  /** As `config`, for steps that follow an answer with a configuration. None is ever forgotten. */
+  get knownConfig(): FleetConfig {
+    assert(this.config, 'a cluster has reported the configuration')
+    return this.config
   }
 
   get homeName(): string {
@@ -278,7 +285,7 @@ export class Clusters implements FleetKnowledge {
       if (isFenced && !newHome) throw fencedCluster(link.name)
       if (!fleet?.config.clusters.length) throw notAFleet()
       // After a restore of the home, another cluster may have reported a newer configuration.
-      const base = this.config!
+      const base = this.knownConfig
       // Log indexes grow with a restore, so this revision is above those that the home has lost.
       const revision = Math.max(base.revision + 1, position.index)
       const fields = change(base, revision)

@@ -4,11 +4,16 @@
 import type { Deadline } from '@quorumlite/client/internal'
 import { type HistoryMark, isInHistory, toHistoryMark } from '@quorumlite/wire'
 import type { ClusterLink, Listing } from './cluster-link.ts'
-import type { Clusters } from './clusters.ts'
+import { type Clusters, notAFleet } from './clusters.ts'
 
-/** The point that the cluster had reached. The listing must have its `termStarts`. */
+/**
+ * The point that the cluster had reached. The listing must have its `termStarts`.
+ *
+ * @throws QuorumliteError UNAVAILABLE if the cluster has left the fleet
+ */
 export function markOf(listing: Listing): HistoryMark {
-  return toHistoryMark(listing.fleet!, listing)
+  if (!listing.fleet) throw notAFleet()
+  return toHistoryMark(listing.fleet, listing)
 }
 
 /** Whether the cluster has passed through a mark that was taken before the listing. */
@@ -41,6 +46,6 @@ export async function fence(
   deadline: Deadline,
 ): Promise<boolean> {
   const { link, termStarts } = listing
-  await link.store(clusters.config!, deadline, { fences: termStarts.at(-1)?.timeMs })
+  await link.store(clusters.knownConfig, deadline, { fences: termStarts.at(-1)?.timeMs })
   return (await link.list('none', deadline)).isFenced
 }

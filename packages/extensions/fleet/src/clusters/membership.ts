@@ -3,9 +3,23 @@
 
 import type { Deadline } from '@quorumlite/client/internal'
 import { isServing, QuorumliteError } from '@quorumlite/wire'
-import { entryOf, isOtherFleet, overlaps, withEntry } from './binding.ts'
-import { type ClusterLink, hasCode, type Listing, within } from './cluster-link.ts'
-import { ANSWER_MS, type Clusters, type Seed } from './clusters.ts'
+import {
+  entryOf,
+  isLaterFleet,
+  isOtherFleet,
+  overlaps,
+  withAddresses,
+  withEntry,
+} from './binding.ts'
+import {
+  type ClusterLink,
+  type EnrolledListing,
+  hasCode,
+  isEnrolled,
+  type Listing,
+  within,
+} from './cluster-link.ts'
+import { ANSWER_MS, type Clusters, notAFleet, type Seed } from './clusters.ts'
 import { fence, hasPassed, listWithTermTime, markOf } from './history-marks.ts'
 
 /** The other clusters ask the home this often, so a home that has forgotten them learns of them. */
@@ -60,27 +74,27 @@ export class Membership {
     const clusters = this.#clusters
     const { name, addresses } = this.#self
     const { fleet, isFenced, timeline } = await this.#own.list('none', deadline)
-    const config = clusters.config!
+    const config = clusters.knownConfig
+    const entry = entryOf(config, name)
+    if (!entry) throw notAFleet()
     if (isFenced) {
+      if (!fleet) throw notAFleet()
       // The state machine hides the databases when it gets a configuration that names other nodes.
-      if (!fleet!.unconfirmedIndex || fleet!.config.revision < config.revision)
-        await this.#own.store(config, deadline, { replaces: fleet!.config.revision })
-      const isSetBack = clusters.describe(name)!.timeline === timeline
+      if (!fleet.unconfirmedIndex || fleet.config.revision < config.revision)
+        await this.#own.store(config, deadline, { replaces: fleet.config.revision })
+      const isSetBack = clusters.describe(name)?.timeline === timeline
       throw this.#refusal(
         isSetBack ? 'run on older or copied disks' : 'are restored, recovered or new',
       )
     }
-    const recorded = clusters.describe(name)!.addresses
+    const recorded = entry.addresses
     if (String(recorded) === String(addresses)) return
     if (!overlaps(recorded, addresses) && config.clusters.length > 1) {
       // The members get their new addresses one by one, and the list follows after the last.
       if (!(await clusters.checkElsewhere(this.#own, addresses, deadline))) return
       await this.#requireSameCluster(recorded, deadline)
     }
-    await clusters.configure(
-      (now) => ({ clusters: withEntry(now, { ...entryOf(now, name)!, addresses }) }),
-      deadline,
-    )
+    await clusters.configure((now) => ({ clusters: withAddresses(now, name, addresses) }), deadline)
   }
 
   /** Checks that these addresses are other names for this cluster. If it is a copy, it is fenced. */
@@ -107,7 +121,7 @@ export class Membership {
     )
       await this.keepName(deadline)
     const home = await clusters.list(clusters.homeName, 'none', deadline)
-    if (!home.fleet?.config.clusters.length) return
+    if (!isEnrolled(home) || home.fleet.config.clusters.length === 0) return
     if (home.isFenced && own.isConfirmed) return this.#informHome(home, deadline)
     const entry = clusters.describe(name)
     const stored = entryOf(own.fleet?.config, name)
@@ -118,17 +132,17 @@ export class Membership {
       if (!entryOf(home.fleet.config, name)) await clusters.configure(() => undefined, deadline)
       await this.keepName(deadline)
       if (entry.obstacle) throw this.#obstacle(entry.obstacle)
-    } else if (!entry && stored?.timeline === own.timeline && !own.fleet!.unconfirmedIndex) {
+    } else if (!entry && stored?.timeline === own.timeline && own.fleet?.unconfirmedIndex === 0) {
       // The home was replaced by one from before this cluster joined.
       await clusters.configure((now) => ({ clusters: withEntry(now, stored) }), deadline)
     } else await this.#join(own, deadline)
   }
 
   /** Gives a fenced home the configuration, so that it knows what it would replace. */
-  async #informHome({ link, fleet }: Listing, deadline: Deadline): Promise<void> {
-    const [ours, theirs] = [this.#clusters.config!, fleet!.config]
+  async #informHome({ link, fleet }: EnrolledListing, deadline: Deadline): Promise<void> {
+    const [ours, theirs] = [this.#clusters.knownConfig, fleet.config]
     // Nodes that have lost their disks found a new fleet, and serve a `main` that is empty.
-    const isNewFleet = isOtherFleet(ours, theirs) && theirs.foundedAtMs! > ours.foundedAtMs!
+    const isNewFleet = isLaterFleet(theirs, ours)
     if (isOtherFleet(ours, theirs) && (!isNewFleet || entryOf(theirs, this.#self.name))) {
       const message = `the nodes at the addresses of the home belong to another fleet`
       throw new QuorumliteError('WRONG_CLUSTER', message, { hint: 'Start the right nodes there.' })
@@ -143,7 +157,8 @@ export class Membership {
     if (!own.fleet?.cluster) await this.#enrol(own, deadline)
     const listing = await listWithTermTime(this.#own, deadline)
     if ((await this.#own.list('all', deadline)).copies.some(isServing)) {
-      if (!listing.fleet!.unconfirmedIndex) await fence(clusters, listing, deadline)
+      if (!listing.fleet) throw notAFleet()
+      if (!listing.fleet.unconfirmedIndex) await fence(clusters, listing, deadline)
       throw this.#refusal('have databases, which the fleet does not expect there')
     }
     await clusters.configure((now) => {
@@ -164,7 +179,7 @@ export class Membership {
     }
     for (const { name } of fleet ? [] : copies)
       await within(deadline, (it) => link.client.dropDatabase(name, it))
-    await link.store(this.#clusters.config!, deadline, { beginsUnconfirmed: true })
+    await link.store(this.#clusters.knownConfig, deadline, { beginsUnconfirmed: true })
   }
 
   #refusal(reason: string): QuorumliteError {

@@ -4,7 +4,7 @@
 import type { Deadline } from '@quorumlite/client/internal'
 import { isServing, PLACEMENT_STATES, QuorumliteError, stateOf } from '@quorumlite/wire'
 import { copyDifferences } from '../changes/copy-access.ts'
-import type { Listing } from '../clusters/cluster-link.ts'
+import { type EnrolledListing, isEnrolled } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
 import { Directory } from '../clusters/directory.ts'
 import { Drops } from '../clusters/drops.ts'
@@ -23,15 +23,15 @@ export async function confirmClusters(
   deadline: Deadline,
 ): Promise<void> {
   let first: string | undefined
-  const list = async (): Promise<Listing[]> => {
+  const list = async (): Promise<EnrolledListing[]> => {
     const all = await Promise.all(names.map((name) => clusters.list(name, 'all', deadline)))
     const states = all.map(({ timeline, isConfirmed }) => [timeline, isConfirmed]).join()
     first ??= states
-    if (states === first && all.every(({ fleet, isFenced }) => fleet && !isFenced)) return all
+    if (states === first && all.every(isEnrolled) && !all.some((it) => it.isFenced)) return all
     throw new QuorumliteError('PLACEMENT_CHANGED', 'another cluster was replaced meanwhile')
   }
   await list()
-  const compared = clusters.config!
+  const compared = clusters.knownConfig
   // The answers that decide are asked for after all unconfirmed clusters were seen as such.
   let listings = await list()
   while (await endUnfinished(listings, deadline)) listings = await list()
@@ -51,7 +51,7 @@ export async function confirmClusters(
   // From now on a revocation waits for these clusters, too. They get all earlier ones here.
   const home = listings[0]!.link
   for (const { link, timeline, isConfirmed } of listings.toReversed()) {
-    await link.store(clusters.config!, deadline)
+    await link.store(clusters.knownConfig, deadline)
     await copyDifferences(home, link, deadline)
     // The request has the configuration of the comparison, so it confirms no later replacement.
     if (!isConfirmed) await link.store(compared, deadline, { confirms: timeline })
@@ -62,12 +62,15 @@ export async function confirmClusters(
  * Ends the creations and moves that depend on an unconfirmed cluster, so that none of them changes
  * an owner during the comparison. Resolves with whether it has found any.
  */
-async function endUnfinished(listings: readonly Listing[], deadline: Deadline): Promise<boolean> {
+async function endUnfinished(
+  listings: readonly EnrolledListing[],
+  deadline: Deadline,
+): Promise<boolean> {
   const unconfirmed = new Set(listings.filter((it) => !it.isConfirmed).map(({ link }) => link.name))
   const steps = listings.flatMap(({ link, fleet, copies, isConfirmed }) =>
     copies.flatMap((copy): Promise<unknown>[] => {
       const state = stateOf(copy)
-      const conditions = { isUnconfirmed: fleet!.unconfirmedIndex > 0 }
+      const conditions = { isUnconfirmed: fleet.unconfirmedIndex > 0 }
       const hasUnconfirmedPeer = unconfirmed.has(copy.placement.peer ?? '')
       if (state === 'frozen' && isConfirmed && hasUnconfirmedPeer)
         return [link.place(copy, { state: 'active', peer: undefined }, deadline)]
@@ -84,20 +87,20 @@ async function endUnfinished(listings: readonly Listing[], deadline: Deadline): 
 
 async function resolveAll(
   clusters: Clusters,
-  listings: readonly Listing[],
+  listings: readonly EnrolledListing[],
   deadline: Deadline,
 ): Promise<void> {
   const unconfirmed = new Map<string, Doubt>()
   const byName = new Map<string, PlacedCopy[]>()
   for (const { link, fleet, copies, isConfirmed } of listings) {
-    const { unconfirmedIndex: index, fencedAdmission } = fleet!
+    const { unconfirmedIndex: index, fencedAdmission } = fleet
     if (!isConfirmed)
       unconfirmed.set(link.name, { index, hasServed: fencedAdmission !== undefined })
     for (const copy of copies)
       byName.set(copy.name, [...(byName.get(copy.name) ?? []), { cluster: link.name, copy }])
   }
   const drops = new Drops(listings)
-  const [home] = listings as [Listing]
+  const [home] = listings as [EnrolledListing]
   const rows = home.isConfirmed ? await new Directory(home.link, deadline).rows() : undefined
   for (const [name, copies] of byName) {
     const generation = 1 + Math.max(...copies.map(({ copy }) => copy.placement.generation))
@@ -113,18 +116,18 @@ async function resolveAll(
 async function take(
   clusters: Clusters,
   { action, copy }: Resolution,
-  listing: Listing,
+  listing: EnrolledListing,
   generation: number,
   deadline: Deadline,
 ): Promise<unknown> {
   const { link, fleet } = listing
-  const conditions = { isUnconfirmed: fleet!.unconfirmedIndex > 0 }
+  const conditions = { isUnconfirmed: fleet.unconfirmedIndex > 0 }
   switch (action) {
     case 'keep':
       return keepCopy(clusters, listing, copy, deadline)
     case 'retire': {
       const fields = { state: 'released', superseded: true, peer: undefined }
-      return link.place(copy, { ...fields, fence: fleet!.unconfirmedIndex }, deadline, conditions)
+      return link.place(copy, { ...fields, fence: fleet.unconfirmedIndex }, deadline, conditions)
     }
     case 'discard':
       return link.discard(copy, deadline, conditions)

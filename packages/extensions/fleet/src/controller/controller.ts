@@ -4,7 +4,15 @@ import { type Membership, REGISTER_MS } from '../clusters/membership.ts'
 import { copyDifferences } from '../changes/copy-access.ts'
 import { settleRow } from '../changes/create-database.ts'
 import { beginMove, isUnderway } from '../changes/move-database.ts'
-import { type ClusterLink, hasCode, type Listing, within } from '../clusters/cluster-link.ts'
+import {
+  type ClusterLink,
+  type EnrolledListing,
+  hasCode,
+  isEnrolled,
+  type Listing,
+  loadOf,
+  within,
+} from '../clusters/cluster-link.ts'
 import { ANSWER_MS, type Clusters, type Seed } from '../clusters/clusters.ts'
 import { Directory, type DirectoryRow } from '../clusters/directory.ts'
 import { Drops } from '../clusters/drops.ts'
@@ -24,6 +32,9 @@ export interface ControllerOptions {
   readonly scope: Deadline
   readonly onProblem: (error: unknown) => void
 }
+
+/** The listings of the home, and of the other clusters that have answered and are not fenced. */
+type Answers = readonly [home: EnrolledListing, ...others: EnrolledListing[]]
 
 const [PASS_MS, BUSY_PASS_MS] = [1_000, 200]
 /** The interval for comparing the directory with all databases, and for planning. */
@@ -81,14 +92,15 @@ export class Controller {
   async #pass(deadline: Deadline): Promise<void> {
     const clusters = this.#clusters
     const home = await clusters.list(clusters.homeName, 'unsettled', deadline)
-    if (!home.fleet?.config.clusters.length) return this.#found(home, deadline)
+    if (!isEnrolled(home) || home.fleet.config.clusters.length === 0)
+      return this.#found(home, deadline)
     // A copy of the home, as in a restore drill, must not even ask the other clusters.
     await this.#options.membership.keepName(deadline)
-    const names = clusters
-      .config!.clusters.filter(({ state }) => state !== 'drained')
+    const names = clusters.knownConfig.clusters
+      .filter(({ state }) => state !== 'drained')
       .map(({ name }) => name)
     const others = await this.#listAll(names.slice(1), 'unsettled')
-    const answers = [home, ...others.filter(({ fleet, isFenced }) => fleet && !isFenced)]
+    const answers: Answers = [home, ...others.filter(isEnrolled).filter((it) => !it.isFenced)]
     // The other clusters may know that this home was replaced, or that it has been further.
     await this.#options.membership.keepName(deadline)
     await this.#histories.checkMarks(answers, deadline)
@@ -161,7 +173,7 @@ export class Controller {
         foundedAtMs ? undefined : { foundedAtMs: Math.floor(clusters.clock.wallMs()) },
       deadline,
     )
-    const config = clusters.config!
+    const config = clusters.knownConfig
     if (config.revision === this.#savedRevision) return
     const directory = new Directory(link, deadline)
     // A directory that was restored from an old archive may lack its own size limit.
@@ -172,14 +184,14 @@ export class Controller {
   }
 
   /** Gives another cluster the configuration, the rights and the default size limit of the home. */
-  async #update(home: Listing, listing: Listing, deadline: Deadline): Promise<void> {
-    const { link, fleet, load, databasePagesMax } = listing
-    const config = this.#clusters.config!
-    const isUpgraded = fleet!.config.foundedAtMs !== config.foundedAtMs
-    if (fleet!.config.revision < config.revision || isUpgraded) await link.store(config, deadline)
+  async #update(home: Listing, listing: EnrolledListing, deadline: Deadline): Promise<void> {
+    const { link, fleet, databasePagesMax } = listing
+    const config = this.#clusters.knownConfig
+    const isUpgraded = fleet.config.foundedAtMs !== config.foundedAtMs
+    if (fleet.config.revision < config.revision || isUpgraded) await link.store(config, deadline)
     if (!home.isConfirmed) return
-    if (fleet!.config.clusters.some((it) => it.name === link.name && it.state === 'drained')) return
-    if (load!.accessDigest !== home.load!.accessDigest)
+    if (fleet.config.clusters.some((it) => it.name === link.name && it.state === 'drained')) return
+    if (loadOf(listing).accessDigest !== loadOf(home).accessDigest)
       await copyDifferences(home.link, link, deadline)
     if (databasePagesMax !== home.databasePagesMax)
       await within(deadline, (it) =>
@@ -188,19 +200,15 @@ export class Controller {
   }
 
   /** Checks the archives of the clusters, and confirms those that join or have replaced another. */
-  async #confirm(
-    names: readonly string[],
-    answers: readonly Listing[],
-    deadline: Deadline,
-  ): Promise<void> {
+  async #confirm(names: readonly string[], answers: Answers, deadline: Deadline): Promise<void> {
     const clusters = this.#clusters
-    const home = answers[0]!
+    const [home] = answers
     const isJoining = (name: string): boolean => clusters.describe(name)?.timeline === ''
     using limit = clusters.deadline(ANSWER_MS, deadline)
     const obstacles = await findArchiveObstacles(names.length > 1 ? answers : [], isJoining, limit)
     const obstacleOf = (it: FleetCluster): string | undefined =>
       names.length > 1 ? (obstacles.get(it.name) ?? it.obstacle) || undefined : undefined
-    if (clusters.config!.clusters.some((it) => obstacleOf(it) !== it.obstacle)) {
+    if (clusters.knownConfig.clusters.some((it) => obstacleOf(it) !== it.obstacle)) {
       await clusters.configure(
         (config) => ({
           clusters: config.clusters.map((it) => ({ ...it, obstacle: obstacleOf(it) })),
@@ -230,12 +238,13 @@ export class Controller {
     const clusters = this.#clusters
     this.#planned = []
     this.#fullPassAtMs = clusters.clock.nowMs() + FULL_PASS_MS
-    if (clusters.config!.clusters.length === 1) return
+    if (clusters.knownConfig.clusters.length === 1) return
     using deadline = clusters.deadline(LONG_STEP_MS, this.#options.scope)
-    let [answers, listings]: [Listing[], Listing[]] = [[], []]
+    let answers: Listing[] = []
+    let listings: EnrolledListing[] = []
     const list = async (): Promise<Listing[]> => {
       answers = await this.#listAll(clusters.members, 'all')
-      listings = answers.filter(({ isConfirmed }) => isConfirmed)
+      listings = answers.filter(isEnrolled).filter(({ isConfirmed }) => isConfirmed)
       await this.#histories.checkCopies(listings, deadline)
       // Without all answers, a copy that has left a cluster could seem to be the latest one.
       return listings.length === clusters.members.length ? listings : []
@@ -246,9 +255,9 @@ export class Controller {
     if (rebuilt.listings.length === 0) await recordArrivals(clusters, listings, deadline)
     this.#missing = await this.#settleOrphans(rebuilt.orphans, answers, deadline)
     for (const listing of listings) await this.#step((it) => this.#endDrain(listing, it))
-    const balances = clusters.config!.balance === 'auto'
+    const balances = clusters.knownConfig.balance === 'auto'
     this.#planned = (await currentPlan(clusters, listings, balances, deadline)).moves
-    const isDraining = clusters.config!.clusters.some(({ state }) => state === 'draining')
+    const isDraining = clusters.knownConfig.clusters.some(({ state }) => state === 'draining')
     // An operator who restores a missing database should soon see that the problem is gone.
     if (isDraining || this.#missing.length > 0)
       this.#fullPassAtMs -= FULL_PASS_MS - (this.#planned.length > 0 ? FULL_PASS_MS / 3 : ANSWER_MS)
@@ -288,15 +297,15 @@ export class Controller {
   }
 
   /** Marks a draining cluster as drained when it has nothing but mirrors. The home stays. */
-  async #endDrain({ link, fleet, copies }: Listing, deadline: Deadline): Promise<void> {
+  async #endDrain({ link, fleet, copies }: EnrolledListing, deadline: Deadline): Promise<void> {
     const clusters = this.#clusters
     const isDraining = ({ name, state }: FleetCluster): boolean =>
       name === link.name && state === 'draining'
     const isEmpty = copies.every(({ placement }) => placement.state.startsWith('mirror'))
-    const config = clusters.config!
+    const config = clusters.knownConfig
     if (link.name === clusters.homeName || !isEmpty || !config.clusters.some(isDraining)) return
     // Only the cluster's own configuration keeps new databases out of it.
-    if (fleet!.config.revision !== config.revision) return
+    if (fleet.config.revision !== config.revision) return
     const drained = config.clusters.map((it) => (isDraining(it) ? { ...it, state: 'drained' } : it))
     // The cluster learns of it first, and deletes its tokens: later revocations will not reach it.
     await link.store({ ...config, clusters: drained }, deadline)
@@ -313,20 +322,24 @@ export class Controller {
       for (const { placement } of copies) {
         if (!isUnderway(placement.state) || placement.copyOf) continue
         links.delete(link.name)
-        links.delete(placement.peer!)
+        if (placement.peer) links.delete(placement.peer)
       }
     }
     const counts = new Map<string, number>()
-    const isDue = ({ from, to }: PlannedMove): boolean => {
-      const hasRoom = [from, to].every((it) => links.has(it) && (counts.get(it) ?? 0) < BATCH_MOVES)
-      if (hasRoom) for (const name of [from, to]) counts.set(name, (counts.get(name) ?? 0) + 1)
-      return hasRoom
+    const countOf = ({ name }: ClusterLink): number => counts.get(name) ?? 0
+    const begun: Promise<void>[] = []
+    const postponed: PlannedMove[] = []
+    for (const move of this.#planned) {
+      const [from, to] = [links.get(move.from), links.get(move.to)]
+      if (!from || !to || Math.max(countOf(from), countOf(to)) >= BATCH_MOVES) {
+        postponed.push(move)
+        continue
+      }
+      for (const link of [from, to]) counts.set(link.name, countOf(link) + 1)
+      begun.push(this.#step((it) => this.#begin(move, from, to, it)))
     }
-    const due = new Set(this.#planned.filter(isDue))
-    this.#planned = this.#planned.filter((move) => !due.has(move))
-    const begin = (move: PlannedMove): Promise<void> =>
-      this.#step((it) => this.#begin(move, links.get(move.from)!, links.get(move.to)!, it))
-    await Promise.all([...due].map(begin))
+    this.#planned = postponed
+    await Promise.all(begun)
   }
 
   async #begin(

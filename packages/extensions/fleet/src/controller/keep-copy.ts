@@ -4,7 +4,7 @@
 import type { Deadline } from '@quorumlite/client/internal'
 import { isServing } from '@quorumlite/wire'
 import { newIdentity } from '../changes/create-database.ts'
-import type { Copy, Listing } from '../clusters/cluster-link.ts'
+import type { Copy, EnrolledListing } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
 
 /** A name has 64 characters, and that of a kept copy ends with up to 24 of its own. */
@@ -14,7 +14,7 @@ const IDENTITY_SUFFIX = '-kept'
 /** Forks a copy that cannot change any more, within its cluster. */
 export async function keepCopy(
   clusters: Clusters,
-  { link, fleet }: Listing,
+  { link, fleet }: EnrolledListing,
   copy: Copy,
   deadline: Deadline,
 ): Promise<void> {
@@ -24,7 +24,7 @@ export async function keepCopy(
   const placement = { state: 'created', identity, generation: 0, pinned }
   const kept = await link.create(request, placement, deadline)
   await link.place(kept, { state: 'active' }, deadline, {
-    isUnconfirmed: fleet!.unconfirmedIndex > 0,
+    isUnconfirmed: fleet.unconfirmedIndex > 0,
   })
 }
 

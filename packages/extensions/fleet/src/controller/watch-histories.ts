@@ -3,7 +3,7 @@
 
 import type { Deadline } from '@quorumlite/client/internal'
 import { type HistoryMark, isServing, QuorumliteError } from '@quorumlite/wire'
-import type { Copy, Listing } from '../clusters/cluster-link.ts'
+import { type Copy, type EnrolledListing, type Listing, loadOf } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
 import type { DirectoryRow } from '../clusters/directory.ts'
 import { Drops } from '../clusters/drops.ts'
@@ -116,7 +116,7 @@ export class HistoryWatch {
 
   /** Stores a mark of the home in each other cluster, and marks of those and `missing` in the home. */
   async store(
-    [home, ...others]: readonly [Listing, ...Listing[]],
+    [home, ...others]: readonly [EnrolledListing, ...EnrolledListing[]],
     missing: readonly string[] | undefined,
     deadline: Deadline,
   ): Promise<void> {
@@ -125,19 +125,19 @@ export class HistoryWatch {
   }
 
   async #storeIn(
-    { link, fleet }: Listing,
-    subjects: readonly Listing[],
+    { link, fleet }: EnrolledListing,
+    subjects: readonly EnrolledListing[],
     missing: readonly string[] | undefined,
     deadline: Deadline,
   ): Promise<void> {
     const nowMs = this.#clusters.clock.nowMs()
-    const before = fleet!.observations?.missing ?? []
+    const before = fleet.observations?.missing ?? []
     // Storing a mark changes nothing of this, so an idle fleet writes nothing.
     const states = subjects.map((subject) => ({
       subject,
       key: `${link.name} ${subject.link.name}`,
       changes: describeChanges(subject),
-      commits: subject.load!.commits ?? 0,
+      commits: loadOf(subject).commits ?? 0,
       atMs: nowMs,
     }))
     const isDue = states.some(({ key, changes, commits }) => {
@@ -163,9 +163,10 @@ export class HistoryWatch {
 }
 
 /** A text that changes with everything that a cluster stores, except for its commits and marks. */
-function describeChanges({ timeline, termStarts, fleet, load }: Listing): string {
-  const { accessDigest, databases } = load!
-  return [timeline, termStarts.at(-1)?.index, fleet!.changedIndex, accessDigest, databases].join()
+function describeChanges(listing: EnrolledListing): string {
+  const { timeline, termStarts, fleet } = listing
+  const { accessDigest, databases } = loadOf(listing)
+  return [timeline, termStarts.at(-1)?.index, fleet.changedIndex, accessDigest, databases].join()
 }
 
 function isOf(listing: Listing, mark: HistoryMark): boolean {
