@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import { type HandleSettings, RemoteDatabase } from '@quorumlite/client/internal'
 import type { LocalDatabase } from './local/local-database.ts'
 import type { EmbeddedDatabase } from './open-types.ts'
@@ -31,7 +32,8 @@ export class DatabaseHandles {
     const known = entry?.handle.deref()
     if (known) return known
     const handle = this.#create(name)
-    const settings = RemoteDatabase.settingsOf(handle)!
+    const settings = RemoteDatabase.settingsOf(handle)
+    assert(settings, 'each handle is one of the driver')
     if (entry) settings.remember(entry.settings.changed)
     this.#entries.set(name, { handle: new WeakRef(handle), settings })
     this.#byLocal.set(handle.local, handle)

@@ -11,11 +11,11 @@ const THREAD = 'sql/src/reader/budgeted-transactions.ts'
 export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('transactions', {
     '3: a snapshot reads the changes of the open loan': [
-      [THREAD, 'this.#isWriting = true', 'this.#isWriting = connection as never'],
+      [THREAD, 'this.#writer = writer', 'this.#writer = Object.assign(writer, { connection })'],
       [
         THREAD,
         'return this.#read(version, statement)',
-        `{ const own = (this.#isWriting || version.connection) as Connection
+        `{ const own = ((this.#writer ?? version) as unknown as OpenVersion).connection
            return this.#run(own, new StatementRunner(own, 'interactive'), statement) }`,
       ],
     ],

@@ -20,8 +20,13 @@ export function isInHistory(
   if (index > position.index) return false
   if (!termStart) return true
   const at = termStarts.findIndex((each) => each.index === termStart.index)
+  const known = termStarts[at]
   // The cluster remembers only its latest terms, so an older term is accepted.
-  if (at < 0) return termStarts.length >= TERM_STARTS_MAX && termStart.index < termStarts[0]!.index
-  if (termStart.timeMs > 0 && termStart.timeMs !== termStarts[at]!.timeMs) return false
+  if (!known)
+    return (
+      termStarts.length >= TERM_STARTS_MAX &&
+      termStarts.every((each) => termStart.index < each.index)
+    )
+  if (termStart.timeMs > 0 && termStart.timeMs !== known.timeMs) return false
   return index < (termStarts[at + 1]?.index ?? Infinity)
 }

@@ -22,12 +22,14 @@ export interface ClusterStore {
   readonly cluster?: string
 }
 
+export type ClusterStores = readonly [home: ClusterStore, ...others: ClusterStore[]]
+
 /** Opens the store at the URL, and those of the other clusters if it is the URL of a fleet. */
 export async function openStores(
   url: string,
   options: StoreOptions,
   signal: AbortSignal,
-): Promise<[ClusterStore, ...ClusterStore[]]> {
+): Promise<ClusterStores> {
   const home = openStore(url, options, signal)
   const others: ClusterStore[] = []
   for await (const folder of home.list(CLUSTERS_FOLDER)) {
@@ -41,14 +43,14 @@ export async function openStores(
 
 /** Returns the stores that have this timeline, and else the first, whose error then explains it. */
 export async function withTimeline(
-  stores: readonly ClusterStore[],
+  stores: ClusterStores,
   timeline: string | undefined,
 ): Promise<ObjectStore[]> {
   if (!timeline || stores.length === 1) return stores.map(({ store }) => store)
   const found: ObjectStore[] = []
   for (const { store } of stores)
     if ((await openTimelines(store, timeline)).length > 0) found.push(store)
-  return found.length > 0 ? found : [stores[0]!.store]
+  return found.length > 0 ? found : [stores[0].store]
 }
 
 /**
@@ -136,12 +138,12 @@ const [AFTER, BEFORE, THEN] = [0, 1, 2] as const
  * @throws ArchiveError ARCHIVE_AMBIGUOUS for a log index that several clusters could mean
  */
 export async function findOrigin(
-  stores: readonly ClusterStore[],
+  stores: ClusterStores,
   name: string,
   options: RestoreFileOptions,
   nowMs: number,
 ): Promise<Origin> {
-  if (stores.length === 1) return stores[0]!
+  if (stores.length === 1) return stores[0]
   const isLatest = options.at === undefined && !options.timeline
   const isWanted = (it: ArchivedDatabase): boolean =>
     it.name === name && it.id === (options.databaseId ?? it.id)
@@ -165,7 +167,7 @@ export async function findOrigin(
         const timeline = isFormer ? reader.layout.id : undefined
         candidates.push({
           store,
-          cluster: cluster!,
+          ...(cluster && { cluster }),
           timeline,
           database,
           when,
@@ -180,7 +182,7 @@ export async function findOrigin(
     const hint = "Give a time, a whole position, or the option 'timeline' (--timeline)."
     throw new ArchiveError('ARCHIVE_AMBIGUOUS', message, { hint })
   }
-  return candidates.toSorted(compare).at(-1) ?? stores[0]!
+  return candidates.toSorted(compare).at(-1) ?? stores[0]
 }
 
 /** Two copies can seem to serve at once if an archive lags, or a cluster was restored. */

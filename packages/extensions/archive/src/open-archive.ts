@@ -5,7 +5,7 @@ import type { StoreOptions } from './api/options.ts'
 import type { ArchivedState, ArchivedTimeline, VerifyResult } from './api/results.ts'
 import { RULES } from './check-options.ts'
 import { checkKeys } from './encryption/check-keys.ts'
-import { type ClusterStore, findOrigin, openStores, withTimeline } from './fleet-stores.ts'
+import { type ClusterStores, findOrigin, openStores, withTimeline } from './fleet-stores.ts'
 import { packTimeline } from './packing.ts'
 import { readCluster } from './read/read-cluster.ts'
 import { restoreFile } from './read/restore-file.ts'
@@ -46,7 +46,7 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
     given: Given,
     rule: OptionRule,
     work: (
-      stores: [ClusterStore, ...ClusterStore[]],
+      stores: ClusterStores,
       all: Given & { clock: Clock; signal: AbortSignal },
     ) => Promise<Result>,
   ): Promise<Result> {

@@ -3,6 +3,7 @@
 // deletes those. The same objects are deleted whether they are loose or in packs. A history
 // counts as one with those that it follows, so `keep` holds across restores.
 
+import assert from 'node:assert'
 import { unlessDamaged } from './api/archive-error.ts'
 import type { ArchivedState, Moment, PruneResult } from './api/results.ts'
 import { listBelow } from './encryption/stored-headers.ts'
@@ -125,7 +126,8 @@ async function pruneBefore(
 ): Promise<{ readonly objects: number; readonly oldest: Moment }> {
   const { store } = layout
   const needs = await readNeeds(layout, catalogs.slice(floor), catalogs)
-  const oldest = catalogs.find(({ generation }) => generation >= needs.generation)!
+  const oldest = catalogs.find(({ generation }) => generation >= needs.generation)
+  assert(oldest, 'retention keeps at least one catalog')
   let objects = 0
   const remove = async (keys: readonly string[]): Promise<void> => {
     for (let at = 0; at < keys.length && !isDryRun; at += KEYS_PER_CALL)
@@ -186,13 +188,11 @@ export async function readNeeds(
   const roots: ArchiveCatalog[] = []
   for (const name of all)
     if (name.generation === generation) roots.push(await readCatalog(layout, name))
-  const snapshots = roots.map(
-    ({ databases }) => new Map(databases.map(({ id, base }) => [id, base.snapshotTxid])),
-  )
-  const snapshotTxidOf = (id: number): number =>
-    Math.min(
-      ...roots.map((root, i) => snapshots[i]!.get(id) ?? (id > root.lastDatabaseId ? 0 : Infinity)),
-    )
+  const lookups = roots.map(({ databases, lastDatabaseId }) => {
+    const txids = new Map(databases.map(({ id, base }) => [id, base.snapshotTxid]))
+    return (id: number): number => txids.get(id) ?? (id > lastDatabaseId ? 0 : Infinity)
+  })
+  const snapshotTxidOf = (id: number): number => Math.min(...lookups.map((lookUp) => lookUp(id)))
   return { generation, segment: Math.min(...roots.map(firstSegmentOf)), snapshotTxidOf }
 }
 

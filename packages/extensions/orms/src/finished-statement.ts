@@ -1,7 +1,7 @@
 // TypeORM awaits the preparation of a statement of better-sqlite3, and then runs it synchronously.
 // So the statement runs on the cluster during that wait.
 
-import type { ParsedSql, RunResult } from '@quorumlite/client/internal'
+import type { ParsedSql } from '@quorumlite/client/internal'
 import type { Connection } from './connection.ts'
 import { toBetterSqlite3Error } from './native-errors.ts'
 import { toDriverParameters } from './shared/adapter-values.ts'
@@ -21,20 +21,19 @@ export async function finishStatement(
   onError: (cause: Error, error: Error) => void,
 ): Promise<FinishedStatement> {
   const values = parameters.map((value) => (typeof value === 'boolean' ? Number(value) : value))
-  let result: RunResult<object> | undefined
-  let error: Error | undefined
   try {
-    result = await connection.run(parsed, toDriverParameters(values))
+    const result = await connection.run(parsed, toDriverParameters(values))
+    return {
+      reader: result.columns.length > 0,
+      all: () => result.rows,
+      run: () => ({ changes: result.changes, lastInsertRowid: result.lastInsertRowid ?? 0 }),
+    }
   } catch (cause) {
-    error = toBetterSqlite3Error(cause as Error)
+    const error = toBetterSqlite3Error(cause as Error)
     onError(cause as Error, error)
-  }
-  return {
-    reader: result !== undefined && result.columns.length > 0,
-    all: () => result!.rows,
-    run() {
-      if (!result) throw error!
-      return { changes: result.changes, lastInsertRowid: result.lastInsertRowid ?? 0 }
-    },
+    const fail = (): never => {
+      throw error
+    }
+    return { reader: false, all: fail, run: fail }
   }
 }

@@ -1,5 +1,6 @@
 // The host's side of the option `archive`.
 
+import assert from 'node:assert'
 import { checkArchiveOptions } from '@quorumlite/archive'
 import type { BeforeFounding, MonitoredNode, NodeOptions } from '@quorumlite/node'
 import { parseDuration, QuorumliteError } from '@quorumlite/wire'
@@ -13,14 +14,19 @@ const CLOSE_TIMEOUT = '10s'
 /** Besides its time for the drain, the thread gets this much to end a handover and close its client. */
 const EXIT_MS = 5_000
 
+interface Attached {
+  readonly node: MonitoredNode
+  /** Resolves when the archiver has stopped, with an error if the archive may be incomplete. */
+  readonly ended: Promise<QuorumliteError | undefined>
+}
+
 /** Runs the archiver beside a node, and restarts it whenever it fails. */
 export class NodeArchiver {
   readonly beforeFounding: BeforeFounding = (context) => this.#founding.decide(context)
   readonly #founding: FoundingCheck
   readonly #task: ArchiverTask
   readonly #stopping = new AbortController()
-  #node: MonitoredNode | undefined
-  #running: Promise<QuorumliteError | undefined> | undefined
+  #attached: Attached | undefined
 
   /**
    * Checks the option, and starts nothing yet. A wrong URL is no error here: like a store that is
@@ -37,10 +43,12 @@ export class NodeArchiver {
 
   /** To be called before the node is opened. @throws as `FoundingCheck.resume` */
   prepare(): Promise<void> {
+    assert(!this.#attached, 'the data of a running node must not be set aside')
     return this.#founding.resume()
   }
 
   attach(node: MonitoredNode): void {
+    assert(!this.#attached, 'an archiver serves one node')
     const { signal } = this.#stopping
     const context = { node: Promise.resolve(node), signal, report: () => undefined }
     const options = { ...context, isInline: !node.acceptConnections, exitMs: EXIT_MS }
@@ -53,9 +61,8 @@ export class NodeArchiver {
       signal,
       onFailure,
     )
-    this.#node = node
     void this.#founding.finish(node)
-    this.#running = running.then(() => undefined, toIncomplete)
+    this.#attached = { node, ended: running.then(() => undefined, toIncomplete) }
     // After a failure of the node there is no drain. The other nodes archive what it has
     // acknowledged, or it does so itself after its restart.
     void node.failed.then(() => this.abort())
@@ -67,13 +74,14 @@ export class NodeArchiver {
    * that as the event `archiveFailed`, and resolves with the error ARCHIVE_INCOMPLETE.
    */
   async close({ drainMs, ...stop }: ServiceStop): Promise<QuorumliteError | undefined> {
-    const node = this.#node!
+    assert(this.#attached, 'after a start that has failed, the archiver is aborted instead')
+    const { node, ended } = this.#attached
     const { signal } = this.#stopping
     if (!signal.aborted) await node.endRemoteWrites(drainMs)
     const hasFailed = signal.aborted
     const timeoutMs = parseDuration(this.#task.archive.closeTimeout ?? CLOSE_TIMEOUT)
     this.#stopping.abort({ ...stop, drainMs: timeoutMs } satisfies ServiceStop)
-    const error = (await this.#running) ?? (hasFailed ? toIncomplete(await node.failed) : undefined)
+    const error = (await ended) ?? (hasFailed ? toIncomplete(await node.failed) : undefined)
     await this.#founding.close()
     if (error) node.emit({ kind: 'archiveFailed', message: `${error.message}. ${error.hint}` })
     return error
@@ -82,7 +90,7 @@ export class NodeArchiver {
   /** Stops the thread without waiting for the archive. */
   async abort(): Promise<void> {
     this.#stopping.abort()
-    await Promise.all([this.#running, this.#founding.close()])
+    await Promise.all([this.#attached?.ended, this.#founding.close()])
   }
 }
 

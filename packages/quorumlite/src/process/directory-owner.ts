@@ -177,8 +177,9 @@ export async function followOwner(
   let proof: string | undefined
   socket.setTimeout(SILENCE_MS).on('timeout', () => onState('silent'))
   socket.setEncoding('utf8').on('data', (text: string) => {
-    const lines = (rest + text).split('\n')
-    rest = lines.pop()!
+    const received = rest + text
+    const lines = received.split('\n').slice(0, -1)
+    rest = received.slice(received.lastIndexOf('\n') + 1)
     try {
       for (const line of lines) {
         const state = JSON.parse(line) as OwnerState

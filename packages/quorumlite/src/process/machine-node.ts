@@ -2,6 +2,7 @@
 // owner of the data directory, the node runs in it. Otherwise it is a guest, and takes the node over
 // when the owner ends. Its client stays the same, so each write still runs once.
 
+import assert from 'node:assert'
 import type { Client } from '@quorumlite/client'
 import {
   HealthMonitor,
@@ -30,6 +31,11 @@ const BUSY_PAUSE_MS = 500
 /** A guest that lacks options of the former owner, such as `archive`, lets the others go first for this long. */
 const INCOMPLETE_DELAY_MS = 3_000
 
+interface NodeDescription {
+  readonly info: NodeInfo
+  readonly httpUrl: string | undefined
+}
+
 export class MachineNode implements LocalNode {
   readonly #failure = withResolvers<Error>()
   readonly failed: Promise<Error> = this.#failure.promise
@@ -44,7 +50,7 @@ export class MachineNode implements LocalNode {
   #isOpen = false
   #process: NodeProcess | undefined
   /** What the node has last said about itself, in this process or in its owner. */
-  #started: { readonly info: NodeInfo; readonly httpUrl?: string | undefined } | undefined
+  #started: NodeDescription | undefined
   #isStarting = false
   /** The options that the last owner had, and that this process lacks. */
   #missingServices: readonly string[] = []
@@ -86,11 +92,11 @@ export class MachineNode implements LocalNode {
   }
 
   get info(): NodeInfo {
-    return this.#started!.info
+    return this.#description.info
   }
 
   get httpUrl(): string | undefined {
-    return this.#started!.httpUrl
+    return this.#description.httpUrl
   }
 
   /** Undefined while another process runs the node. */
@@ -167,6 +173,11 @@ export class MachineNode implements LocalNode {
     await this.#process?.abort()
   }
 
+  get #description(): NodeDescription {
+    assert(this.#started, '`open` resolves only after a start of the node')
+    return this.#started
+  }
+
   /** Follows one owner after the other, until this process runs the node. */
   async #seekOwnership(fleet: FleetNode | undefined): Promise<void> {
     const { dataDir, guest } = this.#options
@@ -185,6 +196,7 @@ export class MachineNode implements LocalNode {
       }
       if (!this.#isOpen)
         this.#report(`no process runs the node of ${dataDir}, or it does not answer`)
+      assert(this.isGuest, 'the owner would wait for its own end')
       await followOwner(dataDir, !guest, signal, (state) => this.#onOwnerState(state, fleet))
       if (!signal.aborted) this.#report(`no process runs the node of ${dataDir}`)
       await sleep(systemClock, this.#takeoverDelayMs, signal)
@@ -194,6 +206,7 @@ export class MachineNode implements LocalNode {
 
   /** Returns false if another process runs the node. */
   async #startNode(): Promise<boolean> {
+    assert(this.isGuest && !this.#isStarting, 'a process runs the node at most once at a time')
     const { signal } = this.#seeking
     this.#isStarting = true
     const starting = startNodeProcess({ ...this.#options, signal }, this.#isOpen)

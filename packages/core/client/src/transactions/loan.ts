@@ -231,6 +231,7 @@ export class Loan {
   }
 
   #send(keepsWriter: boolean): void {
+    assert(keepsWriter || !this.isOpen, 'no transaction runs after the writer was given back')
     const group = this.#unsent
     if (!group) return
     this.#unsent = undefined

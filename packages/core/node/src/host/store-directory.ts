@@ -15,8 +15,10 @@ export class StoreDirectory<Entry> {
     if (entry) return void this.#entries.set(name, entry)
     this.#entries.delete(name)
     this.#withdrawn.add(name)
-    if (this.#withdrawn.size > DATABASES_MAX)
-      this.#withdrawn.delete(this.#withdrawn.values().next().value!)
+    for (const oldest of this.#withdrawn) {
+      if (this.#withdrawn.size <= DATABASES_MAX) break
+      this.#withdrawn.delete(oldest)
+    }
   }
 
   /** @throws QuorumliteError DATABASE_NOT_FOUND, UNAVAILABLE */

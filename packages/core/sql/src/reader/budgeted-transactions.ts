@@ -2,6 +2,7 @@
 // Whatever does not fit is left to a worker. So is a statement that fails, unless it has violated a
 // constraint: only that error follows from the rows alone, and is the same on every path.
 
+import assert from 'node:assert'
 import {
   type Connection,
   type ReaderStore,
@@ -72,7 +73,8 @@ export class BudgetedTransactions {
   /** The connections are kept between transactions, because a new one has to read the schema. */
   readonly #idleWriters: Connection[] = []
   readonly #idleReaders: Connection[] = []
-  #isWriting = false
+  /** The writer that has begun, and is not released. */
+  #writer: LocalWriter | undefined
   /** The newest is last. */
   readonly #open: OpenVersion[] = []
 
@@ -83,19 +85,18 @@ export class BudgetedTransactions {
   }
 
   get isIdle(): boolean {
-    return !this.#isWriting && this.#open.length === 0
+    return !this.#writer && this.#open.length === 0
   }
 
   /** Begins to write on top of the committed version. */
   beginWriting(): LocalWriter | SlowPath {
-    if (this.#isWriting) return 'node_unavailable'
+    if (this.#writer) return 'node_unavailable'
     let mayShareCommit = false
     const connection = this.#begin(true, (begun) => {
       mayShareCommit = schemaMayShare(begun, READ_BUDGET.schemaBytes)
       beginInner(begun)
     })
     if (isSlowPath(connection)) return connection
-    this.#isWriting = true
     let runner = new StatementRunner(connection, 'interactive')
     const endTransaction = (rollsBack: boolean): boolean => {
       endInner(connection, rollsBack)
@@ -106,23 +107,34 @@ export class BudgetedTransactions {
       // take effect only in a new connection.
       return connection.isResettable
     }
-    return {
+    // After its release, the connection may have the transaction of the next writer.
+    const assertHeld = (): void => assert(this.#writer === writer, 'the writer is not released')
+    const writer: LocalWriter = {
       mayShareCommit,
       get writtenTables() {
         return connection.takeWrittenTables()
       },
-      run: (statement, clock) => this.#run(connection, runner, statement, clock),
-      endTransaction: (rollsBack) => this.#budget.attempt(() => endTransaction(rollsBack)) === true,
+      run: (statement, clock) => {
+        assertHeld()
+        return this.#run(connection, runner, statement, clock)
+      },
+      endTransaction: (rollsBack) => {
+        assertHeld()
+        return this.#budget.attempt(() => endTransaction(rollsBack)) === true
+      },
       avoid: (sql) => {
         this.#texts.set(sql, { kind: 'mismatch', failures: new Failures() })
         // The other outcome may stem from what the connection has cached.
         connection[Symbol.dispose]()
       },
       release: () => {
-        this.#isWriting = false
+        assertHeld()
+        this.#writer = undefined
         this.#putBack(connection)
       },
     }
+    this.#writer = writer
+    return writer
   }
 
   /** Begins to read a version with at least this log index, which has to be published. */
@@ -147,6 +159,7 @@ export class BudgetedTransactions {
   }
 
   #read(version: OpenVersion, statement: Statement): LocalOutcome | SlowPath {
+    assert(version.users > 0, 'a version is read only while it is pinned')
     const { connection, runner, lostBy } = version
     const outcome = lostBy ?? this.#run(connection, runner, statement)
     if (isSlowPath(outcome) && (connection.closed || connection.autocommit))
@@ -174,6 +187,7 @@ export class BudgetedTransactions {
   }
 
   #leave(version: OpenVersion): void {
+    assert(version.users > 0, 'each snapshot is released once')
     if (--version.users > 0) return
     this.#open.splice(this.#open.indexOf(version), 1)
     if (!this.#budget.engine.closed) version.pin[Symbol.dispose]()

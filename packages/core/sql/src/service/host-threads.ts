@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import type { Port } from '@quorumlite/runtime'
 import type { Engine, PageStore } from '@quorumlite/sqlite'
 import {
@@ -27,6 +28,7 @@ export class HostThreads implements StoreListener {
   }
 
   add(port: HostPort, publications: Publications): void {
+    assert(!this.#threads.has(port), 'each thread has a port of its own')
     const thread = connectHostThread(
       port,
       this.#engine,

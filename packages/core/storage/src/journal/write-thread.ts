@@ -2,6 +2,7 @@
 // all that the service has queued there, such as password hashes. In the replica's thread, a slow
 // disk would stop the heartbeats.
 
+import assert from 'node:assert'
 import { constants } from 'node:fs'
 import type { Worker } from 'node:worker_threads'
 import { startWorker } from '@quorumlite/runtime'
@@ -87,7 +88,9 @@ function startThread(): Worker {
   const started = startWorker(SCRIPT, { eval: true, resourceLimits: RESOURCE_LIMITS })
   let cause = 'it was terminated'
   started.on('message', (failure: WriteFailure | null) => {
-    unanswered.shift()!(failure)
+    const settle = unanswered.shift()
+    assert(settle, 'the thread answers each message once')
+    settle(failure)
     if (unanswered.length === 0) started.unref()
   })
   started.on('error', (error: Error) => (cause = error.message))

@@ -195,8 +195,10 @@ export class Layout {
    */
   addOuterCatalogs(listing: CatalogListing): Promise<void> {
     const { catalogs } = listing
-    const isOutside = ({ low, high }: Pack): boolean =>
-      low < (catalogs[0]?.index ?? Infinity) || high > catalogs.at(-1)!.index
+    const isOutside = ({ low, high }: Pack): boolean => {
+      const [oldest, latest] = [catalogs[0], catalogs.at(-1)]
+      return !oldest || !latest || low < oldest.index || high > latest.index
+    }
     return this.addPackedCatalogs(listing, (unread) => unread.filter(isOutside))
   }
 
@@ -306,5 +308,8 @@ function insertSorted<Name extends Moment & { readonly generation?: number }>(
     a.index - b.index || a.timeMs - b.timeMs || (a.generation ?? 0) - (b.generation ?? 0)
   const all = [...names, ...added].toSorted(compare)
   names.length = 0
-  for (const name of all) if (!names[0] || compare(names.at(-1)!, name) < 0) names.push(name)
+  for (const name of all) {
+    const last = names.at(-1)
+    if (!last || compare(last, name) < 0) names.push(name)
+  }
 }

@@ -87,10 +87,12 @@ async function deletePacked(
   { store, objects }: Layout,
   keys: readonly string[],
 ): Promise<Set<string>> {
+  const [first] = keys
+  if (first === undefined) return new Set()
   const [loose, positions] = [new Set(keys), keys.map(positionOf)]
   const choose: PackChoice = (unread) =>
     unread.find((pack) => covers(pack, positions.find((it) => it >= pack.low) ?? -1))
-  for await (const pack of objects.scan(folderOf(keys[0]!), positions[0]!, choose)) {
+  for await (const pack of objects.scan(folderOf(first), positionOf(first), choose)) {
     const copies = pack.keys.filter((key) => loose.has(key))
     if (copies.length === 0 || !(await readWholePack(store, pack.key).catch(unlessDamaged)))
       continue

@@ -169,6 +169,7 @@ export class AutomaticRestore {
   }
 
   async #observe(previous: Observation | undefined): Promise<Observation> {
+    assert(!this.#claim, 'the beats of its own claim would keep this node waiting')
     const store = this.#store
     if (previous) await store.create(PROBE_KEY, new Uint8Array(0), { replace: true })
     else await checkStore(store)

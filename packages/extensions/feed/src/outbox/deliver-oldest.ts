@@ -100,10 +100,11 @@ export async function deliverOldest(
     limit,
     PAYLOAD_BYTES_MAX,
   ])
-  if (rows.length === 0) return 'empty'
+  const [oldest] = rows
+  if (!oldest) return 'empty'
   // During a rollout, a process of the next release may have the handler.
   const unknownAt = rows.findIndex(({ kind }) => !Object.hasOwn(parts.handlers, kind))
-  if (unknownAt === 0) throw new Error(`${describe(rows[0]!)} has no handler`)
+  if (unknownAt === 0) throw new Error(`${describe(oldest)} has no handler`)
   const batch = new MessageBatch(from, isLate, parts)
   return (await batch.deliver(unknownAt < 0 ? rows : rows.slice(0, unknownAt))) ? 'won' : 'lost'
 }
@@ -192,11 +193,12 @@ class MessageBatch {
    * itself, so a message is parked only if it fails alone.
    */
   async #apply(run: readonly Message[]): Promise<void> {
-    if (run.length === 0 || this.#hasEnded) return
+    const [first] = run
+    if (!first || this.#hasEnded) return
     const { keepMs } = this.#parts
     try {
       await this.#parts
-        .database(run[0]!.database)
+        .database(first.database)
         .batch([
           { sql: RECORD, params: [this.#from, idsOf(run)] },
           { sql: EXPIRE, params: [keepMs, run.length, clockDoubtMs(keepMs)] },
@@ -205,9 +207,9 @@ class MessageBatch {
       this.#delivered.push(...run)
     } catch (cause) {
       if (isTemporary(cause)) throw cause
-      if (run.length === 1 && !isDuplicate(cause)) return this.#park(run[0]!, cause)
+      if (run.length === 1 && !isDuplicate(cause)) return this.#park(first, cause)
       if (run.length === 1) return void this.#delivered.push(...run)
-      const rest = isDuplicate(cause) ? await this.#skipRecorded(run) : run
+      const rest = isDuplicate(cause) ? await this.#skipRecorded(first.database, run) : run
       const half = rest.length < run.length ? 0 : run.length >> 1
       await this.#apply(rest.slice(0, half))
       await this.#apply(rest.slice(half))
@@ -215,8 +217,8 @@ class MessageBatch {
   }
 
   /** Notes the messages that their target has received before, and returns the others. */
-  async #skipRecorded(run: readonly Message[]): Promise<Message[]> {
-    const target = this.#parts.database(run[0]!.database)
+  async #skipRecorded(database: string, run: readonly Message[]): Promise<Message[]> {
+    const target = this.#parts.database(database)
     const rows = await target.query<{ id: string }>(FIND_RECORDED, [this.#from, idsOf(run)])
     const recorded = new Set(rows.map(({ id }) => id))
     this.#delivered.push(...run.filter(({ id }) => recorded.has(id)))

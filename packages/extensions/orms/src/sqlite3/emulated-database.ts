@@ -11,6 +11,8 @@ import { Connection, type Target } from '../connection.ts'
 import { sqlite3Error, toSqlite3Error } from '../native-errors.ts'
 import { type Bound, toBound, toPositional } from './parameters.ts'
 
+type ErrorCallback = (this: object, error: Error) => void
+
 export type Callback = (this: unknown, error: Error | null, result?: unknown) => void
 
 const SQLITE_ERROR = 1
@@ -198,7 +200,7 @@ export class EmulatedDatabase {
       process.nextTick(() => this.owner.emit(event, ...args))
   }
 
-  #fail(error: Error, callback: Callback | undefined): void {
+  #fail(error: Error, callback: ErrorCallback | undefined): void {
     if (callback) callback.call(this.owner, error)
     else this.owner.emit('error', error)
   }
@@ -298,10 +300,10 @@ export class EmulatedStatement {
   }
 
   #compile(): void {
-    const drop: Callback = (error) => {
+    const drop: ErrorCallback = (error) => {
       this.#isDropped = true
       this.finalize()
-      this.#fail(error!, this.#onCompileError)
+      this.#fail(error, this.#onCompileError)
     }
     this.#callBack(this.#database.compile(this.#parsed), drop, () => undefined)
   }
@@ -313,7 +315,11 @@ export class EmulatedStatement {
     return this.#database.run(this.#parsed, this.#bound, true)
   }
 
-  #callBack<T>(outcome: Promise<T>, onError: Callback | undefined, onResult: (result: T) => void) {
+  #callBack<T>(
+    outcome: Promise<T>,
+    onError: ErrorCallback | undefined,
+    onResult: (result: T) => void,
+  ) {
     this.#database.callBack(
       outcome,
       (result) => this.#isDropped || onResult(result),
@@ -322,7 +328,7 @@ export class EmulatedStatement {
     return this.#owner
   }
 
-  #fail(error: Error, callback: Callback | undefined): void {
+  #fail(error: Error, callback: ErrorCallback | undefined): void {
     if (callback) callback.call(this.#owner, error)
     else if (this.#owner.listenerCount('error') > 0) this.#owner.emit('error', error)
     else this.#database.owner.emit('error', error)

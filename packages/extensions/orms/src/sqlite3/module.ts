@@ -75,9 +75,13 @@ export function createModule(findTarget: FindTarget): Sqlite3Module {
   const cache = new Map<string, Sqlite3Database>()
   function cached(filename: string, ...rest: unknown[]): Sqlite3Database {
     const known = cache.get(filename)
-    known?.wait((error) => takeCallback(rest)?.call(known, error))
-    if (!known) cache.set(filename, new Database(filename, ...rest) as Sqlite3Database)
-    return cache.get(filename)!
+    if (known) {
+      known.wait((error) => takeCallback(rest)?.call(known, error))
+      return known
+    }
+    const created = new Database(filename, ...rest) as Sqlite3Database
+    cache.set(filename, created)
+    return created
   }
   const codes = RESULT_CODES.split(' ').map((name, code) => [name, code] as const)
   const module = {

@@ -54,7 +54,7 @@ export function applyFleetChange(state: FleetTables, entry: ChangeFleet, index: 
   switch (kind) {
     case 'createCopy':
       state.fleet = { ...fleet, changedIndex: index }
-      return createCopy(state, value, entry, index)
+      return createCopy(state, fleet, value, entry, index)
     case 'changePlacement':
       state.fleet = { ...fleet, changedIndex: index }
       return changePlacement(state, value, index)
@@ -200,18 +200,19 @@ function confirmationAfter(
 
 function createCopy(
   state: FleetTables,
+  fleet: Pick<FleetState, 'cluster' | 'config'>,
   { name, placement: given, source: sourceName, sourceRevision }: CreateCopy,
   { page1, checksum }: ChangeFleet,
   index: number,
 ): Outcome {
-  const { databases, fleet, timeMs } = state
+  const { databases, timeMs } = state
   const placement = { ...given, revision: index, changedAtMs: timeMs }
   if (isServing({ placement })) return changed('a new copy begins as a hidden one')
   // Mirrors and the controller's own copies name a revision, or are no tenants of this cluster.
   const isTenant = sourceRevision === undefined && placement.state !== 'mirroring'
-  const own = ownEntry(fleet!)
+  const own = ownEntry(fleet)
   if (isTenant && (own?.state !== 'serving' || own.obstacle || databases.isUnconfirmed))
-    return changed(`cluster ${fleet!.cluster} accepts no new databases now`)
+    return changed(`cluster ${fleet.cluster} accepts no new databases now`)
   // A copy that loses its name has to be kept also in a full cluster. The original is dropped later.
   const isKept = !isTenant && placement.state === 'created'
   if (databases.size >= DATABASES_MAX && !isKept)
