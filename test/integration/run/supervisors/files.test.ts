@@ -2,7 +2,7 @@
 //
 // @module-tag linux
 
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -56,6 +56,38 @@ describe.runIf(CAN_RUN)('the directory', () => {
     await expectAllData()
     expect(readSetAside(machine, 'note')).toEqual(['f\0\0st'])
     expect(readSetAside(machine, 'late')).toEqual(['not acknowledged'])
+  })
+
+  test('is reported when its disk is full, and a restore that fails sets nothing aside', async ({
+    skip,
+  }) => {
+    const deployment = await Deployment.forTest(1)
+    const [machine] = deployment.machines
+    const { directory } = machine
+    fs.mkdirSync(directory, { recursive: true })
+    const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64m', 'tmpfs', directory])
+    skip(mounted.status !== 0, 'this user may not mount a tmpfs')
+    onTestFinished(() => void execFileSync('umount', ['--lazy', directory]))
+    const leaveFree = (mib: number): void => {
+      const { blocks, bfree, bsize } = fs.statfsSync(directory)
+      const size = (blocks - bfree) * bsize + mib * 2 ** 20
+      execFileSync('mount', ['-o', `remount,size=${size}`, directory])
+    }
+    createFiles(directory)
+    const large = Buffer.alloc(3 * 2 ** 20, 1)
+    fs.writeFileSync(join(directory, 'large'), large)
+    await machine.start().serves()
+    leaveFree(0.5)
+    await machine.logs('is full')
+
+    await machine.kill()
+    fs.rmSync(join(directory, 'large'))
+    leaveFree(1)
+    await machine.start().logs('this machine tries again')
+    leaveFree(8)
+    await machine.serves()
+    expect(fs.readFileSync(join(directory, 'large'))).toEqual(large)
+    expect(readSetAside(machine, 'large')).toHaveLength(0)
   })
 
   test('is refused after a crash if it is another one', async () => {

@@ -124,7 +124,7 @@ export class Heartbeat {
     const reason = error instanceof DialError ? error.summary : (error?.message ?? 'it is silent')
     this.#log(
       'warn',
-      `requests wait, because the primary cannot be reached at ${formatAddress(this.#address)}: ${reason}. Open that port between the machines, or choose another one with --forward-port.`,
+      `requests wait, because the primary cannot be reached at ${formatAddress(this.#address)}: ${reason}. If that machine is running, open that port between the machines, or choose another one with --forward-port.`,
     )
   }
 }

@@ -44,6 +44,11 @@ export class LocalCopy {
   readonly #noteFile: string
   /** Undefined while the files are unknown. All of them are then verified before they are used. */
   #current: CurrentTree | undefined
+  /**
+   * The digest of the directory after a restore that has failed, as on a full disk. Those files are
+   * not set aside again, since the repeated attempts would displace all that was set aside before.
+   */
+  #unfinishedDigest: string | undefined
 
   constructor(context: Context) {
     this.#context = context
@@ -136,10 +141,18 @@ export class LocalCopy {
     const tree = await readTree(directory, state, options.signal)
     const whole = await snapshot.whole()
     const differing = findDiffering(tree, whole)
-    if (differing.length > 0) await this.#protect(tree, differing, snapshot, options.signal)
+    if (differing.length > 0 && tree.digest() !== this.#unfinishedDigest)
+      await this.#protect(tree, differing, snapshot, options.signal)
     await this.#writeNote()
     if (account) chownSync(directory, account.uid, account.gid)
-    await restoreSnapshot(tree, whole, options)
+    this.#unfinishedDigest = undefined
+    try {
+      await restoreSnapshot(tree, whole, options)
+    } catch (error) {
+      const unfinished = await readTree(directory, state, options.signal).catch(() => undefined)
+      this.#unfinishedDigest = unfinished?.digest()
+      throw error
+    }
     return tree
   }
 

@@ -1,3 +1,4 @@
+import { statfs } from 'node:fs/promises'
 import { AbortScope, onAbort, sleep, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Path } from '../directory/records.ts'
@@ -11,6 +12,8 @@ import { SetupCheck } from './setup-check.ts'
 const LISTEN_POLL_MS = 20
 const LISTEN_WARNING_MS = 30_000
 const INSPECT_MS = 1_000
+/** A disk with less free space than this counts as full. */
+const FREE_BYTES_MIN = 1_024 * 1_024
 /** The last answers of a program that has ended by itself get this long to leave. */
 const LAST_ANSWERS_MS = 1_000
 /** A program gets this long between SIGTERM and SIGKILL, as under Docker. */
@@ -70,6 +73,7 @@ export class ProgramRun {
       }
       while (!running.signal.aborted) {
         this.#inspect(program)
+        await this.#reportFullDisk()
         await sleep(systemClock, INSPECT_MS, running.signal)
       }
       failed.throwIfAborted()
@@ -111,6 +115,22 @@ export class ProgramRun {
     // A program may open its database only for a request, whose answer must then not leave.
     if (!this.setup.hasDatabase) this.#inspect(program)
     this.#context.monitor.recordWait(systemClock.nowMs() - startMs)
+  }
+
+  /** The program gets the errors of a full disk itself, so the supervisor would not notice them. */
+  async #reportFullDisk(): Promise<void> {
+    const { directory, monitor, log } = this.#context
+    // A missing directory is reported by the next snapshot.
+    const disk = await statfs(directory).catch(() => undefined)
+    // A file system without a limit, such as ramfs, reports no blocks at all.
+    const isFull = disk && disk.blocks > 0 && disk.bavail * disk.bsize < FREE_BYTES_MIN
+    const problem = `the disk of ${directory} is full. Make room, or run 'quorumlite program move'`
+    const isReported = monitor.problem === problem
+    if (isFull && !isReported) {
+      monitor.problem = problem
+      log('warn', problem)
+    }
+    if (!isFull && isReported) monitor.problem = undefined
   }
 
   #inspect(program: Program): void {
