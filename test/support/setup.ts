@@ -12,7 +12,15 @@ fc.configureGlobal({ seed: SEED })
 afterAll(() => void vi.restoreAllMocks())
 
 // A command in a test must not find a real cluster through the variables of the developer's shell.
-for (const name of ['PEERS', 'FLEET_PEERS', 'ARCHIVE', 'DATA', 'SECRET_FILE', 'TOKEN', 'TOKEN_FILE'])
+for (const name of [
+  'PEERS',
+  'FLEET_PEERS',
+  'ARCHIVE',
+  'DATA',
+  'SECRET_FILE',
+  'TOKEN',
+  'TOKEN_FILE',
+])
   delete process.env[`QUORUMLITE_${name}`]
 
 // A test without credentials must not ask the metadata service of a cloud for some.

@@ -37,6 +37,51 @@ async function failureOf(starting: Promise<unknown>): Promise<string> {
   )
 }
 
+test.each(['in the same term', 'after a further election'])(
+  'a node stops if the others have continued from an older copy of a disk, and it returns %s',
+  async (when) => {
+    const client = await start()
+    const crashAll = (): void => cluster.running().forEach((i) => cluster.crash(i))
+    const startPair = async (first: number, second: number): Promise<void> => {
+      await cluster.launchNode(first)
+      await cluster.startNode(second)
+      await cluster.until(() => cluster.running().length === 2, 'two nodes')
+      await cluster.awaitLeader()
+    }
+    const insert = async (count: number): Promise<void> => {
+      const writer = await cluster.connect({ timeoutMs: 60_000 })
+      for (let i = 0; i < count; i++) await cluster.run(writer.execute('insert into t values (1)'))
+      await cluster.run(writer.close())
+    }
+    await cluster.run(client.close())
+    crashAll()
+    const older = cluster.machines[1]!.disk.copy()
+
+    await startPair(1, 2)
+    await insert(3)
+    const { term } = replica(2).status()
+    crashAll()
+    Object.assign(cluster.machines[1]!, { disk: older })
+    await startPair(0, 1)
+    // These sessions put the commits at other indexes than in the first history.
+    for (const count of [0, 0, 0, 5]) await insert(count)
+    // With equal terms, Raft itself sees no difference between the logs.
+    expect(replica(0).status().term).toBe(term)
+    if (when !== 'in the same term') {
+      crashAll()
+      await startPair(0, 1)
+    }
+
+    const outcome = await failureOf(cluster.startNode(2))
+    if (outcome === 'started')
+      await cluster.until(() => cluster.failures.length > 0, 'a failed node')
+    else expect(outcome).toBe('DIVERGED')
+    for (const failure of cluster.failures)
+      expect(failure).toMatchObject({ machine: 2, cause: { code: 'DIVERGED' } })
+    await insert(1)
+  },
+)
+
 describe('a disk that fails', () => {
   test.each(['EIO', 'ENOSPC'] as const)(
     'with %s stops the leader, and no acknowledged write is lost',

@@ -125,6 +125,7 @@ export class LeaseNode {
     const network = { reconnect: () => onFailure('a frame cannot be decoded') }
     this.messages = new RaftMessageReceiver({
       isTakeover: false,
+      state: { termStarts: [] },
       raft,
       loop,
       leases,

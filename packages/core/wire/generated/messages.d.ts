@@ -1855,9 +1855,24 @@ export interface RaftFrame {
    * take it. Release 0.5 ignores this.
    */
   readonly mayBeLeaving?: boolean | undefined
+  /**
+   * The terms that the leader has applied, on a new connection and after each change. A follower
+   * stops if they contradict its own. Release 0.5 ignores this.
+   */
+  readonly termStarts?: readonly TermStart[] | undefined
 }
 
 export declare const RaftFrame: MessageCodec<RaftFrame>
+
+/** Identifies one history of the log: two that have diverged at a restart differ in their next term. */
+export interface TermStart {
+  /** The first entry of the term. */
+  readonly index: number
+  /** The `timeMs` of the first entry of the term that has one; 0 until there is such an entry. */
+  readonly timeMs: number
+}
+
+export declare const TermStart: MessageCodec<TermStart>
 
 export interface LeaseMessage {
   readonly body: OneOf<LeaseMessageAlternatives> | undefined
@@ -2554,16 +2569,6 @@ export interface ReplicatedState {
 }
 
 export declare const ReplicatedState: MessageCodec<ReplicatedState>
-
-/** Identifies one history of the log: two that have diverged at a restart differ in their next term. */
-export interface TermStart {
-  /** The first entry of the term. */
-  readonly index: number
-  /** The `timeMs` of the first entry of the term that has one; 0 until there is such an entry. */
-  readonly timeMs: number
-}
-
-export declare const TermStart: MessageCodec<TermStart>
 
 /** The policy for roles, together with `voterTarget`. Absent until it is set. */
 export interface RoleSettings {

@@ -12137,6 +12137,10 @@ export const RaftFrame = {
     if (m.lease != null) LeaseMessage.encode(m.lease, w.uint32(906).fork(), q + 1).ldelim()
     if (m.isStopping != null && m.isStopping !== false) w.uint32(912).bool(m.isStopping)
     if (m.mayBeLeaving != null && m.mayBeLeaving !== false) w.uint32(920).bool(m.mayBeLeaving)
+    if (m.termStarts != null && m.termStarts.length) {
+      for (var i = 0; i < m.termStarts.length; ++i)
+        TermStart.encode(m.termStarts[i], w.uint32(930).fork(), q + 1).ldelim()
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -12202,6 +12206,81 @@ export const RaftFrame = {
           if (u !== 0) break
           if ((v = r.bool())) m.mayBeLeaving = v
           else delete m.mayBeLeaving
+          continue
+        }
+        case 116: {
+          if (u !== 2) break
+          if (!(m.termStarts && m.termStarts.length)) m.termStarts = []
+          m.termStarts.push(TermStart.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const TermStart = {
+  create: () => ({ index: 0, timeMs: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(8).uint64(m.index)
+    if (
+      m.timeMs != null &&
+      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
+    )
+      w.uint32(16).uint64(m.timeMs)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TermStart.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
+          else m.timeMs = 0
           continue
         }
       }
@@ -16983,75 +17062,6 @@ export const ReplicatedState = {
         case 420: {
           if (u !== 2) break
           m.fleet = FleetState.decode(r, r.size(), undefined, q + 1, m.fleet)
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const TermStart = {
-  create: () => ({ index: 0, timeMs: 0 }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(8).uint64(m.index)
-    if (
-      m.timeMs != null &&
-      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
-    )
-      w.uint32(16).uint64(m.timeMs)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || TermStart.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
-          else m.index = 0
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
-          else m.timeMs = 0
           continue
         }
       }

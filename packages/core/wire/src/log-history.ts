@@ -30,3 +30,22 @@ export function isInHistory(
   if (termStart.timeMs > 0 && termStart.timeMs !== known.timeMs) return false
   return index < (termStarts[at + 1]?.index ?? Infinity)
 }
+
+/** Whether two lists of term starts contradict each other in the part of the log that both cover. */
+export function haveDiverged(a: readonly TermStart[], b: readonly TermStart[]): boolean {
+  return contradicts(a, b) || contradicts(b, a)
+}
+
+function contradicts(starts: readonly TermStart[], known: readonly TermStart[]): boolean {
+  const [oldest, latest] = [known[0], known.at(-1)]
+  if (!oldest || !latest) return false
+  const knownTimes = new Map(known.map(({ index, timeMs }) => [index, timeMs]))
+  return starts.some(({ index, timeMs }) => {
+    const knownMs = knownTimes.get(index)
+    if (knownMs === undefined) return oldest.index < index && index < latest.index
+    // The latest term may get its time from an entry that only one of the nodes has applied so far.
+    const isPending =
+      (timeMs === 0 && index === starts.at(-1)?.index) || (knownMs === 0 && index === latest.index)
+    return timeMs !== knownMs && !isPending
+  })
+}

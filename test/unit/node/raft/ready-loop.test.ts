@@ -112,14 +112,15 @@ test.each([0, 1])('neither is acknowledged if write %d of the two fails', async 
 test('a node fails if the leader relies on entries that it has lost', () => {
   const { clock, raft, loop, failures, onFailure } = startFollower()
   const [leases, network] = [{ onFrame: ignore }, { reconnect: ignore }]
-  const options = { raft, loop, leases, network, clock, isTakeover: false, onFailure }
+  const state = { termStarts: [] }
+  const options = { raft, state, loop, leases, network, clock, isTakeover: false, onFailure }
   const messages = [message(MessageType.heartbeat, 2, 1, { commit: 2 })]
   new RaftMessageReceiver(options).onFrame(2, encodeRaftFrame({ messages }))
   expect(failures).toMatchObject([
     {
       code: 'DIVERGED',
       message: expect.stringContaining('node 2 relies on log entries'),
-      hint: expect.stringContaining('Remove this node'),
+      hint: expect.stringContaining('do not delete its directory'),
     },
   ])
   expect(raft.commit).toBe(0)

@@ -4,6 +4,7 @@ import * as pb from '../../generated/messages.js'
 import { malformed } from '../errors.ts'
 import { RAFT_FRAME_BYTES } from '../limits.ts'
 import type { LeaseMessage } from '../messages/lease-message.ts'
+import type { TermStart } from '../messages/replicated-state.ts'
 import { decodeMessage, encodeMessage } from './protobuf.ts'
 
 // Upper bounds for the bytes that numbers, tags and lengths take in a message, and in each of its
@@ -26,6 +27,8 @@ export interface RaftFrame {
   readonly awaitsCommits?: boolean
   /** For how much longer a read lease may last that the next leader has to wait for. */
   readonly leaseGuardMs?: number
+  /** The terms that the leader has applied, on a new connection and after each change. */
+  readonly termStarts?: readonly TermStart[] | undefined
   /** Set only in a frame without messages. */
   readonly lease?: LeaseMessage
 }
@@ -51,6 +54,7 @@ export function encodeRaftFrame(frame: RaftFrame): Uint8Array {
     mayBeLeaving,
     awaitsCommits,
     leaseGuardMs,
+    termStarts: frame.termStarts,
     lease,
   }
   return encodeMessage(pb.RaftFrame, fields)
@@ -83,6 +87,7 @@ export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
         mayBeLeaving,
         awaitsCommits,
         leaseGuardMs,
+        termStarts: frame.termStarts,
       }),
     )
     start = end
@@ -93,8 +98,16 @@ export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
 
 /** The data of the decoded entries are views of `bytes`, so copy whatever is kept. */
 export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
-  const { messages, stalledMs, isStopping, mayBeLeaving, awaitsCommits, leaseGuardMs, lease } =
-    decodeMessage(pb.RaftFrame, bytes)
+  const {
+    messages,
+    stalledMs,
+    isStopping,
+    mayBeLeaving,
+    awaitsCommits,
+    leaseGuardMs,
+    termStarts,
+    lease,
+  } = decodeMessage(pb.RaftFrame, bytes)
   const frame: { -readonly [Key in keyof RaftFrame]: RaftFrame[Key] } = {
     messages: messages.map(readMessage),
   }
@@ -103,6 +116,7 @@ export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
   if (mayBeLeaving) frame.mayBeLeaving = mayBeLeaving
   if (awaitsCommits) frame.awaitsCommits = awaitsCommits
   if (leaseGuardMs) frame.leaseGuardMs = leaseGuardMs
+  if (termStarts?.length) frame.termStarts = termStarts
   if (lease?.body) frame.lease = lease.body
   return frame
 }

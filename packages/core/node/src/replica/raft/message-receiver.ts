@@ -13,12 +13,15 @@ import {
   decodeMemberChange,
   decodeRaftFrame,
   type RaftFrame,
+  type TermStart,
 } from '@quorumlite/wire'
+import { HistoryCheck } from './history-check.ts'
 import type { PeerNetwork } from './peer-network.ts'
 import type { ReadyLoop } from './ready-loop.ts'
 
 export interface RaftMessageReceiverOptions {
   readonly raft: RawNode
+  readonly state: { readonly termStarts: readonly TermStart[] }
   readonly loop: ReadyLoop
   readonly leases: { onFrame(from: number, frame: RaftFrame): void }
   readonly network: Pick<PeerNetwork, 'reconnect'>
@@ -35,6 +38,7 @@ const TAKEOVER_DOUBT_MS = 15 * 60_000
 
 /** Passes Raft messages of the other members to the Raft node. */
 export class RaftMessageReceiver {
+  readonly history: HistoryCheck
   readonly #options: RaftMessageReceiverOptions
   #lastLeaderContactMs = -Infinity
   readonly #contactListeners: (() => void)[] = []
@@ -46,6 +50,7 @@ export class RaftMessageReceiver {
   readonly #startMs: number
 
   constructor(options: RaftMessageReceiverOptions) {
+    this.history = new HistoryCheck(options.state)
     this.#options = options
     this.#startMs = options.clock.nowMs()
   }
@@ -115,6 +120,7 @@ export class RaftMessageReceiver {
   onConnected(nodeId: number): void {
     this.#stopping.delete(nodeId)
     this.#goneAtMs.delete(nodeId)
+    this.history.onConnected(nodeId)
   }
 
   onFrame(nodeId: number, frame: Uint8Array): void {
@@ -122,6 +128,10 @@ export class RaftMessageReceiver {
     const decoded = decodeOrUndefined(frame)
     // After a frame that cannot be decoded, later frames of this stream cannot be trusted either.
     if (!decoded) return network.reconnect(nodeId)
+    if (this.history.hasDiverged(decoded.termStarts))
+      return this.#options.onFailure(
+        diverged('this node has applied other log entries than the leader'),
+      )
     if (decoded.stalledMs) this.#stalledMs.set(nodeId, decoded.stalledMs)
     else this.#stalledMs.delete(nodeId)
     if (decoded.isStopping) this.#stopping.add(nodeId)
@@ -148,7 +158,10 @@ export class RaftMessageReceiver {
 
   #step(message: Message): void {
     const { raft, clock, onFailure } = this.#options
-    if (raft.step(message) === 'diverged') onFailure(diverged(message.from))
+    if (raft.step(message) === 'diverged') {
+      const problem = `node ${message.from} relies on log entries that this node does not have, or contradicts committed ones`
+      onFailure(diverged(problem))
+    }
     if (message.from !== raft.leader) return
     this.#lastLeaderContactMs = clock.nowMs()
     if (message.type === MessageType.heartbeat) this.#isSpare = message.reject
@@ -156,12 +169,10 @@ export class RaftMessageReceiver {
   }
 }
 
-function diverged(nodeId: number): QuorumliteError {
-  return new QuorumliteError(
-    'DIVERGED',
-    `node ${nodeId} relies on log entries that this node does not have, or contradicts committed ones`,
-    { hint: 'A disk lost acknowledged data. Remove this node and let it join again.' },
-  )
+function diverged(problem: string): QuorumliteError {
+  return new QuorumliteError('DIVERGED', problem, {
+    hint: "A disk of the cluster has lost acknowledged data, or is an older copy. This node may have writes that the others lack, so do not delete its directory. 'quorumlite recover --rejoin' sets it aside: see docs/guides/disaster-recovery.md#if-a-recovery-goes-wrong.",
+  })
 }
 
 function decodeOrUndefined(frame: Uint8Array): RaftFrame | undefined {

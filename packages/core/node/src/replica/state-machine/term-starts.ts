@@ -1,6 +1,7 @@
 // A cluster that is started from older copies of its disks keeps its ids, and uses the same log
 // indexes and terms a second time. The index and the time at which each term began tell the two
-// histories apart, much as the timeline history of PostgreSQL does. The archive compares them.
+// histories apart, much as the timeline history of PostgreSQL does. Followers and the archive
+// compare them.
 
 import { TERM_STARTS_MAX, type TermStart } from '@quorumlite/wire'
 

@@ -104,7 +104,17 @@ async function startLoop({ options, core, requests, cluster, pages }: Parts): Pr
       const isStopping = requests.messages.isStopping(options.nodeId)
       const mayBeLeaving = requests.messages.mayBeLeaving(options.nodeId)
       const awaitsCommits = loop.demand.isOwn
-      const whole = { messages, stalledMs, isStopping, mayBeLeaving, awaitsCommits, leaseGuardMs }
+      const termStarts =
+        core.raft.role === 'leader' ? requests.messages.history.takeUnsent(to) : undefined
+      const whole = {
+        messages,
+        stalledMs,
+        isStopping,
+        mayBeLeaving,
+        awaitsCommits,
+        leaseGuardMs,
+        termStarts,
+      }
       for (const frame of encodeRaftFrames(whole)) network.send(to, frame)
     },
     sendSnapshot: (message) => snapshots.send(message),

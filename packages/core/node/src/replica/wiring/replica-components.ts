@@ -109,6 +109,7 @@ function buildRequests(
   const leases = createReadLeases(context, options, core, { readIndexes, stalls, databases })
   const messages = new RaftMessageReceiver({
     raft,
+    state,
     loop,
     leases,
     network,
