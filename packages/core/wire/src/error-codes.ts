@@ -333,7 +333,7 @@ export const ERROR_CODES = {
   },
   DIVERGED: {
     retryable: true,
-    hint: 'The pages of this node do not match the checksum in the log. The node repairs itself from a peer.',
+    hint: 'The data of this node differs from that of the cluster. It repairs damaged pages from a peer. If it has stopped instead, keep its directory, which may have writes that the others lack.',
   },
 
   // The archive.
