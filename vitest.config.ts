@@ -57,7 +57,7 @@ const NIGHTLY_TESTS = [
   'test/examples/{fastify-kysely,offline,tenants}.test.ts',
   'test/integration/archive/{clocks,counterparts,damage,diverged,embedded,hostile-objects,key-rotation,mishaps,packing}.test.ts',
   'test/integration/archive/{random,real-stores,single-archiver,start-and-stop,surroundings,total-loss,verification}.test.ts',
-  'test/integration/archive/succession/chains.test.ts',
+  'test/integration/archive/succession/{chains,commands}.test.ts',
   'test/integration/availability/{busy-client,hung-names,relay-over-tcp}.test.ts',
   'test/integration/bench/suites.test.ts',
   'test/integration/checkpoint/{memory-shortage,page-memory}.test.ts',

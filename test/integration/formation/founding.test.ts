@@ -50,6 +50,16 @@ test('of six founders, five vote', async () => {
   expect(cluster.voters).toEqual([1, 2, 3, 4, 5])
 })
 
+test('a node that restarts before the others gives no advice in its first seconds', async () => {
+  const [a] = create('addresses')
+  await cluster.startAll()
+  for (const server of cluster.servers) cluster.kill(server)
+  await cluster.start(a)
+  await cluster.inline.clock.advance(2_000)
+  expect(cluster.healthOf(a)?.reason).toMatch(/That is normal for a few seconds$/)
+  expect(await reasonOf(a)).toMatch(/Start a majority of the voters with their data$/)
+})
+
 test('two wiped nodes found no cluster while the third is down, and then all name the way out', async () => {
   const [a, b, c] = create()
   await cluster.startAll()

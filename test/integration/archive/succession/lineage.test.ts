@@ -1,7 +1,8 @@
 // Which history an empty instance continues, and which ones the archive keeps.
 
 import { describe, expect, test } from 'vitest'
-import { DisklessService, type Instance, SILENCE_MS } from './diskless-service.ts'
+import { DisklessService, SILENCE_MS } from './diskless-service.ts'
+import { expectReports, fork } from './fork.ts'
 
 const HOUR_MS = 3_600_000
 const AMBIGUOUS = { code: 'ARCHIVE_AMBIGUOUS' }
@@ -11,25 +12,6 @@ const valuesAtStart = async (service: DisklessService): Promise<number[]> =>
 
 function foldersOf({ s3 }: DisklessService): string[] {
   return [...new Set(s3.keys(/^[\da-f]{32}-/).map((key) => key.split('/')[0]!))]
-}
-
-/** Returns an idle instance that was cut off, and its successor, when both have noticed each other. */
-async function fork(service: DisklessService): Promise<[old: Instance, next: Instance]> {
-  const old = await service.start()
-  await old.write()
-  await service.wait(2_000)
-  old.isCutOff = true
-  const next = await service.start()
-  await next.write()
-  old.isCutOff = false
-  await expectReports(service, [old, next])
-  return [old, next]
-}
-
-async function expectReports(service: DisklessService, sides: Instance[]): Promise<void> {
-  const haveReported = (): boolean =>
-    sides.every((it) => it.status?.error?.message.includes('has forked'))
-  expect(await service.until(haveReported, 60_000)).toBe(true)
 }
 
 describe('an empty instance', () => {
