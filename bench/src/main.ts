@@ -24,7 +24,7 @@ import { disk } from './suites/disk.ts'
 import { failover } from './suites/failover.ts'
 import { feed } from './suites/feed.ts'
 import { fleet } from './suites/fleet.ts'
-import { fork } from './suites/fork.ts'
+import { clone } from './suites/clone.ts'
 import { freeze } from './suites/freeze.ts'
 import { hostile } from './suites/hostile.ts'
 import { http } from './suites/http.ts'
@@ -73,7 +73,7 @@ const SUITES: readonly Suite[] = [
   archive,
   archiveAge,
   databases,
-  fork,
+  clone,
   many,
   join,
   rejoin,

@@ -89,15 +89,15 @@ export const checkpointCases: readonly StorageContractCase[] = [
     },
   },
   {
-    name: 'a fork has the pages of its source, and outlives it',
+    name: 'a clone has the pages of its source, and outlives it',
     async run(create) {
       await using fixture = await create()
       await session(fixture, async (storage) => {
         const group = storage.replica
         await group.append({ entries: entriesOf(1, 1, 9) })
         await writeCheckpoint(group, checkpointAt(3, 1), [page(1, 1, 1), page(1, 2, 2)])
-        const fork = { database: 2, pgno: 1, throughPgno: Infinity, source: 1 }
-        await writeCheckpoint(group, checkpointAt(5, 1), [fork, page(2, 2, 7)])
+        const clone = { database: 2, pgno: 1, throughPgno: Infinity, source: 1 }
+        await writeCheckpoint(group, checkpointAt(5, 1), [clone, page(2, 2, 7)])
         assert.equal(storage.counters.writtenPages, 3)
         assert.deepEqual(await pagesOf(group, 1), [
           [1, 1],

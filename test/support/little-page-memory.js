@@ -23,10 +23,10 @@ for (let i = 0; i < 40; i++) {
      insert into t select null, 1, randomblob(3000) from n`,
   )
 }
-await ql.client.copyDatabase('main', 'fork')
+await ql.client.copyDatabase('main', 'clone')
 await ql.db.execute('update t set v = 2 where id % 20 = 0')
 const main = await totalsOf(ql.db)
-const fork = await totalsOf(ql.database('fork'))
+const clone = await totalsOf(ql.database('clone'))
 let byKey = 0
 for (let id = 1; id <= 1_000; id += 5) {
   const [{ v }] = await ql.db.query('select v from t where id = ?', [id], { consistency: 'stale' })
@@ -45,16 +45,16 @@ const untilLoaded = async (bytes) => {
 }
 ql.db.local.get('select v from t where id = 1')
 await untilLoaded(exported)
-await inReader(ql.database('fork'), 'select v from t where id = 1')
+await inReader(ql.database('clone'), 'select v from t where id = 1')
 await untilLoaded(2 * exported)
 const restarted = await totalsOf(ql.db)
-await ql.client.dropDatabase('fork')
+await ql.client.dropDatabase('clone')
 await ql.db.local.waitFor()
 let dropped
 try {
-  ql.database('fork').local.get('select 1')
+  ql.database('clone').local.get('select 1')
 } catch (error) {
   dropped = error.code
 }
 await ql.close()
-console.log(JSON.stringify({ main, fork, byKey, isBounded, atStart, restarted, dropped }))
+console.log(JSON.stringify({ main, clone, byKey, isBounded, atStart, restarted, dropped }))

@@ -38,7 +38,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 22                   /* is raised whenever a signature or a layout below changes */
+#define QL_ABI 23                   /* is raised whenever a signature or a layout below changes */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 28) - 1) /* a database can have about 1 TiB */
 #define QL_ROOT_BYTES 32
@@ -89,7 +89,7 @@ void QL_EXPORT(ql_store_drop)(ql_store *store);
 int QL_EXPORT(ql_store_adopt)(ql_store *target, ql_store *source);
 
 /* Creates a store with the content and the limits of `source`, by calling ql_store_create and ql_store_adopt. */
-int QL_EXPORT(ql_store_fork)(ql_store *source, const char *name, ql_store **out);
+int QL_EXPORT(ql_store_clone)(ql_store *source, const char *name, ql_store **out);
 
 /* Sets the size limits of a store; 0 leaves a limit as it is. A commit that would make the database larger than
 ** `max_pages`, or a transaction that writes more than `max_transaction_pages` frames to the WAL, fails with

@@ -35,7 +35,7 @@ static const struct {
 } tests[] = {
     {"rules", test_rules},           {"binding", test_binding}, {"authorizer", test_authorizer},
     {"snapshots", test_snapshots},   {"entries", test_entries},
-    {"checkpoints", test_checkpoints}, {"fork", test_fork}, {"faults", test_faults}, {"stress", run_stress},
+    {"checkpoints", test_checkpoints}, {"clone", test_clone}, {"faults", test_faults}, {"stress", run_stress},
     {"sharing", test_sharing},       {"misses", test_misses}, {"model", run_model}, {"threads", run_threads},
     {"overlay", test_overlay},       {"functions", run_functions},
 };

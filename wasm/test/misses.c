@@ -59,7 +59,7 @@ static uint32_t stop_at_each_read(ql_store *source, int expected) {
   uint64_t before = 0, after = 0;
   for (int64_t k = -1;; k++) {
     ql_store *store;
-    CHECK_EQUAL(ql_store_fork(source, "fork", &store), SQLITE_OK);
+    CHECK_EQUAL(ql_store_clone(source, "clone", &store), SQLITE_OK);
     sqlite3 *conn = conn_open(store, WRITER);
     if (k < 0) before = digest(conn);
     /* Each read fails twice: with a schema that is not loaded yet, and with a cache that spills. */

@@ -224,20 +224,20 @@ static void drop(replica *one) {
   memset(one, 0, sizeof *one);
 }
 
-/* Replaces the database by a fork of the source, or lets it adopt the source. A blank source has no root. */
-static void replace(database *one, const database *source, int is_fork) {
+/* Replaces the database by a clone of the source, or lets it adopt the source. A blank source has no root. */
+static void replace(database *one, const database *source, int is_clone) {
   if (one->replicas[0].store) abort_all(one);
   for (int side = 0; side < 2; side++) {
     char name[20];
     snprintf(name, sizeof name, "store%u", ++serial);
     replica *target = &one->replicas[side];
     ql_store *from = source ? source->replicas[side].store : store_new_blank("blank");
-    if (is_fork) drop(target);
-    while (FAILS(is_fork ? ql_store_fork(from, name, &target->store) : ql_store_adopt(target->store, from))) continue;
+    if (is_clone) drop(target);
+    while (FAILS(is_clone ? ql_store_clone(from, name, &target->store) : ql_store_adopt(target->store, from))) continue;
     one->versions[0] = source ? source->versions[0] : (content){.hashes = {committed_checksum(from)}, .page_count = 1};
     if (!source) ql_store_drop(from);
   }
-  adoptions += !is_fork;
+  adoptions += !is_clone;
 }
 
 static void check_database(const database *one) {

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Compiles the page store natively with the address and undefined-behaviour sanitizers, and runs the tests in this folder.
-# Usage: native.sh [--seed N] [--rounds N] [rules binding authorizer snapshots entries checkpoints fork faults stress sharing
+# Usage: native.sh [--seed N] [--rounds N] [rules binding authorizer snapshots entries checkpoints clone faults stress sharing
 #                  misses model threads overlay functions]
 #        native.sh --quick [--seed N]: all tests with few rounds, and with an unoptimised SQLite, which compiles in seconds
 #        native.sh --races [--seed N] [--rounds N]: only the test of threads, with the thread sanitizer

@@ -87,12 +87,12 @@ static void end(reader *self) {
   ql_reader_detach(self->number);
 }
 
-/* Creates an empty store or a fork. */
+/* Creates an empty store or a clone. */
 static sqlite3 *begin_store(uint32_t i, ql_store *source) {
   char name[20];
   snprintf(name, sizeof name, "store%u", i);
   ql_store *store;
-  if (source) CHECK_EQUAL(ql_store_fork(source, name, &store), SQLITE_OK);
+  if (source) CHECK_EQUAL(ql_store_clone(source, name, &store), SQLITE_OK);
   else store = store_new_blank(name);
   sqlite3 *writer = conn_open(store, WRITER);
   SQL(writer, "CREATE TABLE IF NOT EXISTS t(id INTEGER PRIMARY KEY, a)");
@@ -104,11 +104,11 @@ static sqlite3 *begin_store(uint32_t i, ql_store *source) {
   return writer;
 }
 
-/* The store takes the content of a fork that has changed. */
-static void adopt_a_fork(void) {
+/* The store takes the content of a clone that has changed. */
+static void adopt_a_clone(void) {
   ql_store *draft;
   ql_publish(current, UINT32_MAX);
-  CHECK_EQUAL(ql_store_fork(current, "draft", &draft), SQLITE_OK);
+  CHECK_EQUAL(ql_store_clone(current, "draft", &draft), SQLITE_OK);
   sqlite3 *writer = conn_open(draft, WRITER);
   for (uint32_t k = 0; k < 2; k++) {
     SQL(writer, "UPDATE t SET a = randomblob(length(a)) WHERE id %% 2 = %u", k);
@@ -157,7 +157,7 @@ void test_threads(uint32_t rounds) {
     if (random_below(2)) step_checkpoint(&written);
     /* Readers pin the committed version before it gets its root. */
     if (written && random_below(4) == 0) usleep(200);
-    if (random_below(50) == 0) adopt_a_fork();
+    if (random_below(50) == 0) adopt_a_clone();
     if (random_below(3) == 0) ql_evict_pages(1e12);
     CHECK(ql_maintain_pages() >= 0);
     /* At times old roots stay on disk, so that a reader which takes one gets a wrong page, and no second attempt. */

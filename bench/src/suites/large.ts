@@ -21,19 +21,19 @@ import { median, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 const LARGE_RATIO = 40
 const ALL_IN_MEMORY_BYTES = 3072 * MIB
 const CALLERS = 16
-const FORKS = 9
+const CLONES = 9
 const SAMPLE_MS = 100
 const LONG = { timeoutMs: 3_600_000 }
 const SCAN = 'SELECT sum(count) FROM item'
 
 /** What one cluster has measured, by name. */
 type Figures = Record<string, number>
-type Part = 'long writes' | 'fork and start' | 'rates' | 'cold rates'
+type Part = 'long writes' | 'clone and start' | 'rates' | 'cold rates'
 
 /** Each row: a figure of the large database, what it is divided by, and the bar. */
 const ROWS: readonly (readonly [figure: string, against: string, bar: string])[] = [
   ['start, s', '1 MiB', 'at most 1.5'],
-  ['fork, ms', '1 MiB', 'at most 2'],
+  ['clone, ms', '1 MiB', 'at most 2'],
   ['peak anonymous memory, MiB', 'a tenth', 'at most 1.3'],
   ['point reads/s', 'all in memory', 'at least 0.5'],
   ['scans, MiB/s', 'all in memory', 'at least 0.3'],
@@ -58,7 +58,7 @@ export const large: Suite = {
   async run(options) {
     const { databaseMib, progress, repeats, selects } = options
     const memory = (databaseMib * MIB) / LARGE_RATIO
-    const parts = (['long writes', 'fork and start', 'rates', 'cold rates'] as const).filter(
+    const parts = (['long writes', 'clone and start', 'rates', 'cold rates'] as const).filter(
       selects,
     )
     const only = (...wanted: Part[]): Part[] => parts.filter((part) => wanted.includes(part))
@@ -70,7 +70,7 @@ export const large: Suite = {
       const figures = await measure(options, file, memory, parts)
       const others: Record<string, Figures> = {
         'a tenth': await measure(options, tenth, memory, parts),
-        '1 MiB': await measure(options, tiny, memory, only('fork and start')),
+        '1 MiB': await measure(options, tiny, memory, only('clone and start')),
         'all in memory': await measure(options, file, ALL_IN_MEMORY_BYTES, only('rates')),
       }
       runs.push(...toResults(figures, others))
@@ -111,7 +111,7 @@ async function measure(
   else await moveFile(cluster, 'load', 'large', file.path)
   if (parts.includes('rates')) await run.rates()
   const figures = { 'peak anonymous memory, MiB': peak.bytes / MIB }
-  if (parts.includes('fork and start')) await run.forkAndStart()
+  if (parts.includes('clone and start')) await run.cloneAndStart()
   if (parts.includes('cold rates')) await run.coldRates()
   return { ...figures, ...run.figures }
 }
@@ -181,9 +181,9 @@ class LargeRun {
     }
   }
 
-  async forkAndStart(): Promise<void> {
+  async cloneAndStart(): Promise<void> {
     const cluster = this.#cluster
-    this.#options.progress('fork and start')
+    this.#options.progress('clone and start')
     await this.#settle()
     const starts: number[] = []
     for (const [i, node] of cluster.nodes.entries()) {
@@ -191,12 +191,12 @@ class LargeRun {
       starts.push((await timed(() => cluster.startNode(i))) / 1000)
       await this.#settle()
     }
-    const forks: number[] = []
-    for (let i = 0; i < FORKS; i++) {
-      forks.push(await timed(() => this.#client.copyDatabase('large', `fork-${i}`)))
+    const clones: number[] = []
+    for (let i = 0; i < CLONES; i++) {
+      clones.push(await timed(() => this.#client.copyDatabase('large', `clone-${i}`)))
     }
     this.figures['start, s'] = middle(starts)
-    this.figures['fork, ms'] = middle(forks)
+    this.figures['clone, ms'] = middle(clones)
   }
 
   #rates(): [string, (seconds: number) => Promise<number>][] {

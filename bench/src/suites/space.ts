@@ -12,7 +12,7 @@ import {
 import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { median, repeated, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
-const FORKS = 100
+const CLONES = 100
 const ROWS_PER_UPDATE = 64
 const SAMPLE_MS = 250
 /** For the garbage collection and LevelDB's compactions to end. */
@@ -25,7 +25,7 @@ export const space: Suite = {
   async run(options) {
     return [
       ...(await repeated(options, 'random updates', () => measureUpdates(options))),
-      ...(await repeated(options, 'copies', () => measureForks(options))),
+      ...(await repeated(options, 'copies', () => measureClones(options))),
     ]
   },
 }
@@ -66,12 +66,12 @@ async function updateRandomRows(client: Client, databaseMib: number): Promise<vo
 }
 
 /** Each copy has one changed row. The join makes the leader write a checkpoint. */
-async function measureForks({ databaseMib, progress }: SuiteOptions): Promise<Result> {
+async function measureClones({ databaseMib, progress }: SuiteOptions): Promise<Result> {
   await using cluster = await ProcessCluster.start()
   await using client = await cluster.connect()
   await fillDatabase(client, databaseMib, progress)
   await untilCheckpointed(client)
-  for (let i = 0; i < FORKS; i++) {
+  for (let i = 0; i < CLONES; i++) {
     await client.copyDatabase('main', `copy-${i}`)
     const update = 'UPDATE kv SET v = randomblob(length(v)) WHERE k = ?'
     await client.database(`copy-${i}`).execute(update, [(i * 7919) % rowsOf(databaseMib)])
@@ -87,7 +87,7 @@ async function measureForks({ databaseMib, progress }: SuiteOptions): Promise<Re
     joinedOfData: blockMib(cluster, joined) / databaseMib,
     joinSeconds: seconds,
   }
-  return { name: `${FORKS} copies`, extra, reference: 'bar: 1.1' }
+  return { name: `${CLONES} copies`, extra, reference: 'bar: 1.1' }
 }
 
 function blockMib(cluster: ProcessCluster, i: number): number {

@@ -31,8 +31,8 @@ async function record(): Promise<{ world: ArchivedCluster; samples: Sample[] }> 
   const archiver = await world.follow({ ltxEvery: '2s' })
   samples.pop()
   for (let step = 0; step < 8; step++) {
-    if (step === 3) await cluster.run(client.copyDatabase('main', 'fork'))
-    samples.push(await world.write(step > 3 && step % 2 ? 'fork' : 'main'))
+    if (step === 3) await cluster.run(client.copyDatabase('main', 'clone'))
+    samples.push(await world.write(step > 3 && step % 2 ? 'clone' : 'main'))
     await world.wait(1_000)
   }
   // The last catalog shows where the log must end.

@@ -49,9 +49,9 @@ async function record(): Promise<ArchivedCluster> {
   await cluster.run(client.dropDatabase('gone'))
   const archiver = await world.follow({ ltxEvery: '1h' })
   await world.wait(2_000)
-  await cluster.run(client.copyDatabase('main', 'fork'))
+  await cluster.run(client.copyDatabase('main', 'clone'))
   await cluster.run(client.createDatabase('new'))
-  await world.write('fork', 'insert into t (v) values (randomblob(60000))')
+  await world.write('clone', 'insert into t (v) values (randomblob(60000))')
   await world.wait(1_000)
   await world.write('main')
   await archiver.stop()
@@ -136,7 +136,7 @@ test(`${MUTATIONS} random mutations of decoded objects give a result or a typed 
     const calls = [
       () => archive.list(),
       () =>
-        world.restore(archive, random.pick(['main', 'fork', 'gone']), {
+        world.restore(archive, random.pick(['main', 'clone', 'gone']), {
           at: random.pick(['latest', '1s ago']),
         }),
       () => archive.verify(),

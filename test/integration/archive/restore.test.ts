@@ -87,16 +87,16 @@ test('a cursor of the change feed goes on only in a restored cluster that has al
   await expect(read(restored.db, lost)).rejects.toMatchObject({ code: 'CURSOR_INVALID' })
 })
 
-test('forks share their pages again after a restore', async () => {
-  await using ql = await start('forked')
+test('clones share their pages again after a restore', async () => {
+  await using ql = await start('cloned')
   await ql.db.execute(`create table t as with recursive n(a) as
     (select 1 union all select a + 1 from n where a < 400) select a, randomblob(3000) from n`)
   for (let i = 1; i <= 4; i++) {
-    await ql.client.copyDatabase('main', `fork-${i}`)
-    await ql.database(`fork-${i}`).execute('delete from t where a = ?', [i * 90])
+    await ql.client.copyDatabase('main', `clone-${i}`)
+    await ql.database(`clone-${i}`).execute('delete from t where a = ?', [i * 90])
   }
-  await backup(ql.client, at('forks'))
-  await restoreCluster(at('forks'), { dataDir: at('shared') })
+  await backup(ql.client, at('clones'))
+  await restoreCluster(at('clones'), { dataDir: at('shared') })
   const blocks = at('shared', 'storage', 'blocks')
   const sizes = fs.readdirSync(blocks).map((name) => fs.statSync(join(blocks, name)).size)
   expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(1.3 * 400 * 4096)
@@ -109,7 +109,9 @@ test('forks share their pages again after a restore', async () => {
   expect(reached).toEqual(reached.toSorted((a, b) => a - b))
   await using restored = await start('shared')
   expect(await catalogOf(restored.client)).toEqual(await catalogOf(ql.client))
-  expect(await valuesOf(restored.database('fork-3'))).toEqual(await valuesOf(ql.database('fork-3')))
+  expect(await valuesOf(restored.database('clone-3'))).toEqual(
+    await valuesOf(ql.database('clone-3')),
+  )
 })
 
 test('ten databases under 64 writers are restored to a new cluster as of the position of the backup', async () => {

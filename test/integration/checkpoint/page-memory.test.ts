@@ -91,14 +91,14 @@ function untilEqual(): Promise<void> {
   return cluster.until(() => new Set(published()).size === 1, 'equal replicas')
 }
 
-test('a database of ten times the page memory is queried, changed, forked, exported and sent', async () => {
+test('a database of ten times the page memory is queried, changed, cloned, exported and sent', async () => {
   await start(2, { trailingEntries: 4, keptEntriesMax: 16 })
   const rows = 10 * MEMORY_PAGES
   await cluster.run(insert(rows))
-  await cluster.run(client.copyDatabase('main', 'fork'))
+  await cluster.run(client.copyDatabase('main', 'clone'))
   await cluster.run(client.execute('update t set v = 2 where id % 10 = 0'))
-  await cluster.run(client.database('fork').execute('delete from t where id % 20 = 0'))
-  const file = await cluster.run(exportOf('fork'))
+  await cluster.run(client.database('clone').execute('delete from t where id % 20 = 0'))
+  const file = await cluster.run(exportOf('clone'))
   await cluster.run(client.importDatabase('imported', file))
   await cluster.startNode(cluster.addMachine())
   await untilEqual()
@@ -106,7 +106,7 @@ test('a database of ten times the page memory is queried, changed, forked, expor
   client = await cluster.connect({ timeoutMs: 60_000 })
   expect(cluster.routineEvents.map(({ event }) => event.kind)).toContain('snapshotInstalled')
   const main = { n: rows, sum: rows + rows / 10 }
-  const forked = { n: rows - rows / 20, sum: rows - rows / 20 }
+  const cloned = { n: rows - rows / 20, sum: rows - rows / 20 }
   for (const isRestarted of [false, true]) {
     for (const i of isRestarted ? [0, 1, 2] : []) {
       cluster.crash(i, 'all')
@@ -114,15 +114,15 @@ test('a database of ten times the page memory is queried, changed, forked, expor
     }
     for (const i of [0, 1, 2]) {
       expect(await totalOn(i)).toEqual(main)
-      expect(await totalOn(i, 'fork')).toEqual(forked)
-      expect(await totalOn(i, 'imported')).toEqual(forked)
+      expect(await totalOn(i, 'clone')).toEqual(cloned)
+      expect(await totalOn(i, 'imported')).toEqual(cloned)
       const { databases: local } = await cluster.node(i).openLocalDatabases()
       using connection = local.connect('main')
       expect(connection.cached(TOTAL).get()).toEqual([main.n, main.sum])
       await cluster.run(replica(i).checkpoint())
       expect(usage(i).pageBytes).toBeLessThanOrEqual(MEMORY_PAGES * PAGE_BYTES)
     }
-    expect((await cluster.run(exportOf('fork'))).equals(file)).toBe(true)
+    expect((await cluster.run(exportOf('clone'))).equals(file)).toBe(true)
   }
 })
 

@@ -1,4 +1,4 @@
-// Forks share the blocks of their source on disk, whenever they were made.
+// Clones share the blocks of their source on disk, whenever they were made.
 
 import type { Client } from '@quorumlite/client'
 import type { NodeLimits } from '@quorumlite/node'
@@ -38,7 +38,7 @@ const replica = (i = 0) => cluster.node(i).server.replica
 const execute = (name: string, sql: string) => cluster.run(client.database(name).execute(sql))
 const change = (name: string, id: number) =>
   execute(name, `update t set v = v + 1 where id = ${id}`)
-const fork = (source: string, name: string) => cluster.run(client.copyDatabase(source, name))
+const clone = (source: string, name: string) => cluster.run(client.copyDatabase(source, name))
 const checkpoint = () => cluster.run(replica().checkpoint())
 async function restart(): Promise<void> {
   cluster.crash(0, 'all')
@@ -56,37 +56,37 @@ async function expectSameAfterRestart(): Promise<void> {
 
 const CASES: Record<string, () => Promise<unknown>> = {
   'a source that is not on disk yet': async () => {
-    await fork('source', 'a')
+    await clone('source', 'a')
     await change('a', 1)
   },
   'an unchanged source': async () => {
     await checkpoint()
-    await fork('source', 'a')
+    await clone('source', 'a')
   },
   'a source that changed before': async () => {
     await checkpoint()
     await change('source', 100)
-    await fork('source', 'a')
+    await clone('source', 'a')
     await change('a', 200)
   },
   'a source that changed before and afterwards': async () => {
     await checkpoint()
     await change('source', 100)
-    await fork('source', 'a')
+    await clone('source', 'a')
     await change('source', 200)
   },
   'a source that is dropped afterwards': async () => {
     await checkpoint()
     await change('source', 100)
-    await fork('source', 'a')
-    await fork('source', 'b')
+    await clone('source', 'a')
+    await clone('source', 'b')
     await cluster.run(client.dropDatabase('source'))
   },
-  'a new fork that changes afterwards': async () => {
+  'a new clone that changes afterwards': async () => {
     await checkpoint()
-    await fork('source', 'a')
+    await clone('source', 'a')
     await change('a', 100)
-    await fork('a', 'b')
+    await clone('a', 'b')
     await change('a', 200)
     await change('source', 300)
   },
@@ -95,25 +95,25 @@ const CASES: Record<string, () => Promise<unknown>> = {
     await checkpoint()
     await execute('source', 'drop table u')
     await execute('source', 'pragma incremental_vacuum')
-    await fork('source', 'a')
+    await clone('source', 'a')
     await change('source', 100)
   },
   'a source that is only on disk': async () => {
     await checkpoint()
     await restart()
-    await fork('source', 'a')
+    await clone('source', 'a')
     await change('a', 100)
   },
   'a source that was only on disk, and changes before and afterwards': async () => {
     await checkpoint()
     await restart()
     await change('source', 100)
-    await fork('source', 'a')
+    await clone('source', 'a')
     await change('source', 200)
   },
 }
 
-test.each(Object.keys(CASES))('a fork shares the blocks of %s', async (name) => {
+test.each(Object.keys(CASES))('a clone shares the blocks of %s', async (name) => {
   await start()
   await CASES[name]!()
   await checkpoint()
@@ -122,19 +122,19 @@ test.each(Object.keys(CASES))('a fork shares the blocks of %s', async (name) => 
   await expectSameAfterRestart()
 })
 
-test('a fork of a new source that has changed since is written as a whole', async () => {
+test('a clone of a new source that has changed since is written as a whole', async () => {
   await start({}, 20)
-  await fork('source', 'a')
+  await clone('source', 'a')
   await change('source', 1)
   await checkpoint()
   await expectSameAfterRestart()
 })
 
-test('100 forks take at most 1.1 times the data, also on a node that joins later', async () => {
+test('100 clones take at most 1.1 times the data, also on a node that joins later', async () => {
   await start({ trailingEntries: 2 }, 1_000)
-  for (let i = 0; i < 100; i++) await fork(i % 3 === 2 ? `fork-${i - 1}` : 'source', `fork-${i}`)
+  for (let i = 0; i < 100; i++) await clone(i % 3 === 2 ? `clone-${i - 1}` : 'source', `clone-${i}`)
   await checkpoint()
-  for (let i = 0; i < 100; i += 5) await change(`fork-${i}`, 1 + i * 9)
+  for (let i = 0; i < 100; i += 5) await change(`clone-${i}`, 1 + i * 9)
   await checkpoint()
   await cluster.startNode(cluster.addMachine())
   await cluster.until(() => replica(1).published.index === replica(0).published.index, 'the join')
@@ -145,14 +145,14 @@ test('100 forks take at most 1.1 times the data, also on a node that joins later
   }
 })
 
-test('a recovery writes only the pages that the log changes, and forks stay shared', async () => {
+test('a recovery writes only the pages that the log changes, and clones stay shared', async () => {
   await start()
-  await fork('source', 'a')
+  await clone('source', 'a')
   await checkpoint()
   await change('source', 100)
-  await fork('source', 'dropped')
+  await clone('source', 'dropped')
   await change('dropped', 150)
-  await fork('dropped', 'b')
+  await clone('dropped', 'b')
   await cluster.run(client.dropDatabase('dropped'))
   await change('source', 200)
   await change('b', 300)
@@ -167,10 +167,10 @@ test('a recovery writes only the pages that the log changes, and forks stay shar
   expect(found.map((rows) => rows.map(({ id }) => id))).toEqual([[100, 200], [], [100, 150, 300]])
 })
 
-test('the scrubber reads the blocks that forks share once in a cycle', async () => {
+test('the scrubber reads the blocks that clones share once in a cycle', async () => {
   await start({ scrubBytesPerSecond: 1 << 20, scrubCycleMs: 0 })
   await checkpoint()
-  for (let i = 0; i < 20; i++) await fork('source', `fork-${i}`)
+  for (let i = 0; i < 20; i++) await clone('source', `clone-${i}`)
   await checkpoint()
   const scrubbed = (): number => replica().status().integrity.diskPagesScrubbed
   const before = scrubbed()

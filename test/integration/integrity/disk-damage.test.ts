@@ -17,7 +17,7 @@ const FLIPS = { page: flipOnDisk, 'map block': flipMapOnDisk }
 let cluster: InlineCluster
 let client: Client
 
-async function start(nodes: number, limits: Partial<NodeLimits> = {}, forks = 0): Promise<void> {
+async function start(nodes: number, limits: Partial<NodeLimits> = {}, clones = 0): Promise<void> {
   const node = { limits: { scrubBytesPerSecond: 0, pageMemoryBytes: 1 << 20, ...limits } }
   cluster = await InlineCluster.start({ seed: 7, nodes, node })
   client = await cluster.connect({ timeoutMs: 30_000 })
@@ -26,7 +26,7 @@ async function start(nodes: number, limits: Partial<NodeLimits> = {}, forks = 0)
     where i < ?1 + 29) select i, 2, randomblob(3000) from n`
   for (let first = 1; first <= ROWS; first += 30) await cluster.run(client.execute(fill, [first]))
   await checkpointAll()
-  for (let i = 0; i < forks; i++) await cluster.run(client.copyDatabase('main', `fork-${i}`))
+  for (let i = 0; i < clones; i++) await cluster.run(client.copyDatabase('main', `clone-${i}`))
   await checkpointAll()
   // A start leaves the pages on disk, and the database is too large to be loaded ahead.
   for (const i of cluster.running()) cluster.crash(i, 'all')
@@ -112,17 +112,17 @@ describe.each(['page', 'map block'] as const)('a damaged %s', (what) => {
     expect(await query(victim)).toEqual([{ sum: 2 * ROWS + 20 }])
   })
 
-  test('that forks share is repaired for all of them at once, with only its pages', async () => {
+  test('that clones share is repaired for all of them at once, with only its pages', async () => {
     await start(3, {}, 3)
     const victim = others(await cluster.awaitLeader())[0]!
     FLIPS[what](diskOf(victim), PGNO)
     const readFrom = cluster.node(victim).info.nodeId
-    const read = client.database('fork-1').query(SUM, [], { readFrom })
+    const read = client.database('clone-1').query(SUM, [], { readFrom })
     const bytes = await untilRepaired(victim)
     expect(bytes).toBeGreaterThan(0)
     expect(bytes).toBeLessThan((what === 'page' ? 2 : 130) * PAGE_BYTES)
     expect(await cluster.run(read)).toEqual([{ sum: 2 * ROWS }])
-    for (const name of ['main', 'fork-0', 'fork-2'])
+    for (const name of ['main', 'clone-0', 'clone-2'])
       expect(await query(victim, SUM, name)).toEqual([{ sum: 2 * ROWS }])
     expect(eventsOf(victim, 'damaged')).toMatchObject([{ where: 'disk' }])
   })

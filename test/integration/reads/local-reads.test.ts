@@ -63,7 +63,7 @@ test(
     const thrice = (sum: number): object[] => Array.from({ length: 3 }, () => ({ n: 1_000, sum }))
     expect(JSON.parse(stdout)).toEqual({
       main: thrice(1_050),
-      fork: thrice(1_000),
+      clone: thrice(1_000),
       byKey: 200,
       isBounded: true,
       atStart: 0,

@@ -1,4 +1,4 @@
-// Planted bugs in blocks, their garbage collection and repair, and the forks in snapshots.
+// Planted bugs in blocks, their garbage collection and repair, and the clones in snapshots.
 
 import { type Mutant, mutantsOf, mutantsOfTests } from './mutant.ts'
 
@@ -40,7 +40,7 @@ export const BLOCK_MUTANTS: readonly Mutant[] = [
         'const roots = await writer.persist()\n        writer[Symbol.dispose]()\n',
       ],
     ],
-    'the blocks of a fork count as covered before its creation': [
+    'the blocks of a clone count as covered before its creation': [
       DIFF,
       'Math.max(changedIndex, this.#database.createdIndex)',
       'changedIndex',
@@ -134,7 +134,7 @@ export const BLOCK_MUTANTS: readonly Mutant[] = [
       ],
     },
     'the sender reads only the changed pages': {
-      'a snapshot has the pages of each fork': [
+      'a snapshot has the pages of each clone': [
         DIFF,
         'if (source) this.#share',
         'if (source && tree.depth < 0) this.#share',
@@ -142,8 +142,8 @@ export const BLOCK_MUTANTS: readonly Mutant[] = [
     },
   }),
   ...mutantsOfTests('test/integration/integrity/disk-damage.test.ts', {
-    'that forks share is repaired for all of them at once': {
-      'a repair leaves a damaged block in the forks that share it': [
+    'that clones share is repaired for all of them at once': {
+      'a repair leaves a damaged block in the clones that share it': [
         DAMAGE,
         '(pgno) => pgnos.has(pgno))) {',
         '(pgno) => pgnos.has(pgno))) {\nif (!suspects.some((each) => each.database === database)) continue',

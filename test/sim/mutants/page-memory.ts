@@ -24,12 +24,12 @@ export const PAGE_MEMORY_MUTANTS: readonly Mutant[] = [
       'await roots.unpin(pin, written)',
       'await roots.unpin(pin, written.slice(1))',
     ],
-    'a checkpoint of a fork does not begin with the root of its pages': [
+    'a checkpoint of a clone does not begin with the root of its pages': [
       CHECKPOINTER,
       '      for (const { database, root } of versions) writer.setRoot(database, root)\n',
       '',
     ],
-    'a new fork shares the blocks of a source that has changed': [
+    'a new clone shares the blocks of a source that has changed': [
       'node/src/replica/checkpoint/checkpoint-plan.ts',
       'versions.get(origin.database) !== origin.version',
       '!versions.has(origin.database)',

@@ -9,7 +9,7 @@ import {
 type Facts = Partial<Situation & StoreState>
 
 /** Node 2, which is the leader, with node 1 as the primary unless the facts say otherwise. */
-class Standby {
+class Secondary {
   readonly succession = new Succession(2)
   #nowMs = 1_000_000
 
@@ -47,21 +47,23 @@ test.each<[string, Step['kind'], number, Facts]>([
   ['it was released for this machine', 'claim', 0, { nodeId: null, successor: 2, isLeader: false }],
   ['it was released for another one', 'claim', 3_100, { nodeId: null, successor: 3 }],
   ['this machine has given it up', 'claim', 3_000, { nodeId: null, hasGivenUp: true }],
-])('if %s, a standby makes a %s after %d ms', (_, kind, afterMs, facts) => {
+])('if %s, a secondary makes a %s after %d ms', (_, kind, afterMs, facts) => {
   const condition = facts.challenge && { challenge: facts.challenge }
-  expect(new Standby().watch(facts)).toMatchObject({ kind, afterMs, ...condition })
+  expect(new Secondary().watch(facts)).toMatchObject({ kind, afterMs, ...condition })
 })
 
-test('a primary that serves stays, also if another standby has challenged it', () => {
+test('a primary that serves stays, also if another secondary has challenged it', () => {
   for (const challenge of [null, 'x'])
-    expect(new Standby().watch({ contact: 'answers', isServing: true, challenge })).toBeUndefined()
+    expect(
+      new Secondary().watch({ contact: 'answers', isServing: true, challenge }),
+    ).toBeUndefined()
 })
 
 test('the wait for an answer begins anew with another challenge or primary, and after an outage', () => {
-  const standby = new Standby()
-  expect(standby.watch({ challenge: 'x' }, 1_400)).toBeUndefined()
-  expect(standby.watch({ challenge: 'y' }, 1_400)).toBeUndefined()
-  expect(standby.watch({ challenge: 'y', token: 'b' }, 1_400)).toBeUndefined()
-  standby.succession.reset()
-  expect(standby.watch({ challenge: 'y', token: 'b' })).toMatchObject({ afterMs: 1_500 })
+  const secondary = new Secondary()
+  expect(secondary.watch({ challenge: 'x' }, 1_400)).toBeUndefined()
+  expect(secondary.watch({ challenge: 'y' }, 1_400)).toBeUndefined()
+  expect(secondary.watch({ challenge: 'y', token: 'b' }, 1_400)).toBeUndefined()
+  secondary.succession.reset()
+  expect(secondary.watch({ challenge: 'y', token: 'b' })).toMatchObject({ afterMs: 1_500 })
 })

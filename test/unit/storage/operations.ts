@@ -98,7 +98,7 @@ export function writePages(model: Model, changes: Changes): Operation {
   }
 }
 
-/** Replaces the database with a fork of `source`, or drops it. */
+/** Replaces the database with a clone of `source`, or drops it. */
 export function replaceDatabase(model: Model, database: number, source?: number): Operation {
   const { index, pages: before } = model.unfinished!
   const pages = new Map([...before].filter(([key]) => !key.startsWith(`${database}/`)))

@@ -120,7 +120,7 @@ export class Deployment implements AsyncDisposable {
   }
 
   async untilCurrent(): Promise<void> {
-    while (!this.servers.every((server) => server.hasLogged('stands by'))) await pause(100)
+    while (!this.servers.every((server) => server.hasLogged('is a secondary'))) await pause(100)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -16,7 +16,7 @@ interface Census {
   readonly below: number
   readonly liveBlocks: number
   /**
-   * The total number of pages in the live roots. A page that several forks share counts once for
+   * The total number of pages in the live roots. A page that several clones share counts once for
    * each of them.
    */
   readonly referencedPages: number

@@ -14,7 +14,7 @@ export interface StoredPage {
   readonly data: Uint8Array
   /** The hash of the page: 8 bytes, as computed by the page store. */
   readonly hash: Uint8Array
-  /** No log entry after this index changed the page. The creation of a fork does not count. */
+  /** No log entry after this index changed the page. The creation of a clone does not count. */
   readonly changedIndex: number
 }
 
@@ -50,7 +50,7 @@ type Blocks = Pick<BlockStore, 'fanOut' | 'read'>
 export class PageMap {
   /**
    * The id of the database, used only in errors. Blocks do not belong to one database, because
-   * forks share them.
+   * clones share them.
    */
   readonly database: number
   /** Undefined if the database has no pages. */
@@ -91,7 +91,7 @@ export class PageMap {
   }
 
   /**
-   * Like `entries`, but skips the blocks in `intact`, so that blocks shared by forks are visited
+   * Like `entries`, but skips the blocks in `intact`, so that blocks shared by clones are visited
    * only once. The caller adds the pages that it has verified to `intact`, and this method adds a
    * map block once everything below it is intact. For a damaged map block it yields an error, and
    * continues.

@@ -1458,7 +1458,7 @@ export interface FleetChangeAlternatives {
 
 export declare const FleetChange: MessageCodec<FleetChange>
 
-/** Creates a hidden database. It is blank, or a fork of the copy that `source` names. */
+/** Creates a hidden database. It is blank, or a clone of the copy that `source` names. */
 export interface CreateCopy {
   readonly name: string
   readonly placement: Placement

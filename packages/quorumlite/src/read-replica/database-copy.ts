@@ -161,7 +161,7 @@ export class DatabaseCopy implements LocalDatabases {
         break
       case 'copied':
         if (event.sourceId !== own?.id) return false
-        this.#add(event.database, own.store.fork(this.#newStoreName()))
+        this.#add(event.database, own.store.clone(this.#newStoreName()))
         break
       case 'adopted':
         this.#adopt(event.database, event.draftId)

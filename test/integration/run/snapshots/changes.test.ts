@@ -50,16 +50,16 @@ describe('a snapshot', () => {
   })
 
   test('sends no content for a rename', async () => {
-    const { primary, standby, expectReplicated } = await start()
+    const { primary, secondary, expectReplicated } = await start()
     primary.write('incoming/upload', Buffer.alloc(100_000, 'x'))
     await expectReplicated()
-    const { ino, birthtimeMs } = fs.statSync(standby.at('incoming/upload'))
+    const { ino, birthtimeMs } = fs.statSync(secondary.at('incoming/upload'))
     for (const [from, to] of Object.entries({ incoming: 'done', 'done/upload': 'photo' })) {
       fs.renameSync(primary.at(from), primary.at(to))
       await expectReplicated()
       expect(primary.bytes.changed).toBe(0)
     }
-    expect(fs.statSync(standby.at('photo'))).toMatchObject({ ino, birthtimeMs })
+    expect(fs.statSync(secondary.at('photo'))).toMatchObject({ ino, birthtimeMs })
   })
 
   test('reads nothing through a link that has replaced a directory', async () => {
@@ -75,14 +75,14 @@ describe('a snapshot', () => {
   })
 
   test.each(['gone', 'empty'])('fails if the volume is %s', async (state) => {
-    const { primary, standby } = await start()
+    const { primary, secondary } = await start()
     primary.write('a')
     await primary.commit()
     fs.rmSync(primary.directory, { recursive: true })
     if (state === 'empty') fs.mkdirSync(primary.directory)
     await expect(primary.commit()).rejects.toThrow('removed, replaced or unmounted')
-    await standby.update()
-    expect(standby.paths()).toEqual(['a'])
+    await secondary.update()
+    expect(secondary.paths()).toEqual(['a'])
   })
 
   test('fails if a bind mount in the directory is gone', async ({ skip, onTestFinished }) => {
@@ -148,7 +148,7 @@ describe('the scrubber', () => {
 })
 
 describe('a WAL', () => {
-  /** Writes each version over the start of the file, and expects it at the standby. */
+  /** Writes each version over the start of the file, and expects it at the secondary. */
   async function overwrite(...versions: Buffer[]) {
     const machines = await start()
     machines.primary.write('db-wal', '')
@@ -218,10 +218,10 @@ describe('what is left out', () => {
     ['db', ['db'], false],
     ['my-journal', ['my-journal'], true],
   ])('%s stays with its journals under the patterns %j', async (name, excludes, isKept) => {
-    const { primary, standby, replicate } = await start({ excludes })
+    const { primary, secondary, replicate } = await start({ excludes })
     for (const ending of ['', '-wal', '-journal', '-mj12AB349CD']) primary.write(name + ending)
     await replicate()
-    expect(standby.paths()).toEqual(isKept ? primary.paths() : [])
+    expect(secondary.paths()).toEqual(isKept ? primary.paths() : [])
   })
 
   test('an excluded file or a FIFO makes no commit', async () => {
@@ -241,13 +241,13 @@ describe('what is left out', () => {
   })
 
   test.each(['db', 'db-wal'])('an index that precedes %s blocks no failover', async (path) => {
-    const { primary, standby, replicate } = await start()
+    const { primary, secondary, replicate } = await start()
     primary.write('db-shm', index)
     await replicate()
     primary.write(path, database)
     await replicate()
-    await standby.promote()
-    expect(standby.paths()).toEqual([path])
+    await secondary.promote()
+    expect(secondary.paths()).toEqual([path])
   })
 
   test('an index is stored once it has no database', async () => {

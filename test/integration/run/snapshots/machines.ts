@@ -1,4 +1,4 @@
-// A primary and its standbys without supervisors: real directories, and a store on one real node.
+// A primary and its secondaries without supervisors: real directories, and a store on one real node.
 
 import assert from 'node:assert'
 import { createHash, randomUUID } from 'node:crypto'
@@ -34,8 +34,8 @@ export interface Machines {
   readonly client: Client
   readonly store: Store
   readonly primary: Primary
-  readonly standby: Standby
-  /** Commits a snapshot, and lets the standby follow. */
+  readonly secondary: Secondary
+  /** Commits a snapshot, and lets the secondary follow. */
   readonly replicate: () => Promise<void>
   /** As `replicate`, and expects both directories to be equal afterwards. */
   readonly expectReplicated: () => Promise<void>
@@ -60,16 +60,16 @@ export function useMachines(): (options?: PrimaryOptions) => Promise<Machines> {
     const tree = await createTree(createFolder(), { ...(await store.read()), excludes })
     const primary = new Primary(tree, await claim(store), writers)
     await primary.commit()
-    const standby = new Standby(store)
+    const secondary = new Secondary(store)
     const replicate = async (): Promise<void> => {
       await primary.commit()
-      await standby.update()
+      await secondary.update()
     }
     const expectReplicated = async (): Promise<void> => {
       await replicate()
-      expect(describeFiles(standby.directory)).toEqual(describeFiles(primary.directory))
+      expect(describeFiles(secondary.directory)).toEqual(describeFiles(primary.directory))
     }
-    return { client, store, primary, standby, replicate, expectReplicated }
+    return { client, store, primary, secondary, replicate, expectReplicated }
   }
 }
 
@@ -145,7 +145,7 @@ export class Primary extends Machine {
   }
 }
 
-export class Standby extends Machine {
+export class Secondary extends Machine {
   /** Without it, the next update compares all files, as after a crash. */
   current: { tree: Tree; position: SnapshotPosition } | undefined
   readonly #store: Store

@@ -10,7 +10,7 @@ import { createInterface } from 'node:readline'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { SeededRandom } from '../../../sim/random.ts'
 import { SEED } from '../../../support/seed.ts'
-import { createFolder, describeFiles, Standby, useMachines } from './machines.ts'
+import { createFolder, describeFiles, Secondary, useMachines } from './machines.ts'
 import { RandomFiles } from './random-files.ts'
 
 const SNAPSHOTS = Number(process.env['QUORUMLITE_RUN_SNAPSHOTS'] ?? 200)
@@ -19,7 +19,7 @@ const NOBODY = 65_534
 const start = useMachines()
 
 describe('random file operations', () => {
-  test('reach all standbys, through failovers', () => changeFiles(SEED, 0.3 * SNAPSHOTS))
+  test('reach all secondaries, through failovers', () => changeFiles(SEED, 0.3 * SNAPSHOTS))
 
   test('are restored without the rights of root', async () => {
     if (process.geteuid?.() === 0) {
@@ -35,8 +35,8 @@ describe('random file operations', () => {
 async function changeFiles(seed: number, snapshots: number): Promise<void> {
   const random = new SeededRandom(seed)
   const { store, ...first } = await start()
-  let { primary, standby } = first
-  let lagging = new Standby(store)
+  let { primary, secondary } = first
+  let lagging = new Secondary(store)
   for (let count = 0; count < snapshots;) {
     const files = new RandomFiles(primary.directory, random)
     for (let left = random.pick([1, 2, 5, 20]); left > 0; left--) files.change()
@@ -56,7 +56,7 @@ async function changeFiles(seed: number, snapshots: number): Promise<void> {
     const committed = describeFiles(primary.directory)
 
     if (random.chance(0.06)) {
-      const former = new Standby(store, primary.directory)
+      const former = new Secondary(store, primary.directory)
       if (random.chance(0.5))
         former.current = { tree: primary.snapshotter.tree, position: primary.writer.position }
       else {
@@ -67,18 +67,18 @@ async function changeFiles(seed: number, snapshots: number): Promise<void> {
       primary.stop()
       primary = await lagging.promote()
       expect(describeFiles(primary.directory)).toEqual(committed)
-      lagging = standby
-      standby = former
+      lagging = secondary
+      secondary = former
     }
     if (random.chance(0.03)) lagging.current = undefined
-    for (const machine of random.chance(0.15) ? [standby, lagging] : [standby]) {
+    for (const machine of random.chance(0.15) ? [secondary, lagging] : [secondary]) {
       await machine.update()
       expect(describeFiles(machine.directory), `snapshot ${count}`).toEqual(committed)
     }
   }
 
   await primary.collectAllGarbage()
-  const fresh = new Standby(store)
+  const fresh = new Secondary(store)
   const { entries } = await fresh.update()
   expect(describeFiles(fresh.directory)).toEqual(describeFiles(primary.directory))
   const files = new Set([...entries.values()].map(({ file }) => file))
@@ -105,14 +105,14 @@ test.runIf(hasPython).each([
       pause: () => void (ignoredPauses-- <= 0 && writer?.child.kill('SIGSTOP')),
       resume: () => void writer?.child.kill('SIGCONT'),
     }
-    const { primary, standby, replicate } = await start({ writers })
+    const { primary, secondary, replicate } = await start({ writers })
     primary.write('left/moving/file')
     mkdirSync(primary.at('right'))
     const startWriter = () => startBank('write', primary.directory, mode, String(random.next()))
     const scratch = createFolder()
     writer = await startWriter()
     const keptOpen = processes === 2 ? [primary.at('db')] : []
-    const checker = await startBank('check', standby.directory, scratch, ...keptOpen)
+    const checker = await startBank('check', secondary.directory, scratch, ...keptOpen)
 
     for (let count = 0; count < 0.1 * SNAPSHOTS;) {
       expect(writer.child.exitCode).toBeNull()
@@ -121,22 +121,22 @@ test.runIf(hasPython).each([
       const before = Math.min(...[0, 1].map(() => readNumber(primary.at('acknowledged'))))
       if (!(await primary.commit())) continue
       count++
-      await standby.update()
+      await secondary.update()
       checker.child.stdin.write('\n')
       const { commits, ...health } = JSON.parse(await checker.readLine()) as { commits: number }
       expect(health).toEqual({ integrity: 'ok', balance: 0 })
-      const acknowledged = readNumber(standby.at('acknowledged'))
-      const begun = readNumber(standby.at('begun'))
+      const acknowledged = readNumber(secondary.at('acknowledged'))
+      const begun = readNumber(secondary.at('begun'))
       const order = [before, acknowledged, commits, begun, acknowledged + 1]
       expect(order).toEqual(order.toSorted((a, b) => a - b))
-      expect(standby.paths().filter((it) => it.endsWith('moving/file'))).toHaveLength(1)
+      expect(secondary.paths().filter((it) => it.endsWith('moving/file'))).toHaveLength(1)
       while (await primary.writer.collectGarbage(false));
 
       if (random.chance(0.08)) {
         await writer.kill()
         await replicate()
         const kept = describeFiles(primary.directory).filter((it) => !it.startsWith('db-shm:'))
-        expect(describeFiles(standby.directory)).toEqual(kept)
+        expect(describeFiles(secondary.directory)).toEqual(kept)
         writer = await startWriter()
       }
     }

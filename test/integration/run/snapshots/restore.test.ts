@@ -8,7 +8,14 @@ import { findDiffering } from '../../../../packages/extensions/run/src/directory
 import { readTree } from '../../../../packages/extensions/run/src/directory/scan.ts'
 import { setAside } from '../../../../packages/extensions/run/src/directory/set-aside.ts'
 import { withSnapshot } from '../../../../packages/extensions/run/src/store/snapshot-reader.ts'
-import { createFolder, describeFiles, listPaths, signal, Standby, useMachines } from './machines.ts'
+import {
+  createFolder,
+  describeFiles,
+  listPaths,
+  signal,
+  Secondary,
+  useMachines,
+} from './machines.ts'
 
 const DAMAGED = { code: 'STORAGE_DAMAGED' }
 const FILE: EntryRecord = { mode: 0o100644, size: 0, mtimeMs: 0, target: '', fileId: 1_000 }
@@ -19,7 +26,7 @@ const start = useMachines()
 
 describe('hostile records', () => {
   async function startHostile() {
-    const { primary, standby } = await start()
+    const { primary, secondary } = await start()
     const outside = createFolder()
     const victim = join(outside, 'victim')
     fs.writeFileSync(victim, 'precious')
@@ -27,9 +34,9 @@ describe('hostile records', () => {
     const apply = async (records: Record<string, EntryRecord | undefined>): Promise<void> => {
       for (const [path, record] of Object.entries(records)) primary.writer.setEntry(path, record)
       await primary.writer.publish([])
-      await standby.update().finally(() => expect(describeFiles(outside)).toEqual(before))
+      await secondary.update().finally(() => expect(describeFiles(outside)).toEqual(before))
     }
-    return { standby, outside, victim, apply }
+    return { secondary, outside, victim, apply }
   }
 
   test.each(['../OUT/victim', 'a/../../OUT/new', '/a', 'a/', '.', '', 'a\0b', 'missing/a'])(
@@ -57,58 +64,58 @@ describe('hostile records', () => {
   })
 
   test('make no setuid file and no device', async () => {
-    const { standby, apply } = await startHostile()
+    const { secondary, apply } = await startHostile()
     await apply({ a: { ...FILE, mode: 0o106755 } })
-    expect(fs.statSync(standby.at('a')).mode).toBe(0o100755)
+    expect(fs.statSync(secondary.at('a')).mode).toBe(0o100755)
     await expect(apply({ b: { ...DIRECTORY, mode: 0o60666 } })).rejects.toMatchObject(DAMAGED)
   })
 
   test.each(["update block set data = x'01'", 'delete from block'])(
     'are noticed after %s',
     async (sql) => {
-      const { store, primary, standby } = await start()
+      const { store, primary, secondary } = await start()
       primary.write('a')
       await primary.commit()
       await store.db.execute(sql)
-      await expect(standby.update()).rejects.toMatchObject(DAMAGED)
+      await expect(secondary.update()).rejects.toMatchObject(DAMAGED)
     },
   )
 })
 
-describe('a standby', () => {
+describe('a secondary', () => {
   test.each(['changed', 'new', 'removed/old', 'removed/new'])(
     'does not destroy what was written to its file %s',
     async (path) => {
-      const { primary, standby, replicate } = await start()
+      const { primary, secondary, replicate } = await start()
       for (const it of ['changed', 'removed/old']) primary.write(it)
       await replicate()
-      standby.write(path, 'local')
+      secondary.write(path, 'local')
       for (const it of ['changed', 'new']) primary.write(it, 'later')
       fs.rmSync(primary.at('removed'), { recursive: true })
       await expect(replicate()).rejects.toThrow(`${path} was changed on this machine`)
-      expect(fs.readFileSync(standby.at(path), 'utf8')).toBe('local')
+      expect(fs.readFileSync(secondary.at(path), 'utf8')).toBe('local')
     },
   )
 
   test('does not write to a backup that is a hard link', async () => {
-    const { primary, standby, expectReplicated } = await start()
+    const { primary, secondary, expectReplicated } = await start()
     const backup = join(createFolder(), 'a')
-    standby.write('a', 'old')
-    fs.linkSync(standby.at('a'), backup)
+    secondary.write('a', 'old')
+    fs.linkSync(secondary.at('a'), backup)
     primary.write('a', 'new')
     await expectReplicated()
     expect(fs.readFileSync(backup, 'utf8')).toBe('old')
   })
 
   test('does not write to such a backup from its time as the primary', async () => {
-    const { store, primary, expectReplicated, standby } = await start()
+    const { store, primary, expectReplicated, secondary } = await start()
     const backup = join(createFolder(), 'a')
     primary.write('a', 'old')
     fs.linkSync(primary.at('a'), backup)
     await expectReplicated()
-    const former = new Standby(store, primary.directory)
+    const former = new Secondary(store, primary.directory)
     former.current = { tree: primary.snapshotter.tree, position: primary.writer.position }
-    const successor = await standby.promote()
+    const successor = await secondary.promote()
     successor.write('a', 'new')
     await successor.commit()
     await expect(former.update()).rejects.toThrow('changed on this machine')
@@ -122,13 +129,13 @@ describe('a standby', () => {
 
 describe('files that are set aside', () => {
   test('are those that differ and their databases, in a private folder', async () => {
-    const { store, primary, standby, replicate } = await start()
+    const { store, primary, secondary, replicate } = await start()
     for (const path of ['db', 'db-wal', 'same']) primary.write(path)
     await replicate()
-    standby.write('db-wal', 'DB-WAL')
-    standby.write('deep/new')
-    fs.symlinkSync('same', standby.at('link'))
-    const tree = await readTree(standby.directory, await store.read(), signal)
+    secondary.write('db-wal', 'DB-WAL')
+    secondary.write('deep/new')
+    fs.symlinkSync('same', secondary.at('link'))
+    const tree = await readTree(secondary.directory, await store.read(), signal)
     const whole = await withSnapshot(store.db, signal, (it) => it.whole())
     const { folder } = await setAside(tree, findDiffering(tree, whole), createFolder())
     expect(listPaths(folder)).toEqual(['db', 'db-wal', 'deep', 'deep/new', 'link'])

@@ -9,7 +9,7 @@ import {
   REMOVAL_KEPT_IDS,
   type SnapshotPosition,
 } from '../../../../packages/extensions/run/src/store/store.ts'
-import { claim, type Machines, signal, Standby, useMachines } from './machines.ts'
+import { claim, type Machines, signal, Secondary, useMachines } from './machines.ts'
 
 const LEASE_LOST = { code: 'LEASE_LOST' }
 const LARGE = Buffer.alloc(1_500_000, 'large')
@@ -24,14 +24,14 @@ async function backUp({ client, store }: Machines): Promise<() => Promise<unknow
 
 describe('a primary', () => {
   test('commits and confirms nothing after another claim', async () => {
-    const { store, primary, standby } = await start()
+    const { store, primary, secondary } = await start()
     await claim(store)
     await expect(primary.commit()).rejects.toMatchObject(LEASE_LOST)
     await expect(primary.collectAllGarbage()).rejects.toMatchObject(LEASE_LOST)
     primary.write('late')
     await expect(primary.commit()).rejects.toMatchObject(LEASE_LOST)
-    await standby.update()
-    expect(standby.paths()).toEqual([])
+    await secondary.update()
+    expect(secondary.paths()).toEqual([])
   })
 
   test('is the first of two machines that claim', async () => {
@@ -58,7 +58,7 @@ describe('a primary', () => {
 describe('a stored snapshot', () => {
   test('descends only from those that a restore has not undone', async () => {
     const machines = await start()
-    const { store, primary, standby } = machines
+    const { store, primary, secondary } = machines
     const descendsFrom = (position: SnapshotPosition) =>
       withSnapshot(store.db, signal, (it) => it.descendsFrom(position))
     const kept = primary.writer.position
@@ -69,29 +69,29 @@ describe('a stored snapshot', () => {
     await restore()
     expect([await descendsFrom(kept), await descendsFrom(undone)]).toEqual([true, false])
 
-    const successor = await new Standby(store).promote()
+    const successor = await new Secondary(store).promote()
     for (const path of ['a', 'b']) successor.write(path)
     await successor.commit()
     expect([await descendsFrom(kept), await descendsFrom(undone)]).toEqual([true, false])
-    await standby.update()
-    expect(standby.paths()).toEqual(['a', 'b'])
+    await secondary.update()
+    expect(secondary.paths()).toEqual(['a', 'b'])
   })
 
   test('shows nothing of what was sent ahead, also after a failover', async () => {
-    const { store, primary, standby } = await start()
+    const { store, primary, secondary } = await start()
     primary.write('a', 'committed')
     await primary.commit()
     primary.write('a', LARGE)
     await primary.take()
     await primary.collectAllGarbage()
     expect((await store.db.query('select id from block')).length).toBeGreaterThan(200)
-    await standby.update()
-    expect(fs.readFileSync(standby.at('a'), 'utf8')).toBe('committed')
+    await secondary.update()
+    expect(fs.readFileSync(secondary.at('a'), 'utf8')).toBe('committed')
 
-    const successor = await standby.promote()
+    const successor = await secondary.promote()
     successor.write('b')
     await successor.commit()
-    await new Standby(store, primary.directory).update()
+    await new Secondary(store, primary.directory).update()
     expect(fs.readFileSync(primary.at('a'), 'utf8')).toBe('committed')
   })
 
@@ -110,18 +110,18 @@ describe('a stored snapshot', () => {
   })
 
   test('is followed for as long as the removals are known', async () => {
-    const { store, primary, standby, replicate } = await start()
-    const lagging = new Standby(store)
+    const { store, primary, secondary, replicate } = await start()
+    const lagging = new Secondary(store)
     primary.write('a')
     await replicate()
     await lagging.update()
-    const tree = standby.current?.tree
+    const tree = secondary.current?.tree
     fs.unlinkSync(primary.at('a'))
     await primary.take()
     // A file of 400 MB takes this many ids.
     for (let i = 0; i < REMOVAL_KEPT_IDS; i++) primary.writer.newFileId()
     await primary.commit()
-    expect((await standby.update()) === tree, 'the files are not read again').toBe(true)
+    expect((await secondary.update()) === tree, 'the files are not read again').toBe(true)
     await primary.collectAllGarbage()
     expect(await store.db.query('select * from entry')).toEqual([])
     await lagging.update()

@@ -134,7 +134,7 @@ describe.runIf(CAN_RUN)('the directory', () => {
     await expectAllData()
   })
 
-  test('of a standby is mended if it was changed, at a move and after an orderly stop', async () => {
+  test('of a secondary is mended if it was changed, at a move and after an orderly stop', async () => {
     const deployment = await Deployment.forTest(3)
     createFiles(deployment.machines[0].directory)
     const [, moved, stopped] = await deployment.start()

@@ -29,7 +29,7 @@ describe.runIf(CAN_RUN)('an operator', () => {
   let archive: string
   let deployment: Deployment
   let primary: Machine
-  let standby: Machine
+  let secondary: Machine
 
   beforeAll(async () => {
     archive = makeDirectory('archive')
@@ -38,7 +38,7 @@ describe.runIf(CAN_RUN)('an operator', () => {
   })
   beforeEach(async () => {
     deployment.showLogsOnFailure()
-    ;[primary, standby] = await deployment.start()
+    ;[primary, secondary] = await deployment.start()
   })
   afterAll(async () => {
     await deployment.close()
@@ -56,18 +56,18 @@ describe.runIf(CAN_RUN)('an operator', () => {
   }
 
   test('sees where the program runs, how long answers wait, and the busiest files', async () => {
-    await standby.request('/append/1/1')
+    await secondary.request('/append/1/1')
     await expect
       .poll(() => deployment.program('status'))
       .toMatch(/Recent answers waited[^]*app\.db-wal/)
     expect((await deployment.command(['status'])).out).toMatch(
       new RegExp(`${primary.name}\\W+serving`),
     )
-    expect([await primary.metric('primary'), await standby.metric('primary')]).toEqual([1, 0])
+    expect([await primary.metric('primary'), await secondary.metric('primary')]).toEqual([1, 0])
     for (const name of ['output_wait_seconds_count', 'changed_bytes_total', 'program_starts_total'])
       expect(await primary.metric(name), name).toBeGreaterThan(0)
 
-    await standby.kill()
+    await secondary.kill()
     const { code, out } = await deployment.command(['program', 'status', '--json'])
     const status = JSON.parse(out) as ProgramStatus
     expect(code).toBe(1)
@@ -77,17 +77,17 @@ describe.runIf(CAN_RUN)('an operator', () => {
       state: 'serving',
     })
     expect(status.problems).toEqual([expect.stringContaining('it is unreachable')])
-    const move = await deployment.command(['program', 'move', standby.name])
+    const move = await deployment.command(['program', 'move', secondary.name])
     expect(move.err).toContain('is unreachable, so the program stays')
   })
 
   test('runs a command beside the program, whose changes are committed when it ends', async () => {
-    expect((await exec(standby, 'touch refused')).err).toContain('the program runs on node')
-    expect(existsSync(join(standby.directory, 'refused'))).toBe(false)
+    expect((await exec(secondary, 'touch refused')).err).toContain('the program runs on node')
+    expect(existsSync(join(secondary.directory, 'refused'))).toBe(false)
     const script = 'sqlite3 app.db "insert into item values (2, 1, null)"; echo done; exit 7'
     expect(await exec(primary, script)).toMatchObject({ code: 7, out: 'done\n' })
     await primary.kill()
-    expect(await standby.request('/list/2')).toBe('1')
+    expect(await secondary.request('/list/2')).toBe('1')
   })
 
   test('learns that a command was killed because the program has moved', async () => {
@@ -103,10 +103,10 @@ describe.runIf(CAN_RUN)('an operator', () => {
 
   test('restores an export, and changes nothing by a restore that is empty or cut off', async () => {
     const [backup, empty] = [deployment.path('backup'), deployment.path('empty')]
-    await standby.request('/append/3/1')
+    await secondary.request('/append/3/1')
     await deployment.program('export', backup)
     const files = hashFiles(backup)
-    await standby.request('/append/3/2')
+    await secondary.request('/append/3/2')
     await exec(primary, 'printf later > later')
     expect((await deployment.command(['program', 'export', backup])).err).toContain('is not empty')
 
@@ -119,7 +119,7 @@ describe.runIf(CAN_RUN)('an operator', () => {
       'dies with some blocks sent',
     )
     expect(cutOff.code).toBe('SIGKILL')
-    expect(await standby.request('/list/3')).toBe('1,2')
+    expect(await secondary.request('/list/3')).toBe('1,2')
 
     await deployment.program('restore', backup)
     for (const machine of deployment.machines) expect(await machine.request('/list/3')).toBe('1')
@@ -131,17 +131,17 @@ describe.runIf(CAN_RUN)('an operator', () => {
   })
 
   test('restores a past second from the archive', async () => {
-    await standby.request('/append/4/1')
+    await secondary.request('/append/4/1')
     const second = new Date(Math.ceil(Date.now() / 1_000) * 1_000)
     await expect.poll(() => Date.now()).toBeGreaterThan(second.getTime() + 1_000)
-    await standby.request('/append/4/2')
+    await secondary.request('/append/4/2')
     await waitUntilArchived(4, '1,2')
     await deployment.program('restore', '--archive', archive, '--at', second.toISOString())
-    expect(await standby.request('/list/4')).toBe('1')
+    expect(await secondary.request('/list/4')).toBe('1')
   })
 
   test('starts a copy from the archive, which forwards nothing to the original', async () => {
-    await standby.request('/append/5/1')
+    await secondary.request('/append/5/1')
     await waitUntilArchived(5, '1')
     const programs = primary.programIds
     const [copy] = (await Deployment.forTest(1)).machines
@@ -152,7 +152,7 @@ describe.runIf(CAN_RUN)('an operator', () => {
     // The request waits at the gate from before the copy knows of any primary.
     await expect.poll(() => copy.request('/append/5/2')).toBe('')
     expect(await copy.request('/list/5')).toBe('1,2')
-    expect(await standby.request('/list/5')).toBe('1')
+    expect(await secondary.request('/list/5')).toBe('1')
     expect(primary.programIds).toEqual(programs)
   })
 })

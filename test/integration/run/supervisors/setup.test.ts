@@ -83,7 +83,7 @@ describe.runIf(CAN_RUN)('the set-up', () => {
     createFiles(deployment.machines[0].directory)
     const [first, excluding, third] = await deployment.start()
     await excluding.stop()
-    await excluding.start({ flags: ['--exclude', 'uploads/'] }).logs('this machine stands by')
+    await excluding.start({ flags: ['--exclude', 'uploads/'] }).logs('this machine is a secondary')
     await deployment.program('move', excluding.name)
     expect(excluding.log).toContain('the patterns of --exclude change from none')
     await first.request('/append/0/2')

@@ -43,7 +43,7 @@ describe.runIf(CAN_RUN)('three machines', () => {
     },
   )
 
-  test('a move and an orderly stop fail no request, and a machine that returns stands by', async () => {
+  test('a move and an orderly stop fail no request, and a machine that returns is a secondary', async () => {
     using clients = new Clients([primary, third])
     await deployment.program('move', second.name)
     await clients.progress()
@@ -59,7 +59,7 @@ describe.runIf(CAN_RUN)('three machines', () => {
 
   test('a successor applies everything up to its claim', async () => {
     await second.stop()
-    await second.start({ mishap: 'lags until its claim' }).logs('this machine stands by')
+    await second.start({ mishap: 'lags until its claim' }).logs('this machine is a secondary')
     await primary.request('/append/-1/1')
     await deployment.program('move', second.name)
     expect(await second.request('/list/-1')).toBe('1')
@@ -100,7 +100,7 @@ describe.runIf(CAN_RUN)('three machines', () => {
 
   test('a program that crashes is restarted, and then tried on another machine', async () => {
     await second.stop()
-    await second.start({ env: { IS_BROKEN: '1' } }).logs('this machine stands by')
+    await second.start({ env: { IS_BROKEN: '1' } }).logs('this machine is a secondary')
     const move = await deployment.command(['program', 'move', second.name])
     expect(move.code).not.toBe(0)
     expect(move.err).toContain('the program has ended with exit code 3')

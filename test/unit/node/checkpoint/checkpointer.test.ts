@@ -77,7 +77,7 @@ test('a checkpoint without one of its databases fails the node, and deletes noth
   expect(done).toEqual([])
 })
 
-test('a fork does not keep a page that its source has deleted and left as a hole', async () => {
+test('a clone does not keep a page that its source has deleted and left as a hole', async () => {
   const history = new History()
   const source = history.create()
   history.commit(source, 3, [1, 2, 3])
@@ -89,7 +89,7 @@ test('a fork does not keep a page that its source has deleted and left as a hole
   const content = { pageCount: 3, checksum: checksumOf({ hash } as never) }
   using last = peer.group.pinCheckpoint()!
   const root = last.mapOf(source).encodedRoot
-  const origin = { database: source, version: 3, forkVersion: 1 }
+  const origin = { database: source, version: 3, cloneVersion: 1 }
   const databases = [
     { database: source, version: 3, root, rootVersion: 1, ...content },
     { database: 9, version: 1, root, rootVersion: 0, ...content, origin },

@@ -38,7 +38,7 @@ export class History {
     return this.entries.at(-1)!.databases
   }
 
-  /** Returns the id of a new database, which is empty or a fork. */
+  /** Returns the id of a new database, which is empty or a clone. */
   create(source?: ModelDatabase, target?: number): number {
     const id = this.index + 1
     const database = {

@@ -413,7 +413,7 @@ describe('an outcome above the size of a commit', () => {
   }
 
   async function buildDraft(executed: Executed): Promise<PageStore> {
-    const draft = executed.draft!.replaces ? blankStore('draft') : follower.fork('draft')
+    const draft = executed.draft!.replaces ? blankStore('draft') : follower.clone('draft')
     for (let part; (part = await nextPart(executed));) draft.apply(part)
     expect(check(draft)).toBe('ok')
     return draft

@@ -199,7 +199,7 @@ describe.each([
 })
 
 test('an unreadable page fails a write, an export and a delta, and changes nothing', () => {
-  const follower = store.fork('follower')
+  const follower = store.clone('follower')
   const writer = openWriter(store)
   const update = (): void => writer.exec('UPDATE t SET v = substr(v, 1, 3000 - 8) || randomblob(8)')
   const pages = disk.versions[1]!

@@ -9,7 +9,7 @@ import { PAGE_BYTES } from '@quorumlite/wire'
 import { failure } from '../execution/errors.ts'
 import type { SendReport } from '../protocol/messages.ts'
 import type {
-  ForkOrigin,
+  CloneOrigin,
   PinnedPage,
   PinnedDatabase,
   ReadPinnedPagesCommand,
@@ -17,7 +17,7 @@ import type {
 
 interface PinnableStore {
   readonly store: PageStore
-  readonly origin: ForkOrigin | undefined
+  readonly origin: CloneOrigin | undefined
 }
 
 interface Pinned extends PinnableStore {
@@ -122,8 +122,16 @@ export class CheckpointPins {
 
 function describe(database: number, { pinned, origin }: Pinned): PinnedDatabase {
   const { version, pageCount, checksum, root, rootVersion } = pinned
-  const isNewFork = origin !== undefined && rootVersion < origin.forkVersion
-  return { database, version, pageCount, checksum, root, rootVersion, ...(isNewFork && { origin }) }
+  const isNewClone = origin !== undefined && rootVersion < origin.cloneVersion
+  return {
+    database,
+    version,
+    pageCount,
+    checksum,
+    root,
+    rootVersion,
+    ...(isNewClone && { origin }),
+  }
 }
 
 const HASH_BYTES = 8

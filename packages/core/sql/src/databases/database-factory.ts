@@ -1,7 +1,7 @@
 import { checksumOf, decodeRoot } from '@quorumlite/pages'
 import type { PageStore } from '@quorumlite/sqlite'
 import { diverged } from '../execution/errors.ts'
-import type { ForkOrigin } from '../protocol/page-messages.ts'
+import type { CloneOrigin } from '../protocol/page-messages.ts'
 import type {
   AdoptDraftCommand,
   CopyDatabaseCommand,
@@ -64,11 +64,11 @@ export class DatabaseFactory {
   copy({ database, name, source, checksum }: CopyDatabaseCommand): void {
     const { store } = this.#databases.get(source)
     verifyChecksum(source, store.checksum, checksum)
-    const copy = this.#services.memory.retry(() => store.fork(this.#newStoreName(database)))
+    const copy = this.#services.memory.retry(() => store.clone(this.#newStoreName(database)))
     const origin = {
       database: source,
       version: store.committedVersion,
-      forkVersion: copy.committedVersion,
+      cloneVersion: copy.committedVersion,
     }
     this.#add(database, name, copy, origin)
   }
@@ -80,7 +80,7 @@ export class DatabaseFactory {
     this.#services.memory.retry(() => store.adopt(source))
   }
 
-  #add(id: number, name: string, store: PageStore, origin?: ForkOrigin): void {
+  #add(id: number, name: string, store: PageStore, origin?: CloneOrigin): void {
     const writer = new DatabaseWriter(this.#services, { id, name }, store)
     const readers = new ConnectionPool(store, this.#services.limits)
     const disconnectIfIdle = (): boolean =>

@@ -1,6 +1,6 @@
 import type { PageStore } from '@quorumlite/sqlite'
 import type { ConnectionOwner } from '../execution/connection-budget.ts'
-import type { ForkOrigin } from '../protocol/page-messages.ts'
+import type { CloneOrigin } from '../protocol/page-messages.ts'
 import type { ConnectionPool } from '../reader/connection-pool.ts'
 import type { DatabaseWriter } from '../writer/database-writer.ts'
 
@@ -9,5 +9,5 @@ export interface Database extends ConnectionOwner {
   readonly store: PageStore
   readonly writer: DatabaseWriter
   readonly readers: ConnectionPool
-  readonly origin: ForkOrigin | undefined
+  readonly origin: CloneOrigin | undefined
 }

@@ -67,16 +67,16 @@ export interface PinnedDatabase {
    */
   readonly root: Uint8Array
   readonly rootVersion: number
-  /** Set for a fork (a copy of another database) that no checkpoint contains yet. */
-  readonly origin?: ForkOrigin | undefined
+  /** Set for a clone (a copy of another database) that no checkpoint contains yet. */
+  readonly origin?: CloneOrigin | undefined
 }
 /**
- * Where a fork comes from: its version `forkVersion` has the content of `version` of `database`.
+ * Where a clone comes from: its version `cloneVersion` has the content of `version` of `database`.
  */
-export interface ForkOrigin {
+export interface CloneOrigin {
   readonly database: number
   readonly version: number
-  readonly forkVersion: number
+  readonly cloneVersion: number
 }
 export interface PinnedPages {
   readonly kind: 'pinnedPages'

@@ -3,7 +3,7 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 22
+export const ABI_VERSION = 23
 export const PAGE_BYTES = 4096
 export const ROOT_BYTES = 32
 export const HASH_BYTES = 8
@@ -114,7 +114,7 @@ export interface Exports {
   ql_store_create(name: Pointer, out: Pointer): number
   ql_store_drop(store: Pointer): void
   ql_store_adopt(target: Pointer, source: Pointer): number
-  ql_store_fork(source: Pointer, name: Pointer, out: Pointer): number
+  ql_store_clone(source: Pointer, name: Pointer, out: Pointer): number
   ql_store_set_limits(store: Pointer, maxPages: number, maxTransactionPages: number): void
   ql_store_info(store: Pointer, out: Pointer): void
   ql_blank_page1(out: Pointer): void

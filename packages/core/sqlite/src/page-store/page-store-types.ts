@@ -99,7 +99,7 @@ export interface PageStore extends AttachableStore, Disposable {
    * Creates a new store with the committed content of this one: see `adopt`. Throws PageStoreError
    * EXISTS, STATE (this store is empty), NO_MEMORY.
    */
-  fork(name: string): PageStore
+  clone(name: string): PageStore
 
   /** Pins the committed version. */
   pin(): PinnedVersion

@@ -244,14 +244,14 @@ export class WasmPageStore implements StoreHandle {
     }
   }
 
-  fork(name: string): PageStore {
+  clone(name: string): PageStore {
     const { exports, heap } = this.runtime
     const source = this.usePointer()
-    const code = exports.ql_store_fork(source, heap.writeText(name).address, heap.out)
+    const code = exports.ql_store_clone(source, heap.writeText(name).address, heap.out)
     if (code === QL_NOT_A_DATABASE) {
-      throw new PageStoreError('STATE', `cannot fork ${this.name}: it has no page 1 yet`)
+      throw new PageStoreError('STATE', `cannot clone ${this.name}: it has no page 1 yet`)
     }
-    if (code !== SQLITE_OK) throw pageStoreError(code, `fork ${this.name} as ${name}`)
+    if (code !== SQLITE_OK) throw pageStoreError(code, `clone ${this.name} as ${name}`)
     heap.refresh()
     return this.#owner.adopt(heap.u32(heap.out), name)
   }

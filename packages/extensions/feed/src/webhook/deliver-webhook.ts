@@ -50,7 +50,7 @@ const WRITES_LEASE_MS = 5000
  * How often the processes that do not hold the lease read the state, while the database has
  * commits.
  */
-const STANDBY_CHECK_MS = 500
+const LEASE_CHECK_MS = 500
 const BACKOFF = { firstMs: 500, maxMs: 60_000, jitter: 0.5 }
 const RETRY_AFTER_MAX_MS = 600_000
 const READER_OPTIONS = { exactlyOnce: false, reloadRows: true, integers: 'bigint' } as const
@@ -146,7 +146,7 @@ class Delivery implements WebhookDelivery {
 
   async #run(): Promise<never> {
     for (;;) {
-      await this.#standBy()
+      await this.#waitForLease()
       await this.#deliver()
     }
   }
@@ -155,7 +155,7 @@ class Delivery implements WebhookDelivery {
    * Resolves when this process may deliver: no other process holds the lease, or the holder has
    * left changes undelivered for longer than its lease.
    */
-  async #standBy(): Promise<void> {
+  async #waitForLease(): Promise<void> {
     const { clock } = this.#source
     using waiter = new CommitWaiter(this.#source)
     for (let dueSinceMs = Infinity; ;) {
@@ -169,7 +169,7 @@ class Delivery implements WebhookDelivery {
       if (cursor === encodeFeedPosition(head)) await waiter.wait()
       else if (clock.nowMs() >= dueSinceMs + leaseMs) return
       else dueSinceMs = Math.min(dueSinceMs, clock.nowMs())
-      await this.#source.sleep(STANDBY_CHECK_MS)
+      await this.#source.sleep(LEASE_CHECK_MS)
     }
   }
 

@@ -12,7 +12,7 @@ const REPLACED_MS = 10_000
 
 /**
  * Keeps a mirror of a global database in this cluster, until the scope ends. Single commits are
- * applied to the mirror itself. A round of pages is not atomic, so it fills a fork, which then
+ * applied to the mirror itself. A round of pages is not atomic, so it fills a clone, which then
  * replaces the mirror.
  */
 export async function keepMirror(options: MoverOptions, name: string): Promise<never> {

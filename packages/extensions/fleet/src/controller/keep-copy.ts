@@ -11,7 +11,7 @@ import type { Clusters } from '../clusters/clusters.ts'
 const PREFIX_CHARS = 40
 const IDENTITY_SUFFIX = '-kept'
 
-/** Forks a copy that cannot change any more, within its cluster. */
+/** Clones a copy that cannot change any more, within its cluster. */
 export async function keepCopy(
   clusters: Clusters,
   { link, fleet }: EnrolledListing,

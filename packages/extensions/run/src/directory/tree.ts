@@ -51,7 +51,7 @@ export async function createTree(directory: string, rules: TreeRules): Promise<T
 
 /**
  * What this machine knows of its directory: all entries, and the hash of each block. The scanner
- * keeps it current on the primary, and the restore on a standby, so a failover reads no file.
+ * keeps it current on the primary, and the restore on a secondary, so a failover reads no file.
  */
 export class Tree {
   readonly directory: string

@@ -45,11 +45,11 @@ export async function readProgramStatus(
     // A report follows a claim with some delay.
     let reported = report.state
     if (reported === 'serving' && nodeId !== primary) reported = 'checking'
-    if (reported === 'standby' && nodeId === primary) reported = 'starting'
+    if (reported === 'secondary' && nodeId === primary) reported = 'starting'
     const state = status || reported === 'stopped' ? reported : 'unreachable'
     machines.push({ nodeId, name, state })
     if (report.problem) problems.push(`node ${nodeId}: ${report.problem}`)
-    else if (nodeId !== primary && state !== 'standby' && !(status && state === 'stopped'))
+    else if (nodeId !== primary && state !== 'secondary' && !(status && state === 'stopped'))
       problems.push(`node ${nodeId} cannot become the primary now: it is ${state}`)
   }
   if (!machines.some(({ state }) => state === 'serving'))
@@ -60,8 +60,8 @@ export async function readProgramStatus(
 /**
  * Stops the program in order, and resolves when it serves on another machine.
  *
- * @param node the id or name of that machine's node; default: any standby
- * @throws QuorumliteError UNAVAILABLE if that machine does not stand by, or the program fails there
+ * @param node the id or name of that machine's node; default: any secondary
+ * @throws QuorumliteError UNAVAILABLE if that machine is not a secondary, or the program fails there
  */
 export async function moveProgram(
   client: Client,
@@ -76,10 +76,12 @@ export async function moveProgram(
     const message = `${named.length === 0 ? 'no' : 'more than one'} machine is called ${node}`
     throw new QuorumliteError('INVALID_ARGUMENT', message, { hint: SEE_STATUS })
   }
-  const target = named[0] ?? machines.find(({ state }) => state === 'standby')
+  const target = named[0] ?? machines.find(({ state }) => state === 'secondary')
   if (target?.state === 'serving') return target
-  if (target?.state !== 'standby') {
-    const message = target ? `node ${target.nodeId} is ${target.state}` : 'no machine stands by'
+  if (target?.state !== 'secondary') {
+    const message = target
+      ? `node ${target.nodeId} is ${target.state}`
+      : 'no machine is a secondary'
     throw new QuorumliteError('UNAVAILABLE', `${message}, so the program stays`, {
       hint: SEE_STATUS,
     })

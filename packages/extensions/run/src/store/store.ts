@@ -59,7 +59,7 @@ export interface StoreState extends SnapshotPosition {
   readonly timeline: string | null
   /** The node to which an operator has asked to move the program. */
   readonly successor: number | null
-  /** Set by a standby that does not hear from the primary. A primary that is alive clears it. */
+  /** Set by a secondary that does not hear from the primary. A primary that is alive clears it. */
   readonly challenge: string | null
   /** The last id that the primary has written. */
   readonly written: number
@@ -78,7 +78,7 @@ export interface Claim {
 
 /** What a supervisor says about itself. */
 export interface MachineReport {
-  readonly state: 'checking' | 'standby' | 'starting' | 'serving' | 'stopping' | 'stopped'
+  readonly state: 'checking' | 'secondary' | 'starting' | 'serving' | 'stopping' | 'stopped'
   /** The digest of its directory, before the first import. */
   readonly digest?: string | undefined
   readonly problem?: string | undefined

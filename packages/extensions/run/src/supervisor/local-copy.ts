@@ -135,7 +135,7 @@ export class LocalCopy {
   async #verify(snapshot: SnapshotReader, options: RestoreOptions): Promise<Tree> {
     const { directory, account, monitor, log } = this.#context
     const { state } = snapshot
-    if (monitor.state === 'standby') monitor.state = 'checking'
+    if (monitor.state === 'secondary') monitor.state = 'checking'
     log('info', `comparing ${directory} with the cluster`)
     mkdirSync(directory, { recursive: true })
     const tree = await readTree(directory, state, options.signal)

@@ -19,7 +19,7 @@ const FATAL_CODES: ReadonlySet<ErrorCode> = new Set([
   'DATABASE_NOT_FOUND',
 ] as const)
 const RETRY_BACKOFF = { firstMs: 100, maxMs: 10_000 }
-/** A standby applies new snapshots this often. More often would only cost more. */
+/** A secondary applies new snapshots this often. More often would only cost more. */
 const FOLLOW_MS = 250
 /** A read of the state that takes this long has waited for an election. */
 const OUTAGE_MS = 500
@@ -35,7 +35,7 @@ export interface Membership {
   readonly isLeader: () => boolean
 }
 
-/** The life of one machine: it stands by, is the primary for a tenure, and stands by again. */
+/** The life of one machine: it is a secondary, the primary for a tenure, and a secondary again. */
 export class Machine {
   readonly #context: Context
   readonly #membership: Membership
@@ -147,8 +147,8 @@ export class Machine {
       await this.#copy.update(this.#copy.isVerified ? NEVER : signal)
       this.#followedMs = systemClock.nowMs()
     }
-    if (monitor.state !== 'standby') log('info', 'this machine stands by')
-    monitor.state = 'standby'
+    if (monitor.state !== 'secondary') log('info', 'this machine is a secondary')
+    monitor.state = 'secondary'
   }
 
   async #serve(claimed: StoreState): Promise<void> {

@@ -28,7 +28,7 @@ export type Step =
   | { readonly kind: 'claim'; readonly reason: string; readonly challenge?: string }
 
 /**
- * Decides when a standby claims the program. The times only decide about speed and needless
+ * Decides when a secondary claims the program. The times only decide about speed and needless
  * restarts, because a claim is safe at any moment.
  *
  * A lease, as in `runExclusively`, would have to outlast an election, and so would delay each

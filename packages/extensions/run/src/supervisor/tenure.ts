@@ -146,7 +146,7 @@ export class Tenure implements Writers {
     await replication.confirm()
   }
 
-  /** The patterns of the primary hold for all machines, so a standby never lacks a stored file. */
+  /** The patterns of the primary hold for all machines, so a secondary never lacks a stored file. */
   async #applyExcludes(snapshotter: Snapshotter, replication: Replication): Promise<void> {
     const { excludes, log } = this.#context
     const { tree } = snapshotter

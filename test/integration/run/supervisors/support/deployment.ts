@@ -70,7 +70,7 @@ export class Deployment {
     return this.settled()
   }
 
-  /** Waits until one of the running machines serves, and the others stand by. It comes first. */
+  /** Waits until one of the running machines serves, and the others are secondaries. It comes first. */
   async settled(): Promise<Three> {
     const running = this.machines.filter(({ isRunning }) => isRunning)
     const having = (text: string): Machine[] => running.filter(({ news }) => news === text)
@@ -78,12 +78,12 @@ export class Deployment {
     const count = (): number => {
       found = [
         ...having('the program serves').slice(0, 1),
-        ...having('stands by').slice(0, running.length - 1),
+        ...having('is a secondary').slice(0, running.length - 1),
       ]
       return found.length
     }
     await expect
-      .poll(count, { message: 'the primary and its standbys', timeout: 120_000 })
+      .poll(count, { message: 'the primary and its secondaries', timeout: 120_000 })
       .toBe(running.length)
     return found as Three
   }

@@ -13,8 +13,8 @@ export interface ChangedDatabase extends PinnedDatabase {
 
 /**
  * Decides what a checkpoint writes on top of the roots of the databases. They are written in the
- * order of their ids, so a source precedes its new forks. If the source has not changed since a
- * fork was made, the fork also shares the source's new blocks.
+ * order of their ids, so a source precedes its new clones. If the source has not changed since a
+ * clone was made, the clone also shares the source's new blocks.
  */
 export function planCheckpoint(databases: readonly PinnedDatabase[]): ChangedDatabase[] {
   const versions = new Map(databases.map(({ database, version }) => [database, version]))
@@ -29,6 +29,6 @@ export function planCheckpoint(databases: readonly PinnedDatabase[]): ChangedDat
         return { ...pinned, sinceVersion: rootVersion }
       }
       const base = { database, pgno: 1, throughPgno: Infinity, source: origin.database }
-      return { ...pinned, sinceVersion: origin.forkVersion, base }
+      return { ...pinned, sinceVersion: origin.cloneVersion, base }
     })
 }

@@ -55,7 +55,7 @@ export class Scrubber {
   /** The last page on disk that was checked. */
   #after: PagePosition | undefined
   #unstoredSlices = 0
-  /** The blocks that were checked in this cycle, so that blocks that forks share are read once. */
+  /** The blocks that were checked in this cycle, so that blocks that clones share are read once. */
   #checked = new BlockSet()
   #isRewriting = false
   readonly #scrubbed = { memoryPagesScrubbed: 0, diskPagesScrubbed: 0 }

@@ -23,7 +23,7 @@ const LISTED_PAGES_MAX = 32_768
 
 /**
  * Finds the damaged blocks at the positions where reads have failed, without reading all pages.
- * Page 0 stands for any map block of a database. Forks may share a damaged block, so all databases
+ * Page 0 stands for any map block of a database. Clones may share a damaged block, so all databases
  * are examined at these page numbers.
  */
 export async function locateDamage(

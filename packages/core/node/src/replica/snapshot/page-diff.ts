@@ -21,7 +21,7 @@ export interface ChangesRequest {
   readonly databases: readonly Database[]
   /** The recent adoptions of drafts, from the state of the checkpoint. */
   readonly adoptions?: readonly Adoption[] | undefined
-  /** Whether a fork may refer to the pages of an earlier database, instead of repeating them. */
+  /** Whether a clone may refer to the pages of an earlier database, instead of repeating them. */
   readonly sharesRanges: boolean
 }
 
@@ -38,7 +38,7 @@ interface Relative {
 
 /**
  * Yields the difference between a checkpoint and the pages of a peer: changed pages, ranges that a
- * fork shares with an earlier database, and numbers of pages that do not exist. Unchanged pages are
+ * clone shares with an earlier database, and numbers of pages that do not exist. Unchanged pages are
  * not read. What the peer claims to have is not checked here, because the peer verifies the
  * checksums of all databases before it installs the result.
  */
@@ -46,8 +46,8 @@ export async function* diffPages(
   pinned: PinnedCheckpoint,
   request: ChangesRequest,
 ): AsyncGenerator<PageChunk> {
-  // A fork is compared with the first and the latest database of its family, because it has most in
-  // common with its source or with the fork before it.
+  // A clone is compared with the first and the latest database of its family, because it has most in
+  // common with its source or with the clone before it.
   const families = new Map<number, readonly [first: PageMap, latest?: PageMap]>()
   for (const database of request.databases) {
     const map = pinned.mapOf(database.id)
@@ -153,7 +153,7 @@ class DatabaseDiff {
   }
 
   /**
-   * The index of the last change, but at least that of the database's creation. A fork keeps the
+   * The index of the last change, but at least that of the database's creation. A clone keeps the
    * indexes of its source, yet a peer that has not applied its creation has none of its pages.
    */
   #changedIndexOf({ changedIndex }: { readonly changedIndex: number }): number {

@@ -60,7 +60,7 @@ export const define: DefineCommand = (command, io, setExitCode) => {
   parent
     .command('move')
     .description('stops it in order, and waits until it serves on another machine')
-    .argument('[NODE]', 'the id or name of a node (default: any that stands by)', nodeReference)
+    .argument('[NODE]', 'the id or name of a node (default: any secondary)', nodeReference)
     .action(async (node) => {
       await using client = await connectToProgram(parent.opts())
       io.progress('waiting for the program to stop, and to start again')

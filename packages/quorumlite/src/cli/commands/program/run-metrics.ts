@@ -20,7 +20,11 @@ export function createMonitor(registry: MetricRegistry, namesFiles: boolean): Mo
   const gauges = [
     ['primary', '1 if this machine is the primary.', () => monitor.isPrimary],
     ['serving', '1 if the program serves on this machine.', () => monitor.state === 'serving'],
-    ['standby', '1 if this machine could become the primary.', () => monitor.state === 'standby'],
+    [
+      'secondary',
+      '1 if this machine could become the primary.',
+      () => monitor.state === 'secondary',
+    ],
   ] as const
   for (const [name, help, read] of gauges) registry.gauge(`run_${name}`, help, () => Number(read()))
   const counters = [

@@ -1,4 +1,4 @@
-// Forks share pages, but changes of one database do not affect the other.
+// Clones share pages, but changes of one database do not affect the other.
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { PageStoreError, type Connection, type PageStore } from '@quorumlite/sqlite'
 import {
@@ -34,63 +34,63 @@ function pageBytes(): number {
   return database.engine.memoryUsage().pageBytes
 }
 
-describe('a fork', () => {
+describe('a clone', () => {
   test('has the committed content of its source without speculative changes', () => {
     writer.exec('DELETE FROM t')
-    const fork = store.fork('fork')
-    using reader = openReader(fork)
+    const clone = store.clone('clone')
+    using reader = openReader(clone)
     expect(value(reader, COUNT)).toBe(500)
-    expect(fork.checksum).toBe(store.checksum)
+    expect(clone.checksum).toBe(store.checksum)
     store.abort()
     expect(value(reader, COUNT)).toBe(500)
   })
 
   test('shares pages with its source until one of them changes them', () => {
     const before = pageBytes()
-    const fork = store.fork('fork')
+    const clone = store.clone('clone')
     expect(pageBytes()).toBe(before)
-    using other = openWriter(fork)
+    using other = openWriter(clone)
     other.exec("UPDATE t SET v = 'x' WHERE id = 1")
-    fork.publish(1)
+    clone.publish(1)
     expect(pageBytes() - before).toBeGreaterThan(0)
     expect(pageBytes() - before).toBeLessThan(8 * 4096)
-    fork[Symbol.dispose]()
+    clone[Symbol.dispose]()
     expect(pageBytes()).toBe(before)
   })
 
   test('and its source change independently, and either can be dropped first', () => {
-    const fork = store.fork('fork')
-    const again = fork.fork('again')
-    using other = openWriter(fork)
+    const clone = store.clone('clone')
+    const again = clone.clone('again')
+    using other = openWriter(clone)
     other.exec('DELETE FROM t WHERE id > 10')
-    fork.publish(1)
+    clone.publish(1)
     writer.exec('DROP TABLE t')
     store.publish(1)
     using reader = openReader(again)
     expect(value(reader, COUNT)).toBe(500)
     store[Symbol.dispose]()
     expect(value(reader, COUNT)).toBe(500)
-    expect(value(openReader(fork), COUNT)).toBe(10)
-    fork[Symbol.dispose]()
+    expect(value(openReader(clone), COUNT)).toBe(10)
+    clone[Symbol.dispose]()
     expect(rows(reader, 'PRAGMA integrity_check')).toEqual([['ok']])
     expect(again.verify()).toEqual([])
   })
 
   test('can apply the commits of its source', () => {
-    const fork = store.fork('fork')
+    const clone = store.clone('clone')
     writer.exec("UPDATE t SET v = 'y' WHERE id % 7 = 0")
     const commit = store.takeCommit()
-    fork.apply(commit!.bytes)
+    clone.apply(commit!.bytes)
     store.publish(1)
-    expect(fork.checksum).toBe(store.checksum)
-    expect(fork.committedVersion).not.toBe(store.committedVersion)
+    expect(clone.checksum).toBe(store.checksum)
+    expect(clone.committedVersion).not.toBe(store.committedVersion)
   })
 
   test('is refused if its name exists or the source has no content', () => {
-    expect(thrownBy(() => store.fork('main'))).toMatchObject({ code: 'EXISTS' })
+    expect(thrownBy(() => store.clone('main'))).toMatchObject({ code: 'EXISTS' })
     const empty = database.engine.createStore('empty')
-    expect(thrownBy(() => empty.fork('fork'))).toBeInstanceOf(PageStoreError)
-    expect(thrownBy(() => empty.fork('fork'))).toMatchObject({ code: 'STATE' })
+    expect(thrownBy(() => empty.clone('clone'))).toBeInstanceOf(PageStoreError)
+    expect(thrownBy(() => empty.clone('clone'))).toMatchObject({ code: 'STATE' })
   })
 
   test('that fails for lack of memory frees what it has allocated', () => {
@@ -99,11 +99,11 @@ describe('a fork', () => {
     engine.setMemoryLimit(before.memoryBytes)
     let made = 0
     const error = thrownBy(() => {
-      for (;;) store.fork(`fork ${++made}`)
+      for (;;) store.clone(`clone ${++made}`)
     })
     expect(error).toMatchObject({ code: 'NO_MEMORY' })
     expect(pageBytes()).toBe(before.pageBytes)
     engine.setMemoryLimit(2 ** 32)
-    expect(store.fork(`fork ${made}`).verify()).toEqual([])
+    expect(store.clone(`clone ${made}`).verify()).toEqual([])
   })
 })

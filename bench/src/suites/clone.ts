@@ -11,15 +11,15 @@ const ROW_BYTES = 4000
 const ROWS = DATABASE_BYTES / PAGE_BYTES
 const ROWS_PER_WRITE = 4_096
 
-export const fork: Suite = {
-  name: 'fork',
+export const clone: Suite = {
+  name: 'clone',
   summary: 'copying a database of 1 GiB within the cluster',
   async run(options) {
     return [...(await measureStore(options)), ...(await measureCommand(options))]
   },
 }
 
-/** In the page store of one process. The first fork uses memory that was never used before. */
+/** In the page store of one process. The first clone uses memory that was never used before. */
 async function measureStore({ repeats, selects }: SuiteOptions): Promise<Result[]> {
   if (!selects('page store')) return []
   using engine = await createEngine({ memory: createMemory({ shared: true }) })
@@ -36,12 +36,12 @@ async function measureStore({ repeats, selects }: SuiteOptions): Promise<Result[
   const took: number[] = []
   for (let repeat = 0; repeat <= repeats; repeat++) {
     const beganMs = performance.now()
-    const copy = store.fork(`copy ${repeat}`)
+    const copy = store.clone(`copy ${repeat}`)
     took.push(performance.now() - beganMs)
     if (repeat < repeats) copy[Symbol.dispose]()
   }
   const copyBytes = engine.memoryUsage().allocatedBytes - heldBytes
-  const extra = { forkMs: middle(took), firstMs: took[0]!, copyMiB: copyBytes / 2 ** 20 }
+  const extra = { cloneMs: middle(took), firstMs: took[0]!, copyMiB: copyBytes / 2 ** 20 }
   return [{ name: 'page store', extra }]
 }
 

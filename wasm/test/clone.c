@@ -1,4 +1,4 @@
-/* Forks share pages until one of the stores changes them. Changes of one store are not visible in the other. */
+/* Clones share pages until one of the stores changes them. Changes of one store are not visible in the other. */
 #include "harness.h"
 
 static uint64_t digest_of(ql_store *store) {
@@ -9,15 +9,15 @@ static uint64_t digest_of(ql_store *store) {
   return seen;
 }
 
-static ql_store *fork_new(ql_store *source, const char *name) {
-  ql_store *fork;
-  CHECK_EQUAL(ql_store_fork(source, name, &fork), SQLITE_OK);
-  CHECK(fork == ql_store_find(name));
-  CHECK(committed_checksum(fork) == committed_checksum(source));
-  CHECK_EQUAL(fork->committed.page_count, source->committed.page_count);
-  check_structure(fork);
-  check_hashes(fork);
-  return fork;
+static ql_store *clone_new(ql_store *source, const char *name) {
+  ql_store *clone;
+  CHECK_EQUAL(ql_store_clone(source, name, &clone), SQLITE_OK);
+  CHECK(clone == ql_store_find(name));
+  CHECK(committed_checksum(clone) == committed_checksum(source));
+  CHECK_EQUAL(clone->committed.page_count, source->committed.page_count);
+  check_structure(clone);
+  check_hashes(clone);
+  return clone;
 }
 
 static ql_store *filled(const char *name, sqlite3 **writer) {
@@ -30,55 +30,55 @@ static ql_store *filled(const char *name, sqlite3 **writer) {
 }
 
 static void pages_are_shared_until_they_change(void) {
-  sqlite3 *writer, *forked;
+  sqlite3 *writer, *cloned;
   ql_store *source = filled("source", &writer);
   uint32_t used = ql_pages_used();
   uint64_t before = digest_of(source);
-  ql_store *fork = fork_new(source, "fork");
+  ql_store *clone = clone_new(source, "clone");
   CHECK_EQUAL(ql_pages_used(), used);
 
-  forked = conn_open(fork, WRITER);
-  SQL(forked, "UPDATE t SET b = 'changed' WHERE a = 7");
-  ql_publish(fork, 1);
+  cloned = conn_open(clone, WRITER);
+  SQL(cloned, "UPDATE t SET b = 'changed' WHERE a = 7");
+  ql_publish(clone, 1);
   CHECK(ql_pages_used() > used && ql_pages_used() < used + 10);
   CHECK(digest_of(source) == before);
-  uint64_t changed = digest_of(fork);
+  uint64_t changed = digest_of(clone);
   CHECK(changed != before);
 
   SQL(writer, "DELETE FROM t; PRAGMA incremental_vacuum; VACUUM");
   ql_publish(source, 100);
-  CHECK(digest_of(fork) == changed);
-  check_hashes(fork);
+  CHECK(digest_of(clone) == changed);
+  check_hashes(clone);
   check_structure(source);
-  check_structure(fork);
+  check_structure(clone);
   conn_close(writer);
   ql_store_drop(source);
-  CHECK(digest_of(fork) == changed);
-  conn_close(forked);
-  ql_store_drop(fork);
+  CHECK(digest_of(clone) == changed);
+  conn_close(cloned);
+  ql_store_drop(clone);
 }
 
-static void a_fork_has_what_is_committed_and_nothing_else(void) {
+static void a_clone_has_what_is_committed_and_nothing_else(void) {
   sqlite3 *writer;
-  ql_store *source = filled("source", &writer), *fork, *empty = store_new("empty");
+  ql_store *source = filled("source", &writer), *clone, *empty = store_new("empty");
   uint64_t committed = digest_of(source);
-  CHECK_EQUAL(ql_store_fork(empty, "fork", &fork), QL_NOT_A_DATABASE);
-  CHECK_EQUAL(ql_store_fork(source, "source", &fork), QL_EXISTS);
-  CHECK_EQUAL(ql_store_fork(source, "", &fork), SQLITE_MISUSE);
+  CHECK_EQUAL(ql_store_clone(empty, "clone", &clone), QL_NOT_A_DATABASE);
+  CHECK_EQUAL(ql_store_clone(source, "source", &clone), QL_EXISTS);
+  CHECK_EQUAL(ql_store_clone(source, "", &clone), SQLITE_MISUSE);
   ql_store_drop(empty);
   SQL(writer, "UPDATE t SET b = 1; CREATE TABLE speculative(a)");
   SQL(writer, "BEGIN; DELETE FROM t");
-  fork = fork_new(source, "fork");
-  CHECK(digest_of(fork) == committed);
+  clone = clone_new(source, "clone");
+  CHECK(digest_of(clone) == committed);
   SQL(writer, "COMMIT");
   ql_store *later = 0;
   CHECK_EQUAL(ql_publish(source, 1), 1);
-  later = fork_new(source, "later");
+  later = clone_new(source, "later");
   CHECK(ql_abort(source) > 0);
-  CHECK(digest_of(fork) == committed);
+  CHECK(digest_of(clone) == committed);
   CHECK(digest_of(later) == digest_of(source));
   conn_close(writer);
-  ql_store_drop(fork);
+  ql_store_drop(clone);
   ql_store_drop(source);
   check_hashes(later);
   ql_store_drop(later);
@@ -86,26 +86,26 @@ static void a_fork_has_what_is_committed_and_nothing_else(void) {
 
 static void work_under_way_in_the_source_goes_on(void) {
   sqlite3 *writer;
-  ql_store *source = filled("source", &writer), *follower = fork_new(source, "follower");
+  ql_store *source = filled("source", &writer), *follower = clone_new(source, "follower");
   uint64_t before = digest_of(source);
   SQL(writer, "PRAGMA cache_size = 5; BEGIN; UPDATE t SET b = randomblob(3000)");
   CHECK(source->transaction.frame_count > 100);
-  ql_store *fork = fork_new(source, "fork");
+  ql_store *clone = clone_new(source, "clone");
   SQL(writer, "COMMIT");
-  CHECK(digest_of(fork) == before);
+  CHECK(digest_of(clone) == before);
 
   uint8_t out[32], header[QL_ENTRY_HEADER];
   CHECK_EQUAL(ql_encode(source, 0, 0, 1 << 30, out), SQLITE_OK);
   memcpy(header, ql_entry_bytes(), sizeof header);
   header[1] |= QL_ENTRY_PARTED;
   CHECK_EQUAL(ql_stage_part(follower, ql_entry_bytes() + sizeof header, ql_get_u32(out + 4) - sizeof header), SQLITE_OK);
-  ql_store *other = fork_new(follower, "other");
+  ql_store *other = clone_new(follower, "other");
   CHECK_EQUAL(ql_stage_apply(follower, header, sizeof header, 0), SQLITE_OK);
   ql_publish(source, 1);
   CHECK(digest_of(follower) == digest_of(source));
   CHECK(digest_of(other) == before);
   conn_close(writer);
-  ql_store *stores[] = {source, follower, fork, other};
+  ql_store *stores[] = {source, follower, clone, other};
   for (int i = 0; i < 4; i++) {
     check_structure(stores[i]);
     check_hashes(stores[i]);
@@ -113,7 +113,7 @@ static void work_under_way_in_the_source_goes_on(void) {
   }
 }
 
-/* Old versions of the source are freed with its readers. The fork keeps the pages that it shares. */
+/* Old versions of the source are freed with its readers. The clone keeps the pages that it shares. */
 static void readers_of_the_source_keep_their_snapshots(void) {
   sqlite3 *writer;
   ql_store *source = filled("source", &writer);
@@ -122,8 +122,8 @@ static void readers_of_the_source_keep_their_snapshots(void) {
   SQL(reader, "BEGIN; SELECT count(*) FROM t");
   SQL(writer, "UPDATE t SET b = randomblob(2000)");
   ql_publish(source, 1);
-  ql_store *fork = fork_new(source, "fork");
-  uint64_t forked = digest_of(fork);
+  ql_store *clone = clone_new(source, "clone");
+  uint64_t cloned = digest_of(clone);
   SQL(writer, "UPDATE t SET b = randomblob(1000)");
   ql_publish(source, 1);
   CHECK(digest(reader) == old);
@@ -132,22 +132,22 @@ static void readers_of_the_source_keep_their_snapshots(void) {
   conn_close(writer);
   conn_close(reader);
   ql_store_drop(source);
-  CHECK(digest_of(fork) == forked);
-  ql_store_drop(fork);
+  CHECK(digest_of(clone) == cloned);
+  ql_store_drop(clone);
 }
 
-static void a_refused_allocation_leaves_no_fork(void) {
+static void a_refused_allocation_leaves_no_clone(void) {
   sqlite3 *writer;
   ql_store *source = filled("source", &writer);
   uint32_t pages = ql_pages_used(), records = ql_page_version_count(), stores = ql_store_count();
   uint32_t refusals = 0;
   for (int64_t k = 0;; k += 1 + random_below(4)) {
-    ql_store *fork;
+    ql_store *clone;
     fail_allocation_after(k, 0);
-    int code = ql_store_fork(source, "fork", &fork);
+    int code = ql_store_clone(source, "clone", &clone);
     fail_allocation_after(-1, 0);
     if (code == SQLITE_OK) {
-      ql_store_drop(fork);
+      ql_store_drop(clone);
       break;
     }
     refusals++;
@@ -162,27 +162,27 @@ static void a_refused_allocation_leaves_no_fork(void) {
   ql_store_drop(source);
 }
 
-static void a_fork_takes_the_root_and_the_dirty_pages(void) {
+static void a_clone_takes_the_root_and_the_dirty_pages(void) {
   sqlite3 *writer;
-  ql_store *source = filled("source", &writer), *fork;
+  ql_store *source = filled("source", &writer), *clone;
   disk_checkpoint(source);
   SQL(writer, "UPDATE t SET b = 'changed' WHERE a = 7");
   ql_publish(source, 1);
   uint32_t records = ql_page_version_count();
-  CHECK_EQUAL(ql_store_fork(source, "fork", &fork), SQLITE_OK);
+  CHECK_EQUAL(ql_store_clone(source, "clone", &clone), SQLITE_OK);
   /* The cost does not depend on the number of pages. */
   CHECK(source->dirty_count > 0 && source->dirty_count < 10);
   CHECK_EQUAL(ql_page_version_count(), records + source->dirty_count);
-  CHECK_EQUAL(fork->dirty_count, source->dirty_count);
+  CHECK_EQUAL(clone->dirty_count, source->dirty_count);
   uint64_t seen = digest_of(source);
   conn_close(writer);
   ql_store_drop(source);
   CHECK_EQUAL(disk_collect(), 1);
-  CHECK(digest_of(fork) == seen);
-  ql_store_drop(fork);
+  CHECK(digest_of(clone) == seen);
+  ql_store_drop(clone);
 }
 
-/* ---- Random forks: each store must have the content that results from its own commits. */
+/* ---- Random clones: each store must have the content that results from its own commits. */
 
 #define FAMILY 6
 
@@ -241,7 +241,7 @@ static void a_family_at_random(void) {
   char name[20];
   family[0].store = filled("member0", &family[0].writer);
   family[0].committed = digest_of(family[0].store);
-  uint32_t forks = 0;
+  uint32_t clones = 0;
   for (uint32_t i = 1; i <= 200; i++) {
     member *one = &family[random_below(FAMILY)], *other = &family[random_below(FAMILY)];
     if (one->store && random_below(4)) {
@@ -249,9 +249,9 @@ static void a_family_at_random(void) {
     } else if (other->store && one != other) {
       member_drop(one);
       snprintf(name, sizeof name, "member%u", i);
-      *one = (member){.store = fork_new(other->store, name), .committed = other->committed};
+      *one = (member){.store = clone_new(other->store, name), .committed = other->committed};
       one->writer = conn_open(one->store, WRITER);
-      forks++;
+      clones++;
     }
     if (i % 20 == 0) {
       for (int k = 0; k < FAMILY; k++) {
@@ -262,16 +262,16 @@ static void a_family_at_random(void) {
       }
     }
   }
-  CHECK(forks > 20);
+  CHECK(clones > 20);
   for (int k = 0; k < FAMILY; k++) member_drop(&family[k]);
 }
 
-void test_fork(void) {
+void test_clone(void) {
   pages_are_shared_until_they_change();
-  a_fork_has_what_is_committed_and_nothing_else();
+  a_clone_has_what_is_committed_and_nothing_else();
   work_under_way_in_the_source_goes_on();
   readers_of_the_source_keep_their_snapshots();
-  a_refused_allocation_leaves_no_fork();
-  a_fork_takes_the_root_and_the_dirty_pages();
+  a_refused_allocation_leaves_no_clone();
+  a_clone_takes_the_root_and_the_dirty_pages();
   a_family_at_random();
 }

@@ -57,7 +57,7 @@ int ql_store_adopt(ql_store *target, ql_store *source) {
   return SQLITE_OK;
 }
 
-int ql_store_fork(ql_store *source, const char *name, ql_store **out) {
+int ql_store_clone(ql_store *source, const char *name, ql_store **out) {
   int code = ql_store_create(name, out);
   if (code != SQLITE_OK) return code;
   (*out)->max_pages = source->max_pages;
