@@ -201,7 +201,7 @@ describe('values and names', () => {
   })
 })
 
-describe('tenants', () => {
+describe('tenants', { tags: ['nightly'] }, () => {
   test('a shared table has the columns of all migrations that tenants are at', async () => {
     const schema =
       "create table t (id integer primary key, name text, price int, old text); insert into t values (1, 'a', 3, 'x')"
@@ -461,7 +461,7 @@ describe('the life of a copy', () => {
   })
 })
 
-describe('an error of DuckDB', () => {
+describe('an error of DuckDB', { tags: ['nightly'] }, () => {
   test('is reported if another sync has written to the schema, and no row is written twice', async () => {
     const db = await create('a', 'create table t (n integer); insert into t values (1)')
     await syncToDuckDB(db, duckdb)

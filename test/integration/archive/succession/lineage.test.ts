@@ -135,7 +135,7 @@ describe('a cluster that an operator has restored', () => {
   })
 })
 
-describe('histories without links, as release 0.5 has written them,', () => {
+describe('histories without links, as release 0.5 has written them,', { tags: ['nightly'] }, () => {
   function deleteMarks({ s3 }: DisklessService): void {
     for (const key of s3.keys(/^[\da-f-]{65}\/[^/]+$|^nodes\//)) s3.objects.delete(key)
   }
