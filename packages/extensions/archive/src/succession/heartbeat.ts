@@ -64,8 +64,8 @@ export class Heartbeat implements Disposable {
   #closedAmong: Beat['closedAmong']
   #closing: Promise<void> | undefined
   #hasFailedToClose = false
-  /** The beat that is being written. Only one is at a time, so that none overtakes the last one. */
-  #writing: Promise<void> | undefined
+  /** The beats that are being written. The last beat waits for them, so that none overtakes it. */
+  readonly #writes = new Set<Promise<void>>()
 
   /** Nothing is written until `prepare` has succeeded once. */
   constructor(
@@ -90,18 +90,28 @@ export class Heartbeat implements Disposable {
     return beat?.writer === this.#writer
   }
 
-  /** Beats until this object is closed or disposed. After a failure, the next beat tries again. */
+  /**
+   * Beats until this object is closed or disposed. A beat does not wait for the one before it, since
+   * a single request without an answer could then make this process seem dead.
+   */
   async run(): Promise<void> {
     const { signal } = this.#scope
     while (!signal.aborted && !this.#closedAmong) {
-      await this.beat().catch(() => undefined)
+      void this.beat().catch(() => undefined)
       await sleep(this.#clock, this.#timeoutMs / BEATS_PER_TIMEOUT, signal)
     }
   }
 
-  /** @throws the errors of `prepare` and of the store */
+  /**
+   * Writes a beat. If the store takes no further call at this time, it waits for an earlier beat instead.
+   *
+   * @throws the errors of `prepare` and of the store
+   */
   beat(): Promise<void> {
-    return (this.#writing ??= this.#write().finally(() => (this.#writing = undefined)))
+    if (this.#writes.size >= (this.#store?.concurrency ?? 1)) return Promise.race(this.#writes)
+    const write = this.#write().finally(() => this.#writes.delete(write))
+    this.#writes.add(write)
+    return write
   }
 
   /** Tries to record that the process has stopped in order. It never rejects. */
@@ -127,7 +137,7 @@ export class Heartbeat implements Disposable {
   async #writeLast(): Promise<void> {
     assert(this.#closedAmong, 'the last beat records that the process has stopped')
     using _scope = this.#scope.abortAfter(this.#clock, CLOSE_MS)
-    await this.#writing?.catch(() => undefined)
+    await Promise.allSettled(this.#writes)
     await this.beat().catch(() => (this.#hasFailedToClose = true))
   }
 
