@@ -36,7 +36,8 @@ function temporaryDirectory(): string {
 test('help lists every suite', () => {
   const { status, out } = bench('--help')
   expect(status).toBe(0)
-  const listed = [...out.matchAll(/^ {2}([a-z][\w-]*) {2,}/gm)].map(([, name]) => `${name}.ts`)
+  const suites = out.slice(0, out.indexOf('\n  --'))
+  const listed = [...suites.matchAll(/^ {2}([a-z][\w-]*) {2,}/gm)].map(([, name]) => `${name}.ts`)
   const files = readdirSync(new URL('../../../bench/src/suites', import.meta.url))
   expect(listed.toSorted()).toEqual(files.filter((file) => file.endsWith('.ts')).toSorted())
 })
