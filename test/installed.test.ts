@@ -22,12 +22,14 @@ test.skipIf(env['QUORUMLITE_COVERAGE']).each([
 ])(
   '%s (node %s)',
   async (_, file) => {
-    await promisify(execFile)(process.execPath, [file], { cwd: ROOT, env }).catch(
+    const options = { cwd: ROOT, env, timeout: TIMEOUT_MS }
+    await promisify(execFile)(process.execPath, [file], options).catch(
       // The message has only the standard error, but Node's test runner reports to the output.
       (error: Error & { stdout: string }) => {
         throw new Error(`${error.message}\n${error.stdout.slice(-OUTPUT_LENGTH)}`)
       },
     )
   },
-  TIMEOUT_MS,
+  // The process is ended first, so that the error shows how far it has come.
+  TIMEOUT_MS + 60_000,
 )
