@@ -122,8 +122,11 @@ export class Project {
 
   #run(command) {
     const options = { ...this.#options, encoding: 'utf8', timeout: TIMEOUT_MS }
-    const { status, stdout, stderr } = spawnSync(command, options)
-    return { status, output: `${stdout}${stderr}` }
+    const { status, stdout, stderr, error } = spawnSync(command, options)
+    const output = `${stdout}${stderr}`
+    // A command that runs out of time has neither succeeded nor failed as expected.
+    assert.ok(!error, `${error?.message}: ${command}\n${output}`)
+    return { status, output }
   }
 }
 
