@@ -46,11 +46,16 @@ test('a listed voter that is removed gives its vote to an added instance, whatev
   const nodeId = idOf(first[1]!)
   await close(first[0]!)
   await close(first[1]!)
+  const before = await inline.run(clusterOf(client).status())
+  expect(before.problems.filter((problem) => problem.startsWith('no standby'))).toEqual([
+    expect.stringContaining(`replaced node ${nodeId} yet: if it will not return, remove it`),
+  ])
   await inline.run(clusterOf(client).removeNode(nodeId))
   await inline.until(() => instances.voters.length === 3, 'three voters')
   expect(instances.voters).toEqual([first[2], ...added])
   const { problems } = await inline.run(clusterOf(client).status())
   expect(problems.join()).toContain('have the majority, but peers does not list them')
+  expect(problems.join()).not.toContain('no standby')
 })
 
 test('when all voters stop together, the leadership moves once, to an instance that stays', async () => {

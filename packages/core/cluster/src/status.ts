@@ -115,6 +115,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
       ...upgradeProblems(nodes, leader),
       ...nearLimits(statuses),
       ...lowRedundancy(nodes, leader),
+      ...unreplacedVoters(nodes, leader),
       ...criticalDomains(tolerates),
       ...unlistedMajority(leader),
       ...mostlySlowPaths(statuses),
@@ -167,6 +168,10 @@ function isUp(status: NodeStatus | undefined, leader: NodeStatus | undefined): b
   return status?.failure === '' && !status.stall && (!leader || status.leaderId !== 0)
 }
 
+function isConnected(leader: NodeStatus | undefined, nodeId: number): boolean {
+  return leader?.peers.some((peer) => peer.nodeId === nodeId && peer.connected) ?? false
+}
+
 function leadersInOneTerm(leaders: readonly NodeStatus[], term: number): string[] {
   if (leaders.length < 2) return []
   const ids = leaders.map(({ nodeId }) => nodeId).join(' and ')
@@ -210,8 +215,7 @@ function differentChecksums(statuses: readonly NodeStatus[]): string[] {
 function failures(nodes: readonly NodeReport[], leader: NodeStatus | undefined): string[] {
   return nodes.flatMap(({ member: { nodeId }, role, status, error }) => {
     // A spare refuses clients that use a token. That is no failure if the leader can reach it.
-    const isConnected = leader?.peers.some((peer) => peer.nodeId === nodeId && peer.connected)
-    if (error?.code === 'UNAVAILABLE' && role === 'spare' && isConnected) return []
+    if (error?.code === 'UNAVAILABLE' && role === 'spare' && isConnected(leader, nodeId)) return []
     if (error && leader?.departedMembers?.includes(nodeId)) return []
     if (error) return [`node ${nodeId} does not answer: ${error.message}`]
     if (status?.failure) return [`node ${nodeId} has failed: ${status.failure}`]
@@ -325,6 +329,25 @@ function lowRedundancy(nodes: readonly NodeReport[], leader: NodeStatus | undefi
   if (up < majority) return [`${counted}, and ${majority} are needed to write`]
   if (up === majority) return [`${counted}: the loss of one more stops all writes`]
   return []
+}
+
+/**
+ * Reports voters that do not answer although a standby could take their vote. That lasts if the nodes
+ * in `peers` would otherwise lose the majority, and only an operator knows whether the voter returns.
+ */
+function unreplacedVoters(nodes: readonly NodeReport[], leader: NodeStatus | undefined): string[] {
+  const hasStandby = nodes.some(
+    ({ member, role, fixedRole, status }) =>
+      role === 'standby' && !fixedRole && !member.provisional && isUp(status, leader),
+  )
+  if (!leader || !hasStandby) return []
+  return nodes
+    .filter(({ voter, error, member }) => voter && error && !isConnected(leader, member.nodeId))
+    .map(
+      ({ member: { nodeId } }) =>
+        `no standby has replaced node ${nodeId} yet: if it will not return, remove it and update peers, ` +
+        'because listed nodes keep the majority even while they are down',
+    )
 }
 
 /**
