@@ -1,6 +1,7 @@
 import type { Database, OutcomeUnknownError, WriteHandle } from '@quorumlite/client'
 import { liveQuery } from '@quorumlite/feed'
 import { Clusters, FleetClient, type Seed, toClustersOptions } from '@quorumlite/fleet'
+import { sleep } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 import { address, InlineCluster } from '../../support/inline-cluster.ts'
 import { InlineFleet } from '../../support/inline-fleet.ts'
@@ -31,6 +32,27 @@ test('a cluster with data becomes a fleet while its clients go on writing', asyn
   expect(await codeOf(client.database('old').query('select 1'))).toBe('DATABASE_MOVED')
   const listed = await run(fleet.databases())
   expect(listed.map(({ name, cluster }) => `${cluster} ${name}`)).toEqual(['c1 main', 'c2 old'])
+})
+
+test('a call that waits for the addresses of a cluster uses the node of its process once that is ready', async () => {
+  const { world, fleet: admin, run } = await startFleet()
+  await run(admin.move('main', 'c2'))
+  const transport = world.network.createTransport('starting', { listen: false })
+  const given = { secret: world.home.key, transport, clock: world.clock }
+  const options = toClustersOptions(given, world.seeds)
+  const clusters = new Clusters({
+    ...options,
+    // DNS still leads to the former addresses of c2.
+    connect: (_addresses, signal) => options.connect([address('former')], signal),
+  })
+  const home = clusters.adopt('c1', await world.home.connect(), true)
+  const fleet = FleetClient.open(clusters, home.client, 'c2')
+  const writing = fleet.execute('create table early (v)')
+  await run(sleep(world.clock, 1_000))
+  clusters.adopt('c2', await world.cluster('c2').connect(), false)
+  await run(writing)
+  expect(await run(admin.query('select * from early'))).toEqual([])
+  await run(fleet.close())
 })
 
 test('a move waits until its target has joined the fleet', async () => {

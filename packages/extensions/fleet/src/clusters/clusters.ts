@@ -1,7 +1,7 @@
 import assert from 'node:assert'
 import type { Client } from '@quorumlite/client'
 import { Deadline, fleetStateOf } from '@quorumlite/client/internal'
-import { AbortScope, type Clock, type Random } from '@quorumlite/runtime'
+import { AbortScope, type Clock, type Random, withResolvers } from '@quorumlite/runtime'
 import { type FleetCluster, type FleetConfig, QuorumliteError } from '@quorumlite/wire'
 import { entryOf, isAt, isOtherFleet, overlaps } from './binding.ts'
 import {
@@ -27,6 +27,18 @@ export interface ClustersOptions {
 
 export type Seed = Pick<FleetCluster, 'name' | 'addresses'>
 
+/** An attempt to connect to a cluster. */
+interface Connecting {
+  /** Settles when the attempt has ended. */
+  readonly attempt: Promise<ClusterLink>
+  /**
+   * What calls wait for. `adopt` resolves it early, because the node in this process can become ready
+   * while the addresses of its cluster do not answer, for example while DNS still has former ones.
+   */
+  readonly link: Promise<ClusterLink>
+  readonly resolve: (link: ClusterLink) => void
+}
+
 /** A client learns of new and of drained clusters within this time, even if it meets none. */
 export const REFRESH_MS = 10_000
 /** A cluster that has not answered within this time counts as down. */
@@ -46,7 +58,7 @@ export class Clusters implements FleetKnowledge {
   entry: Client | undefined
   readonly #options: ClustersOptions
   readonly #links = new Map<string, ClusterLink>()
-  readonly #connecting = new Map<string, Promise<ClusterLink>>()
+  readonly #connecting = new Map<string, Connecting>()
   /** The clients that this object has to close. */
   readonly #opened = new Set<Client>()
   readonly #closing = new AbortScope()
@@ -110,6 +122,7 @@ export class Clusters implements FleetKnowledge {
     this.#links.set(name, link)
     this.#checkRecordedAddresses()
     link.review()
+    this.#connecting.get(name)?.resolve(link)
     return link
   }
 
@@ -190,7 +203,7 @@ export class Clusters implements FleetKnowledge {
     if (!this.#seedOf(name)) await this.refresh(deadline)
     const connecting = this.#connecting.get(name) ?? this.#connect(name)
     this.#connecting.set(name, connecting)
-    return deadline.race(connecting).catch((error: unknown) => {
+    return deadline.race(connecting.link).catch((error: unknown) => {
       const cause = new QuorumliteError('UNAVAILABLE', `cluster ${name} does not answer`)
       if (deadline.reason) deadline.throwIfEnded(cause)
       throw error
@@ -331,7 +344,7 @@ export class Clusters implements FleetKnowledge {
   async close(): Promise<void> {
     this.lifetime.end(new QuorumliteError('CLOSED', 'the client was closed'))
     this.#closing.abort()
-    await Promise.allSettled(this.#connecting.values())
+    await Promise.allSettled([...this.#connecting.values()].map(({ attempt }) => attempt))
     await Promise.all([...this.#opened].map((client) => client.close()))
     await this.#options.onClosed?.()
   }
@@ -371,7 +384,7 @@ export class Clusters implements FleetKnowledge {
     return this.describe(name) ?? this.#options.seeds.find((seed) => seed.name === name)
   }
 
-  #connect(name: string): Promise<ClusterLink> {
+  #connect(name: string): Connecting {
     const seed = this.#seedOf(name)
     if (!seed) {
       const message = `the fleet has no cluster '${name}', only ${this.members.join(', ')}`
@@ -379,7 +392,7 @@ export class Clusters implements FleetKnowledge {
         'Correct the name. A new cluster joins a few seconds after its nodes have started.'
       throw new QuorumliteError('INVALID_ARGUMENT', message, { hint })
     }
-    const connecting = this.#options
+    const attempt = this.#options
       .connect(this.#addressesToDial(seed), this.#closing.signal)
       .then(async (client) => {
         const misnamed = misnamedCluster(name, fleetStateOf(client))
@@ -391,9 +404,11 @@ export class Clusters implements FleetKnowledge {
         return this.#links.get(name) ?? this.adopt(name, client, true)
       })
       .finally(() => this.#connecting.delete(name))
+    const { promise: link, resolve, reject } = withResolvers<ClusterLink>()
+    attempt.then(resolve, reject)
     // All callers may have stopped waiting before it fails.
-    connecting.catch(() => undefined)
-    return connecting
+    link.catch(() => undefined)
+    return { attempt, link, resolve }
   }
 
   async #refreshPeriodically(): Promise<void> {
