@@ -95,13 +95,21 @@ const script = fc
   .array(fc.tuple(fc.constantFrom(...TEMPLATES), small), { minLength: 1, maxLength: 3 })
   .map((parts) => parts.map(([template, n]) => `${template.replaceAll(/[$#]/g, n)};`).join('\n'))
 
+// A migration runs without foreign keys, so it can leave orphans. If a transaction later adds the parent
+// of such a row and of one of its own, SQLite's count of deferred violations falls below zero. SQLite 3.54
+// then refuses the commit, and the older SQLite of libSQL does not.
+const migration = statements.map((all) => [
+  ...all,
+  { sql: 'update child set late = null where late not in (select id from parent)', args: [] },
+])
+
 const CALL = fc.oneof(
   { arbitrary: fc.tuple(fc.constant('execute'), statement), weight: 5 },
   {
     arbitrary: fc.tuple(fc.constant('batch'), statements, fc.constantFrom('write', 'deferred')),
     weight: 2,
   },
-  fc.tuple(fc.constant('migrate'), statements),
+  fc.tuple(fc.constant('migrate'), migration),
   fc.tuple(
     fc.constant('executeMultiple'),
     fc.oneof(
