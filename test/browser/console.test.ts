@@ -150,7 +150,10 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
       ])
 
       await grid.getByRole('columnheader', { name: 'score' }).click()
-      const byScore = await client.query('select id from big order by score')
+      // The gateway runs in this thread, so its requests would time out while all rows are decoded.
+      const byScore = await client.query(
+        'select id, min(score) from big union all select id, max(score) from big',
+      )
       await expect.poll(async () => (await tab.row(1))[0]).toBe(`${Number(byScore[0]!['id'])}`)
       await tab.press('Control+End')
       expect((await tab.row(999_999))[0]).toBe(`${Number(byScore.at(-1)!['id'])}`)
