@@ -15,6 +15,21 @@ function foldersOf({ s3 }: DisklessService): string[] {
 }
 
 describe('an empty instance', () => {
+  test('names a running one whose store has failed when it gave up its claim', async () => {
+    const service = new DisklessService()
+    service.onClaim = () => {
+      service.s3.fault = ({ key, method }) =>
+        key.includes('claims/') && method === 'PUT' ? '500' : undefined
+    }
+    const running = await service.start()
+    service.s3.fault = () => undefined
+    const next = service.launch()
+    await service.wait(2 * SILENCE_MS)
+    expect(next.phase).toBe('waiting')
+    expect(next.reason).toContain(`(${running.timeline.slice(0, 32)}) may still run`)
+    expect(next.reason).toContain('A single instance has to stop')
+  })
+
   test('does not wait for a closed one whose store has failed when it gave up its claim', async () => {
     const service = new DisklessService({})
     const old = service.launch({})

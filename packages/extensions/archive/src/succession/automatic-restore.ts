@@ -203,17 +203,26 @@ export class AutomaticRestore {
       const isEmpty = lineage.all.every(({ state }) => state !== 'archived')
       return { kind: isEmpty ? 'found' : 'restore', hasClosed }
     }
-    const silence = `has given no sign of life for ${Math.ceil(timeoutMs / 1000)} s`
-    const reason = isClaimed
-      ? `another node has begun to start a cluster from the archive. This node waits until that cluster has closed, or ${silence}`
-      : `the cluster in the archive (${signs.unclosed[0] ?? 'which has written again'}) may still run. This node restores it when it has closed, or ${silence}. A single instance has to stop before its successor can become ready. For a drill, use 'quorumlite restore'`
-    return { kind: 'wait', reason }
+    return { kind: 'wait', reason: describeWait(signs, isClaimed, timeoutMs) }
   }
 
   /** The first timeline of a cluster has the id of the cluster. */
   #firstFolderOf(clusterId: string): Layout {
     return new Layout(this.#store, `${clusterId}-${clusterId}`)
   }
+}
+
+/**
+ * A claim stays open if the store has failed when its holder gave it up. So a cluster that has not
+ * closed is always named, because the operator may have to stop it.
+ */
+function describeWait({ unclosed }: SignsOfLife, isClaimed: boolean, timeoutMs: number): string {
+  const claimed = 'another node has begun to start a cluster from the archive'
+  const wait = `This node waits until that cluster has closed, or has given no sign of life for ${Math.ceil(timeoutMs / 1000)} s`
+  if (isClaimed && unclosed.length === 0) return `${claimed}. ${wait}`
+  const running = `the cluster in the archive (${unclosed[0] ?? 'which has written again'}) may still run`
+  const cause = isClaimed ? `${running}, or ${claimed}` : running
+  return `${cause}. ${wait}. A single instance has to stop before its successor can become ready. For a drill, use 'quorumlite restore'`
 }
 
 async function hasNewCatalog({ open }: Lineage): Promise<boolean> {
