@@ -114,6 +114,28 @@ describe.each([
     expect(await find('a')).toEqual(['c2', [1, 2]])
   })
 
+  test('old moves send no client in a circle after the database was dropped', async () => {
+    const { world, fleet, run, codeOf, create, mark, settle } = await start('c2')
+    // The cluster remembers that `a` has returned to it, but only that `b` has left it.
+    await create('b', 'c2')
+    await run(fleet.move('b', 'c3'))
+    await run(fleet.move('a', 'c3'))
+    await run(fleet.move('a', 'c2'))
+    const rewind = await mark('c2')
+    await run(fleet.move('b', 'c2'))
+    await world.clock.advance(2_000)
+    await run(fleet.dropDatabase('b'))
+    await rewind()
+    await settle()
+    const late = await world.connect()
+    await run(late.dropDatabase('a'))
+    const direct = await world.cluster('c2').connect()
+    const ask = (name: string) => codeOf(direct.database(name).query('select 1'))
+    expect([await ask('a'), await ask('b')]).toEqual(['DATABASE_NOT_FOUND', 'DATABASE_NOT_FOUND'])
+    await run(direct.close())
+    expect((await run(late.databases())).map(({ name }) => name)).toEqual(['main'])
+  })
+
   test('the home learns of the databases that were created, moved and dropped since', async () => {
     const { world, fleet, run, codeOf, create, insert, mark, settle, find } = await start('c1')
     await create('dropped', 'c3')

@@ -1339,7 +1339,7 @@ export interface Placement {
   /** For 'copying': the name of the database that is copied. */
   readonly copyOf?: string | undefined
   readonly progress?: CopyProgress | undefined
-  /** For 'released': the name has been active in this cluster again since. */
+  /** For 'released': the name has been active in this cluster again since, or may have been. */
   readonly superseded?: boolean | undefined
 }
 

@@ -129,6 +129,9 @@ async function take(
       const fields = { state: 'released', superseded: true, peer: undefined }
       return link.place(copy, { ...fields, fence: fleet.unconfirmedIndex }, deadline, conditions)
     }
+    case 'supersede':
+      // The peer stays, since it tells a restore from the archive that this is not the latest state.
+      return link.place(copy, { superseded: true }, deadline, conditions)
     case 'discard':
       return link.discard(copy, deadline, conditions)
     case 'activate': {

@@ -19,11 +19,12 @@ export interface Doubt {
 }
 
 /**
- * `keep` saves the content under another name, `retire` makes a copy a leftover, `discard` drops a
- * sealed one, and `activate` makes one the database. They have to be taken in the order of the list.
+ * `keep` saves the content under another name, `retire` makes a copy a leftover, `supersede` keeps a
+ * released one from redirecting clients, `discard` drops a sealed one, and `activate` makes one the
+ * database. They have to be taken in the order of the list.
  */
 export interface Resolution extends PlacedCopy {
-  readonly action: 'keep' | 'retire' | 'discard' | 'activate'
+  readonly action: 'keep' | 'retire' | 'supersede' | 'discard' | 'activate'
 }
 
 /**
@@ -94,9 +95,13 @@ export function resolveCopies(
     // An old move of an unconfirmed cluster does not say where the database is now. If no other
     // cluster has it, it may have returned in the lost part of the log.
     const { peer, superseded } = it.copy.placement
-    const isOldMove =
-      isDoubted(it) && latest.includes(it) && isHandedOver(it) && peer && !superseded
+    const redirects = isDoubted(it) && stateOf(it) === 'released' && peer && !superseded
+    const isOldMove = redirects && latest.includes(it) && isHandedOver(it)
+    // The cluster may have forgotten that the database has returned to it. Its redirect would then
+    // close a circle with those of other clusters, unless it leads straight to the winner.
+    const mayMislead = redirects && peer !== winner?.cluster
     if (isServing(it.copy) || isOldMove) steps.push({ ...it, action: 'retire' })
+    else if (mayMislead) steps.push({ ...it, action: 'supersede' })
     else if (stateOf(it) === 'sealed') steps.push({ ...it, action: 'discard' })
   }
   if (winner && !isUntouched(winner) && stateOf(winner) !== 'active')
