@@ -1,4 +1,4 @@
-import { createSeededRandom } from '@quorumlite/runtime'
+import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import type { Database } from 'quorumlite'
 import {
   applyChangeset,
@@ -112,6 +112,32 @@ test.each(['unique', 'unique on conflict replace', 'unique on conflict ignore'])
       expect(kindsOf(await copies.catchUp())).toEqual(['changeset', 'changeset'])
       await db.execute(set([1, 4], [3, 3], [2, 2]) + 'insert into t values (0, 1)')
       expect(kindsOf(await copies.catchUp())).toEqual(['changeset'])
+    }),
+)
+
+test.each(['unique', 'unique on conflict replace', 'unique on conflict ignore'])(
+  'a row takes a value that is %s along to the key of another row',
+  (unique) =>
+    run(async ({ db }) => {
+      const copies = await copiesOf(
+        db,
+        `create table t (k integer primary key, u ${unique}); insert into t values (1, 1), (2, 2), (3, 3)`,
+      )
+      await db.execute('update t set k = k - 1')
+      await copies.catchUp()
+
+      // With so few keys and values, most statements take one that another row has had.
+      const random = createSeededRandom(SEED)
+      const few = (): number => randomInteger(random, 0, 4)
+      const statements = [
+        () => `replace into t values (${few()}, ${few()})`,
+        () => `update or replace t set k = ${few()} where k = ${few()}`,
+        () => `update or replace t set u = ${few()} where k = ${few()}`,
+      ]
+      for (let round = 0; round < ROUNDS; round++) {
+        await db.batch(Array.from({ length: 8 }, () => statements[randomInteger(random, 0, 2)]!()))
+        await copies.catchUp()
+      }
     }),
 )
 

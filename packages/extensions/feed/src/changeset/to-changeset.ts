@@ -127,8 +127,9 @@ class MergedTable {
  * which with ON CONFLICT REPLACE would delete a row.
  *
  * A row that was changed both before and after the update of another row may have freed a unique
- * value for that row, as in a swap. Such a row is deleted first, and inserted again. A changeset
- * can have each key only once, so these deletes form a changeset of their own.
+ * value for that row, as in a swap. The update itself may also be its first change, since an update
+ * of the primary key changes two keys at once. Such a row is deleted first, and inserted again. A
+ * changeset can have each key only once, so these deletes form a changeset of their own.
  */
 function toRowSteps(tables: readonly MergedTable[]): ChangesetStep[] {
   const [displaced, main] = [new ChangesetWriter(), new ChangesetWriter()]
@@ -144,7 +145,7 @@ function toRowSteps(tables: readonly MergedTable[]): ChangesetStep[] {
         if (after) inserts.push(insertStatement(info, after, rowid))
       } else if (!after) main.delete(info, before!)
       else if (!before) inserted.push(after)
-      else if (info.unique && row.first < (updated.at(-1)?.last ?? -1)) {
+      else if (info.unique && row.first <= (updated.at(-1)?.last ?? -1)) {
         displaced.delete(info, before)
         inserted.push(after)
       } else updated.push(row)
