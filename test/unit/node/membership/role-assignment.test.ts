@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
+  findVoterToRelieve,
   planMembership,
   type MembershipPolicy,
   type MembershipStep,
@@ -121,6 +122,54 @@ test('no step lowers the number of voters or of tolerated failures, or gives a v
     if (isVoluntary) expect(answering(before)).toEqual(before)
   })
   fc.assert(property, RUNS)
+})
+
+test('a machine that has returned with an empty disk gets no vote beside that of its former node', () => {
+  const property = fc.property(anyCluster, policies, fc.nat(), (cluster, policy, stopping) => {
+    const members = cluster.map((member, i) => ({
+      ...member,
+      // With few addresses, many members have a predecessor.
+      entry: String(Number(member.entry) % 4),
+      isStopping: i === stopping % cluster.length && member.silentMs === 0,
+    }))
+    const step = planMembership(members, policy)
+    if (step?.kind !== 'assign' || step.to !== 'voter') return
+    const votersAtEntry = (all: Members): Members =>
+      votersOf(all).filter(({ entry }) => entry === members[step.nodeId - 1]!.entry)
+    const before = votersAtEntry(members)
+    if (before.every(({ silentMs }) => silentMs === 0)) return
+    expect(votersAtEntry(apply(members, step))).toHaveLength(before.length)
+  })
+  fc.assert(property, RUNS)
+})
+
+test('a stopping voter waits until a machine with an empty disk has the vote of its former node', () => {
+  const member = (nodeId: number, entry: string): ObservedMember => ({
+    ...CONDITIONS.stable,
+    nodeId,
+    entry,
+    role: 'voter',
+    fixedRole: undefined,
+    failureDomain: '',
+    provisional: false,
+    isLeader: nodeId === 1,
+    isListed: true,
+  })
+  const members: Members = [
+    member(1, 'a'),
+    { ...member(2, 'b'), isStopping: true },
+    { ...member(3, 'c'), silentMs: 100, isCurrent: false, isStable: false },
+    { ...member(4, 'c'), role: 'standby' },
+  ]
+  // If node 2 stopped now, the leader would be the only voter that answers.
+  expect(findVoterToRelieve(members)?.nodeId).toBe(2)
+  fc.assert(
+    fc.property(policies, (policy) => {
+      const settled = settle(members, policy)
+      expect(votersOf(settled).map(({ nodeId }) => nodeId)).toEqual([1, 2, 4])
+      expect(findVoterToRelieve(settled)).toBeUndefined()
+    }),
+  )
 })
 
 test('the steps come to an end', () => {

@@ -202,7 +202,7 @@ function successorsOf(voter: ObservedMember, members: Members): Members {
 function relieveStoppingVoter(members: Members): Plan {
   const voter = findVoterToRelieve(members)
   const next = voter && successorsOf(voter, members)[0]
-  return next && swap(voter, next, 'is stopping')
+  return next && swap(members, voter, next, 'is stopping')
 }
 
 /**
@@ -212,7 +212,8 @@ function relieveStoppingVoter(members: Members): Plan {
 function settleVote(members: Members): Plan {
   for (const voter of withRole(members, 'voter').filter(({ isLeader }) => !isLeader)) {
     const next = findBetterHolder(voter, members)
-    if (next) return swap(voter, next, voter.mayBeLeaving ? 'may be leaving' : 'is not in peers')
+    const why = voter.mayBeLeaving ? 'may be leaving' : 'is not in peers'
+    if (next) return swap(members, voter, next, why)
   }
   return undefined
 }
@@ -241,10 +242,9 @@ function findBetterHolder(voter: ObservedMember, members: Members): ObservedMemb
 function addVoter(members: Members, policy: MembershipPolicy): Plan {
   const voters = withRole(members, 'voter')
   if (voters.length >= policy.voters) return undefined
-  // A candidate at the entry of a silent voter is skipped, since `replaceVoter` swaps the two in
-  // one joint change. With both as voters, one machine would count twice in the size of a majority.
+  // A candidate with a predecessor is skipped, since `replaceVoter` swaps the two in one joint change.
   const next = candidatesFor(members, voters).find(
-    (candidate) => !voters.some(({ entry, silentMs }) => silentMs > 0 && entry === candidate.entry),
+    (candidate) => !findPredecessor(candidate, members),
   )
   return next && promote(next, `the cluster has ${voters.length} of ${policy.voters} voters`)
 }
@@ -255,7 +255,7 @@ function replaceVoter(members: Members, policy: MembershipPolicy): Plan {
     const candidates = successorsOf(voter, members)
     const next =
       candidates.find(({ entry, isCurrent }) => isCurrent && entry === voter.entry) ?? candidates[0]
-    return next && swap(voter, next, why)
+    return next && swap(members, voter, next, why)
   }
   const superseded = voters.find((voter) => isSuperseded(voter, members, policy))
   if (superseded) return replace(superseded, 'has a successor at its address')
@@ -277,7 +277,7 @@ function replaceGoneVoter(members: Members): Plan {
     const next = withRole(successorsOf(voter, members), 'standby').find(
       ({ isCurrent }) => isCurrent,
     )
-    if (next) return swap(voter, next, 'has stopped running')
+    if (next) return swap(members, voter, next, 'has stopped running')
   }
   return undefined
 }
@@ -351,7 +351,7 @@ function spreadVoters(members: Members): Plan {
       !candidate.mayBeLeaving && sharing(candidate, voters) + 1 < sharing(voter, voters),
   )
   return next?.isStable
-    ? swap(voter, next, 'shares its failure domain with other voters')
+    ? swap(members, voter, next, 'shares its failure domain with other voters')
     : undefined
 }
 
@@ -369,7 +369,22 @@ function retireStandby(members: Members, { standbys, replaceAfterMs }: Membershi
   return assign(surplus, 'spare', 'the cluster has enough standbys')
 }
 
-function swap({ nodeId }: ObservedMember, next: ObservedMember, why: string): Plan {
+/**
+ * Returns a silent voter at the entry of `candidate`, which is probably the same machine before it
+ * lost its disk. If both voted, the loss of that one machine would cost two votes.
+ */
+function findPredecessor(candidate: ObservedMember, members: Members): ObservedMember | undefined {
+  return withRole(members, 'voter').find(
+    ({ entry, silentMs }) => silentMs > 0 && entry === candidate.entry,
+  )
+}
+
+/** Gives the vote of `voter` to `next`. If `next` has a predecessor, it takes that vote instead. */
+function swap(members: Members, voter: ObservedMember, next: ObservedMember, why: string): Plan {
+  const predecessor = findPredecessor(next, members)
+  if (predecessor && voter.entry !== next.entry)
+    return swap(members, predecessor, next, 'has a successor at its address')
+  const { nodeId } = voter
   const replaces = { nodeId, to: 'standby', reason: `it ${why}` } as const
   return promote(next, `it replaces node ${nodeId}, which ${why}`, replaces)
 }
