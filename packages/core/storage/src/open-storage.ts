@@ -12,6 +12,7 @@ import { ClassicLevel } from 'classic-level'
 import { corrupted, openFailed } from './errors.ts'
 import { journalDirectory } from './journal/directory-files.ts'
 import { SEGMENT_BYTES } from './journal/journal.ts'
+import { prepareWriteThread } from './journal/write-thread.ts'
 import { verifyLevelDirectory } from './leveldb/leveldb-directory.ts'
 import { lockDirectory } from './directory-lock.ts'
 import {
@@ -143,6 +144,8 @@ async function openDirectory({
   try {
     await createDirectory(journal)
     lock = await lockDirectory(location)
+    // The thread starts while LevelDB is checked and opened, because recovering the journal needs it.
+    prepareWriteThread()
     await verifyLevelDirectory(location)
   } catch (error) {
     lock?.[Symbol.dispose]()

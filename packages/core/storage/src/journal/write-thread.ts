@@ -74,6 +74,14 @@ export class SyncedFile {
   }
 }
 
+/**
+ * Starts the thread before its first write, which would otherwise wait about 30 ms for it. The idle
+ * thread does not keep the process running.
+ */
+export function prepareWriteThread(): void {
+  worker ??= startThread()
+}
+
 function ask(message: readonly unknown[]): Promise<void> {
   return new Promise((resolve, reject) => {
     worker ??= startThread()
@@ -99,5 +107,6 @@ function startThread(): Worker {
     const message = `the thread of the journal has ended: ${cause}`
     for (const settle of unanswered.splice(0)) settle({ message, code: undefined })
   })
+  started.unref()
   return started
 }
