@@ -301,7 +301,7 @@ test(
       .poll(async () => (await ql.cluster.status()).archive?.state, POLL)
       .toBe('following')
     expect(await run('status', ...connection)).toMatch(
-      /archive: following, .* behind; .*\n.* restores \d/,
+      /archive: following, .* behind; .*\n.* spans \d/,
     )
     await ql.client.createDatabase('shop')
     const { position } = await ql.database('shop').execute('create table t as select 4711 as a')

@@ -83,10 +83,7 @@ export function describeArchive({ archive }: ClusterStatus): string[] {
   const range = from && to ? `${time(from.timeMs)} to ${time(to.timeMs)}` : 'nothing yet'
   const behind = `${(lagMs / 1000).toFixed(1)} s behind`
   const verified = verifiedAtMs ? `verified ${time(verifiedAtMs)}` : 'not verified yet'
-  return [
-    `archive: ${printable(state)}, ${behind}; ${verified}`,
-    `  this timeline restores ${range}`,
-  ]
+  return [`archive: ${printable(state)}, ${behind}; ${verified}`, `  this timeline spans ${range}`]
 }
 
 export function describeFleet({ nodes }: ClusterStatus): string[] {
