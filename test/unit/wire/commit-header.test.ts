@@ -9,8 +9,7 @@ import { expect, test } from 'vitest'
 import * as abi from '../../../packages/core/sqlite/src/module/abi.ts'
 
 test('wire and sqlite have the same layout of the header of a commit', () => {
-  const { checksumBefore: _checksumBefore, ...shared } = abi.ENTRY_AT
-  expect(COMMIT_HEADER).toMatchObject({ ...shared, bytes: abi.ENTRY_HEADER_BYTES })
+  expect(COMMIT_HEADER).toMatchObject({ ...abi.ENTRY_AT, bytes: abi.ENTRY_HEADER_BYTES })
   expect(COMMIT_FLAG_FRAGMENTED).toBe(abi.ENTRY_FLAG_FRAGMENTED)
 })
 

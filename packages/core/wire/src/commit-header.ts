@@ -11,6 +11,7 @@ export const COMMIT_HEADER = {
   pageCount: 4,
   recordCount: 8,
   length: 12,
+  checksumBefore: 16,
   checksumAfter: 24,
   bytes: 32,
 } as const

@@ -22,20 +22,27 @@ export interface Shortfall {
   readonly catalog?: ArchiveCatalog
 }
 
+/** The databases of a cluster at one log position. */
+export type DatabaseStates = Pick<Catalog, 'databases' | 'nextDatabaseId'>
+
 const NAMES_SHOWN_MAX = 10
 
 /**
- * Whether a database may have been written, created or dropped between `end` and the present state.
+ * Whether a database may have been written, created or dropped between `end` and a later state.
  * False only if it is certain that none was.
  */
-export async function hasChanged(layout: Layout, end: Moment, present: Catalog): Promise<boolean> {
+export async function hasChanged(
+  layout: Layout,
+  end: Moment,
+  later: DatabaseStates,
+): Promise<boolean> {
   try {
     const reader = await TimelineReader.open(layout)
     const name = await reader.findCatalog(({ index }) => index <= end.index)
     if (!name) return true
     const past = await PastState.at(reader, name, { index: end.index })
-    if (past.lastDatabaseId !== present.nextDatabaseId - 1) return true
-    return (await changedDatabases(past, present)).length > 0
+    if (past.lastDatabaseId !== later.nextDatabaseId - 1) return true
+    return (await changedDatabases(past, later)).length > 0
   } catch (error) {
     if (error instanceof ArchiveError) return true
     throw error
@@ -76,8 +83,8 @@ export async function findShortfall(
 }
 
 /** The names of the databases that were written, created or dropped since `past`. */
-async function changedDatabases(past: PastState, present: Catalog): Promise<string[]> {
-  const databases = present.databases.filter(({ draftOf }) => draftOf === undefined)
+async function changedDatabases(past: PastState, later: DatabaseStates): Promise<string[]> {
+  const databases = later.databases.filter(({ draftOf }) => draftOf === undefined)
   const ids = new Set(databases.map(({ id }) => id))
   const names = [...past.databases.values()].filter(({ id }) => !ids.has(id)).map((it) => it.name)
   for (const { id, name, sequence, checksum, pagesMax } of databases) {

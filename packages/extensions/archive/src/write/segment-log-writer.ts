@@ -13,9 +13,16 @@ import {
   type Contents,
 } from '../objects/segment.ts'
 import { collect, mapAhead } from '../waiting.ts'
-import { hasChanged } from './missing-changes.ts'
 import { HistoryDiverged, type HistoryPoint } from './history-divergence.ts'
-import { createObject, momentOf, probeTimeline, type TimelineContext } from './timeline-context.ts'
+import { findResumePoint } from './resume-point.ts'
+import {
+  createObject,
+  momentOf,
+  openCommits,
+  pointOf,
+  probeTimeline,
+  type TimelineContext,
+} from './timeline-context.ts'
 
 /** What rounds need to know of a segment. */
 export interface SegmentNote extends Pick<Contents, 'after' | 'through' | 'isGap' | 'events'> {
@@ -33,7 +40,6 @@ const EVENT_BYTES = 256
  * A stream that has caught up reports that once a second. Silence beyond this time counts as lag.
  */
 const SILENCE_MS = 2_000
-const STREAM_TIMEOUT_MS = 15_000
 /**
  * A writer that lags by this much looks for the end of the chain before it appends. Another writer
  * may have continued the chain, and packing frees the names of segments after ten minutes.
@@ -133,15 +139,12 @@ export class LogWriter {
    * the caller knows that the stream works.
    */
   async follow(onEvent: () => void): Promise<never> {
-    const { client, layout, signal, changes, source } = this.#context
-    const timelineId = Buffer.from(layout.timelineId, 'hex')
+    const { changes } = this.#context
     if (!this.#isFollowing) await this.#runSerially(() => this.#resume())
     if (this.#end.index === 0) await this.bridge()
     for (;;) {
       try {
-        const after = { timelineId, index: this.#read.index, term: 0 }
-        const timeoutMs = source.timeoutMs ?? STREAM_TIMEOUT_MS
-        const stream = client.commits({ after, timeoutMs, signal })
+        const stream = openCommits(this.#context, this.#read.index)
         let term = this.#termStart
         for await (const event of stream) {
           // After a change of term, the history is checked: the nodes may have been restarted from
@@ -200,7 +203,10 @@ export class LogWriter {
     if (this.#pending.length > 0) this.want(this.#read.index)
   }
 
-  /** Continues the chain with a gap up to the present, unless another writer has continued it. */
+  /**
+   * Continues the chain over entries that the nodes no longer send, unless another writer has
+   * continued it. If a database has changed in those entries, the chain gets a gap up to the present.
+   */
   bridge(): Promise<void> {
     return this.#runSerially(async () => {
       const { index } = this.#read
@@ -209,13 +215,20 @@ export class LogWriter {
       const present = await this.#assertOwn(this.latest)
       if (present.position.index <= this.#end.index) return
       const isFirst = this.#end.index === 0
-      // The range is no gap if no database has changed in it. That is common after a restart, in
-      // which a node forgets its last entries.
-      const isGap = isFirst || (await hasChanged(this.#context.layout, this.#end, present))
-      const { position, timeMs } = present
-      const settings = { kind: 'settings', position, timeMs, database: undefined } as const
-      const isNew = await this.#append(pointOf(present), isGap ? [] : [settings], isGap)
-      if (isNew && isGap && !isFirst) this.#gaps++
+      const point = isFirst ? undefined : await findResumePoint(this.#context, this.#end, present)
+      if (point) {
+        // Principals or tokens may have changed in those entries, so the next round has to read them.
+        const position = { ...present.position, index: point.index }
+        const { timeMs } = point
+        await this.#append(
+          point,
+          [{ kind: 'settings', position, timeMs, database: undefined }],
+          false,
+        )
+        return
+      }
+      const isNew = await this.#append(pointOf(present), [], true)
+      if (isNew && !isFirst) this.#gaps++
     })
   }
 
@@ -372,10 +385,6 @@ export class LogWriter {
 function bytesOf(event: CommitEvent): number {
   if (event.kind === 'created') return EVENT_BYTES + event.page1.length
   return EVENT_BYTES + (event.kind === 'commit' ? event.data.length : 0)
-}
-
-function pointOf(state: Catalog): HistoryPoint {
-  return { ...momentOf(state), termStart: state.termStarts.at(-1) }
 }
 
 function isSameTerm(a: TermStart | undefined, b: TermStart | undefined): boolean {

@@ -1,10 +1,13 @@
-import type { Catalog, Client, PageStreamOptions } from '@quorumlite/client'
+import type { Catalog, Client, CommitStream, PageStreamOptions } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Moment } from '../api/results.ts'
 import { timelineIdOf, type Layout } from '../objects/object-layout.ts'
 import type { CreateOptions, ObjectBody } from '../stores/object-store.ts'
 import type { Condition } from '../waiting.ts'
+import type { HistoryPoint } from './history-divergence.ts'
+
+const STREAM_TIMEOUT_MS = 15_000
 
 /** What the parts of an archiver share while the cluster has one timeline. */
 export interface TimelineContext {
@@ -37,8 +40,21 @@ export async function probeTimeline({ client, source, layout }: TimelineContext)
   throw new QuorumliteError('TIMELINE_CHANGED', 'the cluster has begun another timeline')
 }
 
+/** Opens the stream of this timeline's commits after a log index. */
+export function openCommits(
+  { client, layout, signal, source }: TimelineContext,
+  index: number,
+): CommitStream {
+  const after = { timelineId: Buffer.from(layout.timelineId, 'hex'), index, term: 0 }
+  return client.commits({ after, timeoutMs: source.timeoutMs ?? STREAM_TIMEOUT_MS, signal })
+}
+
 export function momentOf(state: Pick<Catalog, 'position' | 'timeMs'>): Moment {
   return { index: state.position.index, timeMs: state.timeMs }
+}
+
+export function pointOf(state: Catalog): HistoryPoint {
+  return { ...momentOf(state), termStart: state.termStarts.at(-1) }
 }
 
 /**

@@ -9,7 +9,6 @@ import {
 } from '@quorumlite/wire'
 
 const FORMAT = 1
-const CHECKSUM_BEFORE_AT = 16
 const RECORD_HEADER_BYTES = 8
 const RANGE_HEADER_BYTES = 4
 const [RAW, DELTA, GONE] = [1, 2, 3]
@@ -54,7 +53,7 @@ export class CommitBatch {
 
   addCommit(encoded: Uint8Array): void {
     const commit = toBuffer(encoded)
-    const from = this.#isEmpty ? CHECKSUM_BEFORE_AT : COMMIT_HEADER.checksumAfter
+    const from = this.#isEmpty ? COMMIT_HEADER.checksumBefore : COMMIT_HEADER.checksumAfter
     commit.copy(this.#header, from, from, COMMIT_HEADER.bytes)
     const pageCount = readCommitField(commit, COMMIT_HEADER.pageCount)
     if (pageCount < this.#pageCount) {
