@@ -1,5 +1,6 @@
 import { changes, enableChanges, liveQuery } from '@quorumlite/feed'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { Copier } from '../../../packages/extensions/fleet/src/agent/copier.ts'
 import { startFleet } from './start-fleet.ts'
 
 test('moves under writes, transactions and reads fail no call and double nothing', async () => {
@@ -104,6 +105,22 @@ test('a copy succeeds although its template moves meanwhile', async () => {
     const rows = await run(fleet.database(name).query('select length(v) n from t'))
     expect(rows).toEqual([{ n: 1_000_000 }])
   }
+})
+
+test('a copy looks for its template again if that has left before its pages are read', async () => {
+  const { fleet, run, create } = await startFleet({ clusters: 3 })
+  await create('template', 'c1')
+  await run(fleet.database('template').execute('insert into t values (1)'))
+  // Delays rarely meet this moment, so the first round of pages makes the moves itself. The
+  // template returns with another id, and replaces the hidden copy that it has left in c1.
+  using copyPages = vi.spyOn(Copier.prototype, 'copyPages')
+  copyPages.mockImplementationOnce(async function (this: Copier, isFresh) {
+    await fleet.move('template', 'c2')
+    await fleet.move('template', 'c1')
+    await this.copyPages(isFresh)
+  })
+  await run(fleet.copyDatabase('template', 'copy', { cluster: 'c3' }))
+  expect(await run(fleet.database('copy').query('select v from t'))).toEqual([{ v: 1 }])
 })
 
 test('a target without room refuses a move before it copies anything', async () => {

@@ -89,7 +89,7 @@ export const FLEET_MUTANTS: readonly Mutant[] = [
         "hasMoved = placement?.state === 'sealed'",
       ],
     },
-    'a copy succeeds although its template moves meanwhile': {
+    'a copy looks for its template again if that has left before its pages are read': {
       'a copy gives up when its template has moved': [
         'fleet/src/agent/copier.ts',
         'this.copy.placement.copyOf ? needsRound() : sourceIsGone()',
