@@ -3,7 +3,7 @@ import type { ClientRequestBody, WriteOperation } from './messages/client-reques
 import type { FleetChange } from './messages/fleet.ts'
 
 /** The highest protocol version of this code. */
-export const PROTOCOL_VERSION = 6
+export const PROTOCOL_VERSION = 7
 /** The lowest one that it accepts from a peer. */
 export const PROTOCOL_VERSION_MIN = 6
 
@@ -19,7 +19,10 @@ export interface ClusterFormats {
 export const CLUSTER_VERSION_MIN = 5
 
 /** One row for each cluster version, beginning with the lowest. Released rows never change. */
-const CLUSTER_FORMATS: readonly ClusterFormats[] = [{ protocol: 6, stateFormat: 7 }]
+const CLUSTER_FORMATS: readonly ClusterFormats[] = [
+  { protocol: 6, stateFormat: 7 },
+  { protocol: 7, stateFormat: 8 },
+]
 
 /** The highest cluster version of this code. */
 export const CLUSTER_VERSION: number = CLUSTER_VERSION_MIN + CLUSTER_FORMATS.length - 1
