@@ -11,12 +11,15 @@ export interface SeedResult {
 export interface Layer {
   readonly name:
     | 'core'
+    | 'core-rollback'
     | 'leases'
     | 'full'
     | 'transactions'
     | 'formation'
     | 'deployment'
     | 'recovery'
+    | 'rollback'
+    | 'rollback-control'
     | 'fleet'
   /** A batch of at least `seeds` seeds fails if one of these counters stays at zero. */
   readonly coverage: readonly { readonly seeds: number; readonly counters: readonly string[] }[]

@@ -1,6 +1,6 @@
 // What becomes of the directories `set-aside-N`, with real nodes.
 
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
+import { cp, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { recover, setDataAside } from '@quorumlite/node'
@@ -73,4 +73,26 @@ test('the copy of an expiry stays if the node catches up on another timeline', a
   // A purge waits for the deletion of copies.
   await expect(leader.cluster.purge()).rejects.toThrow('set-aside-1')
   expect(await copiesInStatus()).toEqual([join(options.dataDir, 'set-aside-1')])
+})
+
+test('the copy of an expiry stays and is reported if it has writes that a rollback has lost', async () => {
+  const snapshot = join(directory, 'snapshot')
+  const instance = await open(options)
+  await leader.close()
+  await cp(leaderOptions.dataDir, snapshot, { recursive: true })
+  leader = await open(leaderOptions)
+  await instance.db.execute('create table lost (a)')
+  await instance.db.execute('insert into lost values (1)')
+  await expect.poll(() => instance.db.local.prepare('select * from lost').all()).toHaveLength(1)
+  await instance.close()
+  await leader.close()
+  leader = await open({ ...leaderOptions, dataDir: snapshot })
+  await expire(instance)
+
+  await using _rejoined = await open(options)
+  const kept = join(options.dataDir, 'set-aside-1')
+  const { healthy, problems } = await leader.cluster.status()
+  expect([healthy, problems[0]]).toEqual([false, expect.stringContaining(kept)])
+  await rm(kept, { recursive: true })
+  await expect.poll(async () => (await leader.cluster.status()).healthy).toBe(true)
 })

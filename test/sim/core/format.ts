@@ -8,6 +8,7 @@ import {
   decodeConfChange,
   type Entry,
   EntryType,
+  LogTrust,
   type Message,
   MessageType,
   NEEDS_SNAPSHOT,
@@ -69,6 +70,9 @@ export function formatMessage(message: Message): string {
       break
     case MessageType.timeoutNow:
       break
+  }
+  if (message.trust !== LogTrust.trusted) {
+    parts.push(message.trust === LogTrust.probation ? '(on probation)' : '(rolled back)')
   }
   return parts.join(' ')
 }

@@ -6,12 +6,14 @@ import {
   type Entry,
   EntryType,
   isJoint,
+  LogTrust,
   type Message,
   MessageType,
   type ReadState,
   type Ready,
 } from '@quorumlite/raft'
 import { formatConfState, formatMessage } from './format.ts'
+import type { MemoryStorage } from './memory-storage.ts'
 import { type AppliedState, digest, type SimulatedNode } from './simulated-node.ts'
 
 interface LogPlace {
@@ -47,6 +49,10 @@ export class Invariants {
   readonly #votes = new Map<number, number>()
   readonly #marks = new Map<number, NodeMarks>()
   readonly #reads = new Map<number, number>()
+  /** The logs that restores have replaced, by node. A leader may still count their acknowledgements. */
+  readonly #lostLogs = new Map<number, MemoryStorage[]>()
+  /** By `voteKey`: the candidates that a node has voted for before a restore. */
+  readonly #forgottenVotes = new Map<number, number[]>()
   #conf: ConfState | undefined
   #highestCommit = 0
   #confirmedReads = 0
@@ -87,6 +93,10 @@ export class Invariants {
     check(applied >= marks.applied, () => `the applied index of ${node.id} went back`)
     check(applied <= commit, () => `${node.id} applied more than is committed`)
     check(commit <= lastIndex, () => `${node.id} committed more than it has`)
+    check(
+      raw.trust !== LogTrust.rolledBack || this.#lostLogs.has(node.id),
+      () => `${node.id} is marked as rolled back, but its disk is intact`,
+    )
     marks.term = term
     marks.commit = commit
     marks.applied = applied
@@ -122,7 +132,10 @@ export class Invariants {
   #checkElected(node: SimulatedNode): void {
     const { confState, id, raw } = node
     for (const voters of [confState.voters, confState.votersOutgoing]) {
-      const granted = voters.filter((voter) => this.#votes.get(voteKey(voter, raw.term)) === id)
+      const granted = voters.filter((voter) => {
+        const key = voteKey(voter, raw.term)
+        return this.#votes.get(key) === id || this.#forgottenVotes.get(key)?.includes(id)
+      })
       check(
         voters.length === 0 || granted.length > voters.length / 2,
         () => `${id} leads term ${raw.term} on the votes of ${granted.join()} of ${voters.join()}`,
@@ -148,11 +161,25 @@ export class Invariants {
   }
 
   #holds(id: number, index: number, term: number): boolean {
-    const storage = this.#nodes.get(id)?.storage
-    if (storage === undefined || storage.lastIndex() < index) {
-      return false
+    return [this.#nodes.get(id)?.storage, ...(this.#lostLogs.get(id) ?? [])].some(
+      (storage) =>
+        storage !== undefined &&
+        storage.lastIndex() >= index &&
+        (index < storage.firstIndex() || storage.term(index) === term),
+    )
+  }
+
+  /** The node is about to lose the end of its log, and to forget its votes. */
+  beforeRollback({ id, storage, raw }: SimulatedNode): void {
+    this.#lostLogs.set(id, [...(this.#lostLogs.get(id) ?? []), storage])
+    for (let term = 1; term <= raw.term; term++) {
+      const key = voteKey(id, term)
+      const candidate = this.#votes.get(key)
+      if (candidate !== undefined) {
+        this.#forgottenVotes.set(key, [...(this.#forgottenVotes.get(key) ?? []), candidate])
+        this.#votes.delete(key)
+      }
     }
-    return index < storage.firstIndex() || storage.term(index) === term
   }
 
   /** After a restart, the commit index and the applied index may be lower than before. The term may not. */

@@ -4,9 +4,16 @@ import type { SimulatedNode } from './simulated-node.ts'
 /** Events of one process. They are dropped when the process has ended. */
 export type Work = 'tick' | 'work' | 'written' | 'applied' | 'resume'
 
+export interface Delivery {
+  readonly kind: 'deliver'
+  readonly message: Message
+  readonly sentAtMs: number
+  readonly isRepeat: boolean
+}
+
 export type Event =
   | { readonly kind: Work; readonly machine: Machine; readonly incarnation: number }
-  | { readonly kind: 'deliver'; readonly message: Message; readonly isRepeat: boolean }
+  | Delivery
   | { readonly kind: 'call'; readonly act: () => void }
 
 /** A simulated node and the state of its process. */
@@ -19,6 +26,8 @@ export class Machine {
   isPaused = false
   /** Its disk is lost, and its id is never used again. */
   isLost = false
+  /** When its disk was last restored to an earlier point. */
+  restoredAtMs: number = -Infinity
   isWorkPlanned = false
   isWriting = false
   isApplying = false

@@ -67,6 +67,10 @@ export class MembershipChanges {
     if (typeof next !== 'string' && !this.#isElectable(next)) {
       return
     }
+    // Fewer than three voters do not tolerate a rolled-back disk.
+    if (typeof next !== 'string' && this.#cluster.plan.restoresDisks && next.voters.length < 3) {
+      return
+    }
     let index = 0
     const isSettled = hasCommittedInTerm(leader)
     const isAccepted = this.#cluster.attempt(leader, () => {
@@ -83,17 +87,24 @@ export class MembershipChanges {
     }
   }
 
-  /** Whether every current and proposed configuration still has a quorum if this node's disk is lost. */
-  canLose(machine: Machine): boolean {
+  /** The configurations that any node uses, or may apply later. */
+  configurations(): ConfState[] {
     const machines = [...this.#cluster.machines.values()]
     const leastApplied = Math.min(
       ...machines.filter(({ isLost }) => !isLost).map(({ node }) => node.state.index),
     )
     this.#promised = this.#promised.filter(({ index }) => index > leastApplied)
+    return [
+      ...machines.map(({ node }) => node.confState),
+      ...this.#promised.map(({ conf }) => conf),
+    ]
+  }
+
+  /** Whether every current and proposed configuration still has a quorum if this node's disk is lost. */
+  canLose(machine: Machine): boolean {
+    const configurations = this.configurations()
     machine.isLost = true
-    const isElectable =
-      machines.every(({ node }) => this.#isElectable(node.confState)) &&
-      this.#promised.every(({ conf }) => this.#isElectable(conf))
+    const isElectable = configurations.every((conf) => this.#isElectable(conf))
     machine.isLost = false
     return isElectable
   }

@@ -73,6 +73,16 @@ export class MemoryStorage implements RaftStorage {
     return this.#snapshot
   }
 
+  copy(): MemoryStorage {
+    const copy = new MemoryStorage(this.#confState)
+    copy.#hardState = this.#hardState
+    copy.#snapshot = this.#snapshot
+    copy.#compactedIndex = this.#compactedIndex
+    copy.#compactedTerm = this.#compactedTerm
+    copy.#entries = [...this.#entries]
+    return copy
+  }
+
   setHardState(hardState: HardState): void {
     this.#hardState = hardState
   }

@@ -68,6 +68,9 @@ export interface CorePlan {
   readonly readMs: number
   readonly faultMs: number
   readonly faults: readonly Fault[]
+  /** Disks are restored to earlier points, in addition to the faults. */
+  readonly restoresDisks: boolean
+  readonly probationTicks: number
 }
 
 export function drawPlan(random: SeededRandom): CorePlan {
@@ -97,6 +100,20 @@ export function drawPlan(random: SeededRandom): CorePlan {
     readMs: random.pick([50, 300]),
     faultMs: random.pick([300, 1_000, 4_000]),
     faults: chosen.flatMap((each) => Array.from({ length: WEIGHTS[each] }, () => each)),
+    restoresDisks: false,
+    probationTicks: 0,
+  }
+}
+
+/** The same faults with three or five voters, but disks are restored instead of being lost. */
+export function drawRollbackPlan(random: SeededRandom): CorePlan {
+  const plan = drawPlan(random)
+  return {
+    ...plan,
+    voters: random.pick([3, 5]),
+    faults: plan.faults.filter((fault) => fault !== 'wipe'),
+    restoresDisks: true,
+    probationTicks: random.pick([0, 4]) * plan.electionTicks,
   }
 }
 
@@ -106,6 +123,7 @@ export function drawOptions(plan: CorePlan, random: SeededRandom): NodeOptions {
     random: random.next,
     electionTicks: plan.electionTicks,
     heartbeatTicks: plan.heartbeatTicks,
+    probationTicks: plan.probationTicks,
     preVote: plan.isMixed ? random.chance(0.5) : plan.preVote,
     checkQuorum: plan.isMixed ? random.chance(0.5) : plan.checkQuorum,
     maxBytesPerMessage: random.pick([0, 60, 200, 1 << 20]),

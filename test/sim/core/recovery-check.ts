@@ -1,6 +1,6 @@
 // Ends all faults. The cluster has to commit a new entry within 20 election timeouts, and all members have to reach the same state.
 
-import { isJoint } from '@quorumlite/raft'
+import { isJoint, LogTrust } from '@quorumlite/raft'
 import type { Clients } from './clients.ts'
 import { LEAVE } from './membership-changes.ts'
 import { formatConfState, formatRole } from './format.ts'
@@ -154,7 +154,12 @@ function hasAgreed(cluster: SimulatedCluster): boolean {
   }
   return [...confState.voters, ...confState.learners].every((id) => {
     const { node, isUp } = cluster.machine(id)
-    return isUp && node.state.index === state.index && node.state.digest === state.digest
+    return (
+      isUp &&
+      node.raw.trust === LogTrust.trusted &&
+      node.state.index === state.index &&
+      node.state.digest === state.digest
+    )
   })
 }
 

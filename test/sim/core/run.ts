@@ -1,15 +1,16 @@
 // Runs one seed of the core layer: a cluster of Raft nodes under random faults, then without faults, when it has to recover.
 
 import { Coverage } from '../coverage.ts'
-import type { Layer } from '../layer.ts'
+import type { Layer, SeedResult } from '../layer.ts'
 import { SeededRandom } from '../random.ts'
 import { Trace } from '../trace.ts'
 import { Clients } from './clients.ts'
+import { DiskRollbacks } from './disk-rollbacks.ts'
 import { injectFault } from './faults.ts'
 import { checkRecovery } from './recovery-check.ts'
 import { MembershipChanges } from './membership-changes.ts'
 import { PARTITIONS } from './network.ts'
-import { drawPlan } from './plan.ts'
+import { drawPlan, drawRollbackPlan } from './plan.ts'
 import { ACCEPTED_COUNTERS, SimulatedCluster } from './simulated-cluster.ts'
 
 /** Number of events before the faults end. */
@@ -21,10 +22,10 @@ export interface CoreRun {
 }
 
 /** Throws the first violation. */
-function runCore(seed: number, trace: Trace = new Trace(), steps = STEPS): Coverage {
+function runCore(seed: number, draw: typeof drawPlan, trace: Trace): Coverage {
   const coverage = new Coverage()
   const random = new SeededRandom(seed)
-  const plan = drawPlan(random)
+  const plan = draw(random)
   const cluster = new SimulatedCluster(plan, random, trace, coverage)
   cluster.log(`plan ${JSON.stringify({ ...plan, faults: [...new Set(plan.faults)] })}`)
   const run: CoreRun = { cluster, membership: new MembershipChanges(cluster) }
@@ -33,7 +34,12 @@ function runCore(seed: number, trace: Trace = new Trace(), steps = STEPS): Cover
   if (plan.faults.length > 0) {
     repeat(cluster, plan.faultMs, () => injectFault(run))
   }
-  while (cluster.steps < steps) {
+  if (plan.restoresDisks) {
+    const rollbacks = new DiskRollbacks(cluster, run.membership)
+    repeat(cluster, 300, () => rollbacks.takeImage(cluster.machine(random.pick(cluster.ids))))
+    repeat(cluster, 2_000, () => rollbacks.restore(cluster.machine(random.pick(cluster.ids))))
+  }
+  while (cluster.steps < STEPS) {
     cluster.step()
   }
   checkRecovery(run, clients)
@@ -97,15 +103,25 @@ export const coreLayer: Layer = {
   coverage: [{ seeds: 100, counters: CORE_COUNTERS }],
   floors: { event: 2_000 },
   seedLimitMs: 30_000,
-  run(seed, write) {
-    const trace = new Trace(write)
-    let failure: string | undefined
-    let counts: Record<string, number> = {}
-    try {
-      counts = runCore(seed, trace).toRecord()
-    } catch (error) {
-      failure = error instanceof Error ? (error.stack ?? error.message) : String(error)
-    }
-    return Promise.resolve({ seed, failure, hash: trace.hash, counts })
-  },
+  run: (seed, write) => runSeed(seed, drawPlan, new Trace(write)),
+}
+
+export const coreRollbackLayer: Layer = {
+  ...coreLayer,
+  name: 'core-rollback',
+  coverage: [
+    { seeds: 100, counters: ['disk restored', 'joint change accepted', 'snapshot installed'] },
+  ],
+  run: (seed, write) => runSeed(seed, drawRollbackPlan, new Trace(write)),
+}
+
+function runSeed(seed: number, draw: typeof drawPlan, trace: Trace): Promise<SeedResult> {
+  let failure: string | undefined
+  let counts: Record<string, number> = {}
+  try {
+    counts = runCore(seed, draw, trace).toRecord()
+  } catch (error) {
+    failure = error instanceof Error ? (error.stack ?? error.message) : String(error)
+  }
+  return Promise.resolve({ seed, failure, hash: trace.hash, counts })
 }

@@ -13,7 +13,7 @@ import { EventQueue } from '../event-queue.ts'
 import type { Trace } from '../trace.ts'
 import { formatMessage, messageName } from './format.ts'
 import { check, Invariants } from './invariants.ts'
-import { type Event, Machine, type Work } from './machine.ts'
+import { type Delivery, type Event, Machine, type Work } from './machine.ts'
 import { Links } from './network.ts'
 import { type CorePlan, drawOptions } from './plan.ts'
 import { SimulatedNode } from './simulated-node.ts'
@@ -99,7 +99,7 @@ export class SimulatedCluster {
     if (event.kind === 'call') {
       event.act()
     } else if (event.kind === 'deliver') {
-      this.#deliver(event.message, event.isRepeat)
+      this.#deliver(event)
     } else if (event.incarnation === event.machine.incarnation) {
       this.#happen(event.kind, event.machine)
     }
@@ -245,6 +245,7 @@ export class SimulatedCluster {
     switch (kind) {
       case 'tick':
         node.raw.tick()
+        node.storeRollbackState()
         this.#planFor(machine, 'tick', machine.tickMs)
         break
       case 'work':
@@ -294,16 +295,17 @@ export class SimulatedCluster {
 
   #send(messages: readonly Message[]): void {
     const { plan, random } = this
+    const sentAtMs = this.queue.nowMs
     for (const message of messages) {
       if (!this.isHealed && random.chance(plan.lossRate)) {
         this.coverage.count('message lost')
         this.#reportLoss(message)
         continue
       }
-      this.queue.plan(this.#delayMs(), { kind: 'deliver', message, isRepeat: false })
+      this.queue.plan(this.#delayMs(), { kind: 'deliver', message, sentAtMs, isRepeat: false })
       if (!this.isHealed && random.chance(plan.repeatRate)) {
         const lateMs = random.scale(REPEAT_MS.min, REPEAT_MS.max)
-        this.queue.plan(lateMs, { kind: 'deliver', message, isRepeat: true })
+        this.queue.plan(lateMs, { kind: 'deliver', message, sentAtMs, isRepeat: true })
       }
     }
   }
@@ -317,11 +319,17 @@ export class SimulatedCluster {
     return random.next() * (this.isHealed ? 2 : plan.delayMs)
   }
 
-  #deliver(message: Message, isRepeat: boolean): void {
+  #deliver(delivery: Delivery): void {
+    const { message, sentAtMs, isRepeat } = delivery
+    const sender = this.machine(message.from)
+    // The connections of a machine have ended by the time its disk is restored.
+    if (sentAtMs <= sender.restoredAtMs) {
+      return
+    }
     const { trace, coverage } = this
     const machine = this.machines.get(message.to)
     if (machine?.isPaused) {
-      machine.deferred.push({ kind: 'deliver', message, isRepeat })
+      machine.deferred.push(delivery)
       return
     }
     if (machine === undefined || !machine.isUp || this.links.isCut(message.from, message.to)) {

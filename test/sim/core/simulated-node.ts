@@ -7,11 +7,13 @@ import {
   type Entry,
   EntryType,
   type HardState,
+  LogTrust,
   type Message,
   RawNode,
   type RaftConfig,
   type ReadState,
   type Ready,
+  type RollbackState,
   type Snapshot,
 } from '@quorumlite/raft'
 import { MemoryStorage } from './memory-storage.ts'
@@ -33,12 +35,21 @@ export interface NodeEvents {
   installed?(node: SimulatedNode, state: AppliedState): void
 }
 
+/** Everything that a node has on disk. */
+export interface DiskImage {
+  readonly storage: MemoryStorage
+  readonly state: AppliedState
+  readonly confState: ConfState
+  readonly snapshot: Snapshot | undefined
+  readonly rollbackState: RollbackState
+}
+
 const NOTHING_APPLIED: AppliedState = Object.freeze({ index: 0, digest: 0 })
 
 export class SimulatedNode {
   readonly id: number
   readonly options: NodeOptions
-  readonly storage: MemoryStorage
+  storage: MemoryStorage
   readonly events: NodeEvents
   raw: RawNode
   /** Taken, and not written yet. */
@@ -50,6 +61,8 @@ export class SimulatedNode {
   droppedReads: number[] = []
   /** The hard state after a power failure: a change of the commit index alone is written without a sync. */
   syncedHardState: HardState
+  /** As it was last stored. */
+  rollbackState: RollbackState = { marks: [], isRolledBack: false }
   readonly #firstConfState: ConfState
   #confState: ConfState
   /** The last snapshot that was created or installed. */
@@ -92,7 +105,35 @@ export class SimulatedNode {
     return ready.messagesAfterAppend
   }
 
+  storeRollbackState(): void {
+    this.rollbackState = this.raw.rollbackState()
+  }
+
+  copyDisk(): DiskImage {
+    const { state, confState, rollbackState } = this
+    return {
+      storage: this.storage.copy(),
+      state,
+      confState,
+      snapshot: this.#snapshot,
+      rollbackState,
+    }
+  }
+
+  /** Replaces the disk of a stopped node. */
+  restoreDisk(image: DiskImage): void {
+    this.storage = image.storage.copy()
+    this.syncedHardState = this.storage.initialState().hardState
+    this.state = image.state
+    this.#confState = image.confState
+    this.#snapshot = image.snapshot
+    this.rollbackState = image.rollbackState
+  }
+
   #persist(ready: Ready): void {
+    if (this.raw.trust === LogTrust.rolledBack) {
+      this.storeRollbackState()
+    }
     if (ready.snapshot !== undefined) {
       this.storage.applySnapshot(ready.snapshot)
       this.#snapshot = ready.snapshot
@@ -172,7 +213,8 @@ export class SimulatedNode {
   #start(): RawNode {
     const random = this.options.random ?? (() => 0)
     const applied = this.state.index
-    return new RawNode({ ...this.options, random, id: this.id, storage: this.storage, applied })
+    const { id, storage, rollbackState } = this
+    return new RawNode({ ...this.options, random, id, storage, applied, rollbackState })
   }
 }
 

@@ -7,7 +7,9 @@ import {
   LeaseRegistry,
   MetricRegistry,
   type PublishedDatabases,
+  HistoryCheck,
   RaftMessageReceiver,
+  StateMachine,
   ReadIndexBatcher,
   ReadLeases,
   type ReadyHandlers,
@@ -125,7 +127,13 @@ export class LeaseNode {
     const network = { reconnect: () => onFailure('a frame cannot be decoded') }
     this.messages = new RaftMessageReceiver({
       isTakeover: false,
-      state: { termStarts: [] },
+      history: new HistoryCheck({
+        raft,
+        state: new StateMachine(new Uint8Array(), new Uint8Array()),
+        network: { send: () => undefined },
+        storeConflict: async () => onFailure('its log has diverged'),
+        onFailure,
+      }),
       raft,
       loop,
       leases,

@@ -1,19 +1,36 @@
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { resolveNodeOptions } from '@quorumlite/node'
 import { withResolvers } from '@quorumlite/runtime'
 import type { DiskQueue, NodeIdentity } from '@quorumlite/storage'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import { setAsideFiles } from '../../../packages/core/node/src/lifecycle/data-directory.ts'
 import { SetAsideCopies } from '../../../packages/core/node/src/lifecycle/set-aside-copies.ts'
 
 test('a node is ready only when the copy from its expiry is deleted', async () => {
-  const deletion = withResolvers<void>()
+  const deletion = withResolvers<string[]>()
   const files = { list: async () => [], deleteExpired: () => deletion.promise }
   const disk = { run: (_: string, work: () => unknown) => work() } as DiskQueue
-  const copies = new SetAsideCopies(files, {} as NodeIdentity, disk)
+  const copies = new SetAsideCopies(files, {} as NodeIdentity, disk, () => false)
   const reports: boolean[] = []
   const onHealth = copies.deleteBeforeReady(({ ready }) => reports.push(ready))
   onHealth({ live: true, ready: true, leader: false })
   await new Promise(setImmediate)
   expect(reports).toEqual([false])
-  deletion.resolve()
+  deletion.resolve([])
   await copies.listKept()
   expect(reports).toEqual([false, true])
+})
+
+test('a diverged copy is kept, and a copy that release 0.6 has left is deleted', async () => {
+  const dataDir = await mkdtemp(join(tmpdir(), 'quorumlite-aside-'))
+  onTestFinished(() => rm(dataDir, { recursive: true }))
+  for (const [i, expiry] of ['ab ab\n', 'ab ab\n{"index":1,"termStarts":[]}\n'].entries()) {
+    await mkdir(join(dataDir, `set-aside-${i + 1}`))
+    await writeFile(join(dataDir, `set-aside-${i + 1}`, 'expired'), expiry)
+  }
+  const files = setAsideFiles(resolveNodeOptions({ dataDir, bootstrap: true }, 'host'))
+  await files.deleteExpired({ clusterId: 'ab' } as NodeIdentity, () => true)
+  expect(await readdir(dataDir)).toEqual(['set-aside-2'])
 })

@@ -69,6 +69,8 @@ const fields = fc.record({
   reject: fc.boolean(),
   rejectHint: number,
   context: small,
+  trust: fc.constantFrom(0, 0, 0, 1, 2),
+  marks: fc.array(fc.record({ id: small, index: number, term: small }), { maxLength: 1 }),
 })
 const from = fc.integer({ min: 2, max: 6 })
 const type = fc.constantFrom(...Object.values(MessageType))

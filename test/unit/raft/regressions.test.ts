@@ -170,28 +170,6 @@ describe('elections and logs', () => {
       [3, 2],
     ])
   })
-
-  test('a node that lost acknowledged entries reports a divergence instead of rejoining (etcd #10166)', () => {
-    const cluster = withLogs({ 1: [], 2: [], 3: [] }, 0)
-    cluster.elect(1)
-    cluster.propose(1, 'a')
-    cluster.settle()
-    // Node 3 has acknowledged two entries and loses the second one.
-    const lost = new Cluster()
-    const node = lost.add(3, voters(1, 2, 3), PLAIN)
-    node.storage.append(entries(1, 1))
-    node.storage.setHardState({ term: 1, vote: 1, commit: 0 })
-    node.restart()
-    cluster.tick(1)
-    cluster.run(cluster.node(1))
-    const [heartbeat] = cluster.drop(({ to }) => to === 3)
-    expect(heartbeat!.commit).toBe(2)
-    expect(node.raw.step(heartbeat!)).toBe('diverged')
-    // The leader does not decrease the match index, so the node can only rejoin with a new id.
-    const refusal = { reject: true, index: 2, rejectHint: 1, logTerm: 1 }
-    cluster.node(1).raw.step(message(MessageType.appendResponse, 3, 1, refusal))
-    expect(cluster.node(1).raw.status().peers.at(2)).toMatchObject({ match: 2, next: 3 })
-  })
 })
 
 describe('acknowledgements and snapshots', () => {
@@ -266,7 +244,7 @@ describe('durability', () => {
     expect(ready.entries.at(-1)!.index).toBe(ready.hardState!.commit)
   })
 
-  test('a node that returns with its old id and an empty disk reports a divergence and gets no snapshot', () => {
+  test('a node that returns with its old id and an empty disk counts as rolled back', () => {
     const cluster = Cluster.of(voters(1, 2, 3), PLAIN)
     const leader = cluster.elect(1)
     cluster.propose(1, 'a')
@@ -275,8 +253,9 @@ describe('durability', () => {
     cluster.tick(1)
     cluster.run(leader)
     const [heartbeat] = cluster.drop(({ to }) => to === 3)
-    expect(wiped.raw.step(heartbeat!)).toBe('diverged')
-    // Its request for a snapshot contradicts its earlier acknowledgements, so the leader ignores it.
+    wiped.raw.step(heartbeat!)
+    expect(wiped.raw.rollbackState().isRolledBack).toBe(true)
+    // A request for a snapshot that does not say so contradicts its earlier acknowledgements, so the leader ignores it.
     const request = { reject: true, index: 2, context: NEEDS_SNAPSHOT }
     expect(leader.raw.step(message(MessageType.appendResponse, 3, 1, request))).toBe('ignored')
     expect(leader.raw.status().peers.at(2)).toMatchObject({ match: 2, state: 'replicate' })

@@ -237,6 +237,8 @@ describe('any message', () => {
     reject: fc.boolean(),
     rejectHint: number,
     context: number,
+    trust: fc.constantFrom(0, 0, 1, 2),
+    marks: fc.array(fc.record({ id: small, index: number, term: number }), { maxLength: 1 }),
     snapshot: fc.option(snapshot, { nil: undefined }),
   })
   /** Consistent appends, some of which pass the validation. */

@@ -107,6 +107,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
       ...failures(nodes, leader),
       ...joining(nodes, leader),
       ...outOfService(statuses),
+      ...rolledBack(statuses, leader),
       ...archiveProblems(statuses, known?.confState.voters ?? []),
       ...differentSecrets(statuses),
       ...differentFunctions(statuses),
@@ -165,7 +166,8 @@ function latest(statuses: readonly NodeStatus[]): NodeStatus | undefined {
  * or cut off from the other nodes.
  */
 function isUp(status: NodeStatus | undefined, leader: NodeStatus | undefined): boolean {
-  return status?.failure === '' && !status.stall && (!leader || status.leaderId !== 0)
+  if (status?.failure !== '' || status.stall || status.isRolledBack) return false
+  return !leader || status.leaderId !== 0
 }
 
 function isConnected(leader: NodeStatus | undefined, nodeId: number): boolean {
@@ -253,6 +255,18 @@ function outOfService(statuses: readonly NodeStatus[]): string[] {
       ? []
       : [`node ${nodeId} rejects all requests: ${integrity.outOfService}`],
   )
+}
+
+function rolledBack(statuses: readonly NodeStatus[], leader: NodeStatus | undefined): string[] {
+  const remedy = leader
+    ? 'It is catching up from the leader'
+    : "Start all other voters, or run 'quorumlite recover' if their disks are lost for good"
+  return statuses
+    .filter(({ isRolledBack }) => isRolledBack)
+    .map(
+      ({ nodeId }) =>
+        `the disk of node ${nodeId} was rolled back, so the node does not count towards a quorum. ${remedy}`,
+    )
 }
 
 function differentSecrets(statuses: readonly NodeStatus[]): string[] {

@@ -16,6 +16,7 @@ import {
 } from './log/entry.ts'
 import type { Message } from './message.ts'
 import { handleOwnAppend } from './roles/replicate-and-commit.ts'
+import { continueCatchUp } from './roles/rollback.ts'
 
 /** The part of a Ready that is written, with the messages that are sent after the write. */
 export interface Append {
@@ -132,6 +133,7 @@ export class AppendQueue {
     } else if (raft.role === 'candidate' && append.vote === raft.id) {
       ownVoteIsDurable(raft)
     }
+    continueCatchUp(raft)
   }
 
   acknowledgeAll(): void {

@@ -3,6 +3,7 @@
 import type { Index, NodeId } from './log/entry.ts'
 import { InvalidConfigError } from './errors.ts'
 import type { RaftStorage } from './log/storage.ts'
+import { NO_MARKS, type RollbackState } from './membership/high-water-marks.ts'
 
 export interface RaftConfig {
   /**
@@ -25,6 +26,21 @@ export interface RaftConfig {
    * again, and one that is too high skips entries.
    */
   readonly applied?: Index
+
+  /**
+   * The last stored result of `rollbackState()`. Without it, this node cannot tell whether a peer
+   * was rolled back while both were down.
+   */
+  readonly rollbackState?: RollbackState
+
+  /**
+   * Until this node has caught up from a leader, its vote counts only in a unanimous election for
+   * this many ticks after startup, and after the first `reportReachable` of each voter. If the value
+   * is too small, a rolled-back node and a lagging one can elect a leader before the intact node has
+   * started. A large value delays a cold start while a voter is down. Recommended: 4 times
+   * `electionTicks`, and 0 for a storage that was just created. Default: 0.
+   */
+  readonly probationTicks?: number
 
   /**
    * The number of ticks without a message from the leader after which a follower campaigns. The
@@ -141,6 +157,8 @@ export function resolveConfig(config: RaftConfig): ResolvedConfig {
     storage: config.storage,
     random: config.random,
     applied: config.applied ?? 0,
+    rollbackState: config.rollbackState ?? { marks: NO_MARKS, isRolledBack: false },
+    probationTicks: config.probationTicks ?? 0,
     electionTicks: config.electionTicks ?? 10,
     heartbeatTicks: config.heartbeatTicks ?? 1,
     preVote: config.preVote ?? true,
@@ -163,6 +181,7 @@ export function resolveConfig(config: RaftConfig): ResolvedConfig {
 function check(config: ResolvedConfig): void {
   demand(isInteger(config.id, 1), 'id must be a safe integer from 1')
   demand(isInteger(config.applied, 0), 'applied must be a safe integer from 0')
+  demand(isInteger(config.probationTicks, 0), 'probationTicks must be a safe integer from 0')
   demand(isInteger(config.heartbeatTicks, 1), 'heartbeatTicks must be a safe integer from 1')
   demand(isInteger(config.electionTicks, 1), 'electionTicks must be a safe integer from 1')
   demand(

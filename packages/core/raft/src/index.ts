@@ -13,6 +13,7 @@ export {
   singleConfChange,
 } from './membership/conf-change.ts'
 export type { RaftConfig } from './config.ts'
+export type { HighWaterMark, RollbackState } from './membership/high-water-marks.ts'
 export * from './log/entry.ts'
 export * from './errors.ts'
 export {

@@ -1,7 +1,8 @@
 // Validation of messages from the network. The caller authenticates peers.
 
 import { type ConfState, type Entry, EntryType, type Term } from './log/entry.ts'
-import { type Message, MessageType } from './message.ts'
+import type { HighWaterMark } from './membership/high-water-marks.ts'
+import { LogTrust, type Message, MessageType } from './message.ts'
 import type { Raft } from './raft.ts'
 
 /**
@@ -34,7 +35,10 @@ export function isWellFormed(message: Message): boolean {
     isCounter(rejectHint) &&
     isCounter(context) &&
     typeof message.reject === 'boolean' &&
-    Array.isArray(message.entries)
+    Array.isArray(message.entries) &&
+    isNumber(message.trust, LogTrust.trusted) &&
+    message.trust <= LogTrust.rolledBack &&
+    areMarks(message.marks, term)
   if (!isShaped || !isNumber(type, MessageType.preVote) || type > MessageType.transferLeader) {
     return false
   }
@@ -139,6 +143,20 @@ function isEntry(entry: Entry): boolean {
     (entry.type === EntryType.normal || entry.type === EntryType.confChange) &&
     ArrayBuffer.isView(entry.data)
   )
+}
+
+/** A node adopts the term of each mark that it learns, so no mark is above the sender's term. */
+function areMarks(marks: readonly HighWaterMark[], senderTerm: Term): boolean {
+  if (!Array.isArray(marks)) {
+    return false
+  }
+  for (const mark of marks as readonly (HighWaterMark | undefined)[]) {
+    const isShaped = mark && isNumber(mark.id, 1) && isCounter(mark.index) && isNumber(mark.term, 1)
+    if (!isShaped || mark.term > senderTerm) {
+      return false
+    }
+  }
+  return true
 }
 
 function isSnapshot(message: Message): boolean {

@@ -9,6 +9,7 @@ import {
   type Snapshot,
   type Term,
 } from './log/entry.ts'
+import { type HighWaterMark, NO_MARKS } from './membership/high-water-marks.ts'
 
 /**
  * The types of messages. The numbers are part of the wire format: never change or reuse one. Do not
@@ -37,7 +38,9 @@ export const MessageType = {
   appendResponse: 6,
   /**
    * The leader tells a peer that it is alive. `context` is the heartbeat round, which the response
-   * repeats. `reject` is set if the peer is a spare (see `RaftConfig.isSpare`).
+   * repeats. `reject` is set if the peer is a spare (see `RaftConfig.isSpare`). (`index`,
+   * `logTerm`) is the last entry that the peer has acknowledged. If the peer has lost it, the
+   * response has `reject` and that `index`.
    */
   heartbeat: 7,
   heartbeatResponse: 8,
@@ -65,6 +68,16 @@ export const CAMPAIGN_TRANSFER = 1
  */
 export const NEEDS_SNAPSHOT = 1
 
+/** How far a node can rely on its own log. The numbers are part of the wire format. */
+export const LogTrust = {
+  trusted: 0,
+  /** The node has just started, and its peers have had no time to notice a rollback. */
+  probation: 1,
+  /** The node has lost entries that it had acknowledged, and has not caught up since. */
+  rolledBack: 2,
+} as const
+export type LogTrust = (typeof LogTrust)[keyof typeof LogTrust]
+
 export interface Message {
   type: MessageType
   from: NodeId
@@ -84,6 +97,10 @@ export interface Message {
   /** Heartbeat round, read request, transfer target or campaign flag; 0 if unused. */
   context: number
   snapshot: Snapshot | undefined
+  /** How far the sender relies on its own log. */
+  trust: LogTrust
+  /** High-water marks that the sender knows. They accompany elections, heartbeats and probes. */
+  marks: readonly HighWaterMark[]
 }
 
 /**
@@ -104,5 +121,7 @@ export function createMessage(type: MessageType, from: NodeId, to: NodeId, term:
     rejectHint: 0,
     context: 0,
     snapshot: undefined,
+    trust: LogTrust.trusted,
+    marks: NO_MARKS,
   }
 }

@@ -17,8 +17,8 @@ export type StepOutcome =
   /** The message is a request that only a leader can serve. */
   | 'notLeader'
   /**
-   * The leader expects entries that this node does not have, or conflicts with committed entries:
-   * acknowledged data was lost on one of the two disks. The caller has to stop the node.
+   * The leader's log conflicts with entries that this node has committed, so acknowledged data was
+   * lost. The caller must pass no further messages of that leader.
    */
   | 'diverged'
 

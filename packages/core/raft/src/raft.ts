@@ -14,7 +14,8 @@ import {
 import { StorageInconsistentError } from './errors.ts'
 import { RaftLog } from './log/log.ts'
 import { EMPTY_CONF_STATE, normalizeConfState } from './membership/membership.ts'
-import { createMessage, type Message, MessageType } from './message.ts'
+import { HighWaterMarks } from './membership/high-water-marks.ts'
+import { createMessage, LogTrust, type Message, MessageType } from './message.ts'
 import { ForwardedReads, LeaderReads } from './roles/read-index.ts'
 import type { ReadState, Role } from './ready.ts'
 import type { RaftStorage } from './log/storage.ts'
@@ -31,6 +32,21 @@ const LEADERLESS_TERMS = 6
 /** The maximum number of times that the election timeout is doubled. */
 const TIMEOUT_DOUBLINGS_MAX = 2
 
+/** The read index request with which a node regains trust in its log. */
+interface CatchUp {
+  readonly context: number
+  askedTick: number
+  /** Undefined until the leader has responded. */
+  index: Index | undefined
+}
+
+/** The time from startup until a node has caught up from a leader. */
+interface Startup {
+  probationEndTick: number
+  /** The voters that have been reachable. */
+  readonly reached: Set<NodeId>
+}
+
 export class Raft {
   readonly id: NodeId
   readonly config: ResolvedConfig
@@ -38,11 +54,15 @@ export class Raft {
   readonly tracker: Tracker
   readonly reads: LeaderReads = new LeaderReads()
   readonly forwardedReads: ForwardedReads = new ForwardedReads()
+  readonly marks: HighWaterMarks = new HighWaterMarks()
 
   term: Term
   vote: NodeId
   role: Role = 'follower'
   leader: NodeId = NO_NODE
+  trust: LogTrust
+  startup: Startup | undefined
+  catchUp: CatchUp | undefined
 
   /** The number of ticks since the node started. Raft has no other clock. */
   ticks = 0
@@ -108,6 +128,10 @@ export class Raft {
     this.term = hardState.term
     this.lastTermWithLeader = hardState.term
     this.vote = hardState.vote
+    if (config.probationTicks > 0) {
+      this.startup = { probationEndTick: config.probationTicks, reached: new Set() }
+    }
+    this.trust = this.startup ? LogTrust.probation : LogTrust.trusted
     this.log = new RaftLog({
       storage,
       commit: hardState.commit,
@@ -120,6 +144,7 @@ export class Raft {
 
   send(type: MessageType, to: NodeId, term: Term = this.term): Message {
     const message = createMessage(type, this.id, to, term)
+    message.trust = this.trust
     this.messages.push(message)
     return message
   }
@@ -127,6 +152,7 @@ export class Raft {
   /** Adds a message that is sent when the current state is durable. */
   sendAfterAppend(type: MessageType, to: NodeId, term: Term = this.term): Message {
     const message = createMessage(type, this.id, to, term)
+    message.trust = this.trust
     this.messagesAfterAppend.push(message)
     return message
   }
@@ -199,11 +225,14 @@ export class Raft {
   }
 
   /**
-   * Adds this node's commit index, and the term of that entry, to a vote request or response.
-   * Without it, the only electable nodes might never learn that the configuration change that
-   * allows their election is committed.
+   * Describes this node's log in a vote request or response: its last entry, the high-water marks,
+   * and the commit index with its term. Without the commit index, the only electable nodes might
+   * never learn that the configuration change that allows their election is committed.
    */
-  attachCommit(message: Message): void {
+  describeLog(message: Message): void {
+    message.index = this.log.lastIndex()
+    message.logTerm = this.log.lastTerm()
+    message.marks = this.marks.of(this.tracker.peers)
     message.commit = this.log.committed
     message.rejectHint = this.log.term(this.log.committed)
   }

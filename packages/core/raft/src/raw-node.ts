@@ -6,6 +6,7 @@ import { assert } from './assert.ts'
 import { campaign, resumeDeferredCampaign, tickElection } from './roles/candidate.ts'
 import { type ConfChange, isValidConfChange } from './membership/conf-change.ts'
 import { type RaftConfig, resolveConfig } from './config.ts'
+import type { RollbackState } from './membership/high-water-marks.ts'
 import { Raft } from './raft.ts'
 import {
   type ConfState,
@@ -27,12 +28,13 @@ import {
   tickLeader,
   transferTo,
 } from './roles/leader.ts'
-import { type Message, MessageType } from './message.ts'
+import { LogTrust, type Message, MessageType } from './message.ts'
 import { isTermInRange } from './message-validation.ts'
 import type { CampaignOutcome, ReadIndexOutcome, StepOutcome, TransferOutcome } from './outcomes.ts'
 import type { Ready, Role, SoftState } from './ready.ts'
 import { applyConfChange } from './roles/reconfigure.ts'
 import { maybeCommit, shareCommit } from './roles/replicate-and-commit.ts'
+import { becomeRolledBack, learnMarks, restartProbation, tickProbation } from './roles/rollback.ts'
 import { createStatus, type RaftStatus } from './status.ts'
 import { step } from './roles/step.ts'
 
@@ -48,6 +50,16 @@ export class RawNode {
   constructor(config: RaftConfig) {
     const raft = new Raft(resolveConfig(config))
     this.#raft = raft
+    const { marks, isRolledBack } = raft.config.rollbackState
+    if (isRolledBack) {
+      becomeRolledBack(raft)
+    }
+    learnMarks(raft, marks)
+    // The stored commit index lags behind the last write. A mark proves that its entry is committed,
+    // so a leader that lacks the entry cannot replace it.
+    for (const { index, term } of marks) {
+      raft.log.maybeCommit(index, term)
+    }
     this.#softState = { leader: raft.leader, role: raft.role }
     this.#appends = new AppendQueue(raft, config.storage.initialState().hardState)
   }
@@ -96,6 +108,25 @@ export class RawNode {
     return this.#raft.heldBackIndex
   }
 
+  /** How far this node relies on its own log. */
+  get trust(): LogTrust {
+    return this.#raft.trust
+  }
+
+  /**
+   * Returns what the caller passes as `rollbackState` after a restart. Store it periodically, and
+   * before the next write to the log when `isRolledBack` has become true.
+   */
+  rollbackState(): RollbackState {
+    const { marks, tracker, trust } = this.#raft
+    return { marks: marks.of(tracker.peers), isRolledBack: trust === LogTrust.rolledBack }
+  }
+
+  /** The term of the entry at `index`; -1 if the log does not have it. */
+  termAt(index: Index): Term {
+    return this.#raft.log.term(index)
+  }
+
   /** On the leader, the last index that a member has acknowledged. Undefined for other nodes. */
   matchOf(id: NodeId): Index | undefined {
     return this.#raft.tracker.get(id)?.match
@@ -116,6 +147,7 @@ export class RawNode {
   tick(): void {
     const raft = this.#raft
     raft.ticks++
+    tickProbation(raft)
     if (raft.role === 'leader') {
       tickLeader(raft)
     } else {
@@ -314,6 +346,11 @@ export class RawNode {
    */
   isTermInRange(term: Term): boolean {
     return isTermInRange(this.#raft, term)
+  }
+
+  /** Reports a new connection to this peer. See `probationTicks`. */
+  reportReachable(peer: NodeId): void {
+    restartProbation(this.#raft, peer)
   }
 
   /**

@@ -2,7 +2,15 @@
 
 import type { AbstractLevel } from 'abstract-level'
 import type { BlockSet, PageChange, PageMap, StoredPage } from '@quorumlite/pages'
-import type { ConfState, Entry, HardState, Index, RaftStorage, Term } from '@quorumlite/raft'
+import type {
+  ConfState,
+  Entry,
+  HardState,
+  Index,
+  RaftStorage,
+  RollbackState,
+  Term,
+} from '@quorumlite/raft'
 import type { ErrorCode, KeySuccession, Member, Timeline, TimelineFork } from '@quorumlite/wire'
 
 import type { DiskQueue } from './disk-queue.ts'
@@ -98,8 +106,10 @@ export interface NodeIdentity {
   readonly nextRecovery?: StoredRecovery | undefined
   /** Why this node must not serve again. Only a recovery of the directory deletes this field. */
   readonly end?: NodeEnd | undefined
-  /** Nodes of other timelines that have data which this node lacks. */
+  /** Nodes that have data which this node lacks: of other timelines, or with a diverged log. */
   readonly rivals?: readonly Rival[] | undefined
+  /** Raft's high-water marks of the members. Release 0.6 does not write this field. */
+  readonly rollback?: RollbackState | undefined
   /**
    * The last page that the scrubber, the background check of all pages on disk, has verified. It
    * continues after this page.
@@ -144,6 +154,8 @@ export interface NodeEnd {
 }
 
 export interface Rival extends Pick<Member, 'peerId' | 'storageId' | 'entry' | 'addresses'> {
+  /** Set for a member of this timeline. */
+  readonly nodeId?: number
   /** Describes the conflict for the operator. */
   readonly problem: string
   /** The option `peers` that this node had when it met the other node. */

@@ -1860,9 +1860,32 @@ export interface RaftFrame {
    * stops if they contradict its own. Release 0.5 ignores this.
    */
   readonly termStarts?: readonly TermStart[] | undefined
+  /**
+   * What the sender has committed, in its first frame on a connection and after each new term.
+   * From cluster version 6 on, it replaces `termStarts`.
+   */
+  readonly history?: CommittedHistory | undefined
+  /** A frame with this field has no messages. */
+  readonly divergence?: DivergenceNotice | undefined
 }
 
 export declare const RaftFrame: MessageCodec<RaftFrame>
+
+export interface CommittedHistory {
+  /** The commit index. */
+  readonly index: number
+  readonly termStarts: readonly TermStart[]
+}
+
+export declare const CommittedHistory: MessageCodec<CommittedHistory>
+
+/** The sender and the receiver have committed different entries, and the sender has stored that. */
+export interface DivergenceNotice {
+  /** The number of voters that the sender leads. 0 unless it has committed an entry as their leader. */
+  readonly ledVoters: number
+}
+
+export declare const DivergenceNotice: MessageCodec<DivergenceNotice>
 
 /** Identifies one history of the log: two that have diverged at a restart differ in their next term. */
 export interface TermStart {
@@ -1931,9 +1954,21 @@ export interface RaftMessage {
   readonly rejectHint: number
   readonly context: number
   readonly snapshot?: SnapshotMetadata | undefined
+  /** Release 0.6 ignores these two fields. */
+  readonly trust: number
+  readonly marks: readonly HighWaterMark[]
 }
 
 export declare const RaftMessage: MessageCodec<RaftMessage>
+
+/** The last committed entry that a member is known to have stored. */
+export interface HighWaterMark {
+  readonly id: number
+  readonly index: number
+  readonly term: number
+}
+
+export declare const HighWaterMark: MessageCodec<HighWaterMark>
 
 /** An entry of a message. Its index is message.index + 1 + its position. */
 export interface RaftEntry {
@@ -2629,6 +2664,8 @@ export interface NodeStatus {
   readonly stall?: string | undefined
   /** Whether the node holds a read lease, with which it answers linearizable reads by itself. */
   readonly hasReadLease?: boolean | undefined
+  /** Whether the node has lost log entries that it had acknowledged, and has not caught up since. */
+  readonly isRolledBack?: boolean | undefined
   readonly storage: StorageStatus
   /** Set while the node receives a snapshot. */
   readonly receiving?: SnapshotProgress | undefined

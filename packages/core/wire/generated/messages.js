@@ -12141,6 +12141,9 @@ export const RaftFrame = {
       for (var i = 0; i < m.termStarts.length; ++i)
         TermStart.encode(m.termStarts[i], w.uint32(930).fork(), q + 1).ldelim()
     }
+    if (m.history != null) CommittedHistory.encode(m.history, w.uint32(1042).fork(), q + 1).ldelim()
+    if (m.divergence != null)
+      DivergenceNotice.encode(m.divergence, w.uint32(1050).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -12212,6 +12215,138 @@ export const RaftFrame = {
           if (u !== 2) break
           if (!(m.termStarts && m.termStarts.length)) m.termStarts = []
           m.termStarts.push(TermStart.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 130: {
+          if (u !== 2) break
+          m.history = CommittedHistory.decode(r, r.size(), undefined, q + 1, m.history)
+          continue
+        }
+        case 131: {
+          if (u !== 2) break
+          m.divergence = DivergenceNotice.decode(r, r.size(), undefined, q + 1, m.divergence)
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const CommittedHistory = {
+  create: () => ({ index: 0, termStarts: [] }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(8).uint64(m.index)
+    if (m.termStarts != null && m.termStarts.length) {
+      for (var i = 0; i < m.termStarts.length; ++i)
+        TermStart.encode(m.termStarts[i], w.uint32(18).fork(), q + 1).ldelim()
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || CommittedHistory.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if (!(m.termStarts && m.termStarts.length)) m.termStarts = []
+          m.termStarts.push(TermStart.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const DivergenceNotice = {
+  create: () => ({ ledVoters: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.ledVoters != null && m.ledVoters !== 0) w.uint32(8).uint32(m.ledVoters)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || DivergenceNotice.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.ledVoters = v
+          else m.ledVoters = 0
           continue
         }
       }
@@ -12668,6 +12803,8 @@ export const RaftMessage = {
     rejectHint: 0,
     context: 0,
     snapshot: undefined,
+    trust: 0,
+    marks: [],
   }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
@@ -12713,6 +12850,11 @@ export const RaftMessage = {
     )
       w.uint32(88).uint64(m.context)
     if (m.snapshot != null) SnapshotMetadata.encode(m.snapshot, w.uint32(98).fork(), q + 1).ldelim()
+    if (m.trust != null && m.trust !== 0) w.uint32(112).uint32(m.trust)
+    if (m.marks != null && m.marks.length) {
+      for (var i = 0; i < m.marks.length; ++i)
+        HighWaterMark.encode(m.marks[i], w.uint32(122).fork(), q + 1).ldelim()
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -12808,6 +12950,92 @@ export const RaftMessage = {
           if (u !== 2) break
           m.snapshot = SnapshotMetadata.decode(r, r.size(), undefined, q + 1, m.snapshot)
 
+          continue
+        }
+        case 14: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.trust = v
+          else m.trust = 0
+          continue
+        }
+        case 15: {
+          if (u !== 2) break
+          if (!(m.marks && m.marks.length)) m.marks = []
+          m.marks.push(HighWaterMark.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const HighWaterMark = {
+  create: () => ({ id: 0, index: 0, term: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
+      w.uint32(8).uint64(m.id)
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(16).uint64(m.index)
+    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
+      w.uint32(24).uint64(m.term)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || HighWaterMark.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.id = v
+          else m.id = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          else m.term = 0
           continue
         }
       }
@@ -17405,6 +17633,7 @@ export const NodeStatus = {
       for (var i = 0; i < m.slowPaths.length; ++i)
         SlowCalls.encode(m.slowPaths[i], w.uint32(1018).fork(), q + 1).ldelim()
     }
+    if (m.isRolledBack != null && m.isRolledBack !== false) w.uint32(1040).bool(m.isRolledBack)
     if (m.functions != null && m.functions.length) {
       for (var i = 0; i < m.functions.length; ++i) w.uint32(1362).string(m.functions[i])
     }
@@ -17581,6 +17810,12 @@ export const NodeStatus = {
           if (u !== 0) break
           if ((v = r.bool())) m.hasReadLease = v
           else delete m.hasReadLease
+          continue
+        }
+        case 130: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.isRolledBack = v
+          else delete m.isRolledBack
           continue
         }
         case 30: {

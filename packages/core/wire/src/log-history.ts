@@ -31,21 +31,30 @@ export function isInHistory(
   return index < (termStarts[at + 1]?.index ?? Infinity)
 }
 
-/** Whether two lists of term starts contradict each other in the part of the log that both cover. */
-export function haveDiverged(a: readonly TermStart[], b: readonly TermStart[]): boolean {
+/** The terms of a node's log up to a committed index. */
+export interface CommittedHistory {
+  /** 0 if the index is unknown, because release 0.6 does not send it. */
+  readonly index: number
+  readonly termStarts: readonly TermStart[]
+}
+
+/** Whether two nodes have committed different entries in the part of the log that both cover. */
+export function haveDiverged(a: CommittedHistory, b: CommittedHistory): boolean {
   return contradicts(a, b) || contradicts(b, a)
 }
 
-function contradicts(starts: readonly TermStart[], known: readonly TermStart[]): boolean {
-  const [oldest, latest] = [known[0], known.at(-1)]
+/** Whether `claimed` has a term start, or a time of one, that `known` rules out. */
+function contradicts(claimed: CommittedHistory, known: CommittedHistory): boolean {
+  const [oldest, latest] = [known.termStarts[0], known.termStarts.at(-1)]
   if (!oldest || !latest) return false
-  const knownTimes = new Map(known.map(({ index, timeMs }) => [index, timeMs]))
-  return starts.some(({ index, timeMs }) => {
+  const knownIndex = Math.max(known.index, latest.index)
+  const knownTimes = new Map(known.termStarts.map(({ index, timeMs }) => [index, timeMs]))
+  const mayBeAhead = claimed.index === 0 || claimed.index > knownIndex
+  return claimed.termStarts.some(({ index, timeMs }) => {
     const knownMs = knownTimes.get(index)
-    if (knownMs === undefined) return oldest.index < index && index < latest.index
-    // The latest term may get its time from an entry that only one of the nodes has applied so far.
-    const isPending =
-      (timeMs === 0 && index === starts.at(-1)?.index) || (knownMs === 0 && index === latest.index)
-    return timeMs !== knownMs && !isPending
+    if (knownMs === undefined) return oldest.index < index && index <= knownIndex
+    // The latest term may get its time from an entry that only one of the nodes has so far.
+    const isPending = knownMs === 0 && index === latest.index && mayBeAhead
+    return timeMs !== 0 && timeMs !== knownMs && !isPending
   })
 }

@@ -5,6 +5,8 @@ import { createVirtualClock } from '@quorumlite/testing'
 import { encodeRaftFrame } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { MetricRegistry } from '../../../../packages/core/node/src/monitoring/metric-registry.ts'
+import { StateMachine } from '../../../../packages/core/node/src/replica/state-machine/state-machine.ts'
+import { HistoryCheck } from '../../../../packages/core/node/src/replica/raft/history-check.ts'
 import { RaftMessageReceiver } from '../../../../packages/core/node/src/replica/raft/message-receiver.ts'
 import {
   type ReadyHandlers,
@@ -109,17 +111,24 @@ test.each([0, 1])('neither is acknowledged if write %d of the two fails', async 
   expect(failures).toEqual([cause])
 })
 
-test('a node fails if the leader relies on entries that it has lost', () => {
+test('a node fails if a leader of release 0.6 relies on entries that it has lost', () => {
   const { clock, raft, loop, failures, onFailure } = startFollower()
-  const [leases, network] = [{ onFrame: ignore }, { reconnect: ignore }]
-  const state = { termStarts: [] }
-  const options = { raft, state, loop, leases, network, clock, isTakeover: false, onFailure }
+  const [leases, network] = [{ onFrame: ignore }, { reconnect: ignore, send: ignore }]
+  const state = new StateMachine(Buffer.alloc(16), Buffer.alloc(16))
+  const history = new HistoryCheck({
+    raft,
+    state,
+    network,
+    storeConflict: async () => {},
+    onFailure,
+  })
+  const options = { raft, history, loop, leases, network, clock, isTakeover: false, onFailure }
   const messages = [message(MessageType.heartbeat, 2, 1, { commit: 2 })]
   new RaftMessageReceiver(options).onFrame(2, encodeRaftFrame({ messages }))
   expect(failures).toMatchObject([
     {
       code: 'DIVERGED',
-      message: expect.stringContaining('node 2 relies on log entries'),
+      message: expect.stringContaining('the leader, node 2'),
       hint: expect.stringContaining('do not delete its directory'),
     },
   ])

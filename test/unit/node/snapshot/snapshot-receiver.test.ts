@@ -17,6 +17,7 @@ const STATE = new StateMachine(Buffer.alloc(16), Buffer.alloc(16)).encode()
 const APPLIED = 5
 
 const step = vi.fn(() => 'accepted' as const)
+const admits = vi.fn(() => true)
 let clock: VirtualClock
 let group: ReplicaStorage
 let receiver: SnapshotReceiver
@@ -42,6 +43,7 @@ beforeEach(async () => {
     raft: { id: 2, step },
     loop: { wake: () => undefined },
     state,
+    history: { admits },
     storage: group,
     clock,
     compression: inlineCompression,
@@ -102,8 +104,8 @@ class Sender {
   }
 }
 
-/** A transfer of a checkpoint at 9 that breaks when its first page has arrived. */
-async function stageSomePages(): Promise<void> {
+/** Begins the transfer of a checkpoint at 9. */
+async function beginTransfer(): Promise<Sender> {
   const sender = new Sender()
   expect((await sender.receivedRequest()).newestIndex).toBe(APPLIED)
   const metadata = { index: 9, term: 1, confState: conf }
@@ -113,6 +115,12 @@ async function stageSomePages(): Promise<void> {
     confState: conf,
   })
   sender.send({ kind: 'begin', value: { metadata, state: tables.encode(), pagesTotal: 2 } })
+  return sender
+}
+
+/** A transfer that breaks when its first page has arrived. */
+async function stageSomePages(): Promise<void> {
+  const sender = await beginTransfer()
   const data = new Uint8Array(4096)
   const pages = [{ pgno: 1, data, hash: new Uint8Array(8), changedIndex: 9 }]
   const encoder = new PageChunkEncoder(inlineCompression, [])
@@ -234,4 +242,12 @@ test('a stream whose peer reads nothing is aborted', async () => {
   const sent = stream.send({ kind: 'end', value: { pagesSent: 0 } }).catch((it: unknown) => it)
   await clock.advance(30_000)
   expect(await sent).toMatchObject({ code: 'TIMEOUT' })
+})
+
+test('a snapshot of a diverged history never reaches Raft', async () => {
+  admits.mockReturnValueOnce(false)
+  const sender = await beginTransfer()
+  sender.send({ kind: 'end', value: { pagesSent: 0 } })
+  expect(await sender.over).toMatchObject({ code: 'DIVERGED' })
+  expect(step).not.toHaveBeenCalled()
 })

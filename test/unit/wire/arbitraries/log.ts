@@ -40,6 +40,8 @@ const raftMessage: Arbitrary<Message> = fc
     reject: flag,
     rejectHint: natural,
     context: natural,
+    trust: fc.constantFrom(0, 1, 2),
+    marks: list(fc.record({ id: natural, index: natural, term: natural })),
     snapshot: fc.option(snapshot, { nil: undefined }),
   })
   .map((message) => ({

@@ -27,6 +27,7 @@ export type NodeEvent =
   | SnapshotFailedEvent
   | AddressProblemEvent
   | RejoiningEvent
+  | RolledBackEvent
   | TimelineConflictEvent
   | RoleChangedEvent
   | SecretsEvent
@@ -55,6 +56,8 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   snapshotFailed: 'warn',
   addressProblem: 'warn',
   rejoining: 'warn',
+  rolledBack: 'warn',
+  rollbackRepaired: 'info',
   timelineConflict: 'error',
   roleChanged: 'info',
   secretsUnreadable: 'warn',
@@ -241,8 +244,17 @@ export interface RejoiningEvent {
 }
 
 /**
- * A node of another timeline may have writes that this node lacks. This node keeps running. See
- * docs/guides/disaster-recovery.md.
+ * This node has lost log entries that it had acknowledged (`rolledBack`), or has since caught up
+ * from the leader (`rollbackRepaired`). See docs/guides/vm-snapshots.md.
+ */
+export interface RolledBackEvent {
+  readonly kind: 'rolledBack' | 'rollbackRepaired'
+  readonly message: string
+}
+
+/**
+ * Another node may have writes that this node lacks, because it is on another timeline
+ * (docs/guides/disaster-recovery.md) or its log has diverged (docs/guides/vm-snapshots.md).
  */
 export interface TimelineConflictEvent {
   readonly kind: 'timelineConflict'

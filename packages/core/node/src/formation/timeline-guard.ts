@@ -1,16 +1,11 @@
-import type { NodeStorage, Rival } from '@quorumlite/storage'
+import type { NodeStorage } from '@quorumlite/storage'
 import { formatAddress, TIMELINE_PROTOCOL, withoutPeer, type Channel } from '@quorumlite/transport'
-import {
-  decodeNodeDescription,
-  encodeNodeDescription,
-  MEMBERS_MAX,
-  type Member,
-} from '@quorumlite/wire'
-import type { NodeEventListener } from '../api/events.ts'
+import { decodeNodeDescription, encodeNodeDescription } from '@quorumlite/wire'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { receiveFrame } from '../replica/raft/peer-request.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Discovery, FoundNode, MemberDescription } from './discovery.ts'
+import type { Rivals } from './rivals.ts'
 import { TimelineEndError } from './store-end-reason.ts'
 import { acceptCall, ANONYMOUS, callPeer, type Caller } from './peer-call.ts'
 import {
@@ -28,9 +23,7 @@ export interface TimelineGuardOptions {
   readonly storage: NodeStorage
   readonly network: PeerNetwork
   readonly replica: Replica
-  /** The option `peers`. */
-  readonly peers: readonly string[]
-  readonly onEvent: NodeEventListener
+  readonly rivals: Rivals
 }
 
 /**
@@ -43,20 +36,19 @@ export class TimelineGuard {
   readonly #options: TimelineGuardOptions
   /** Addresses with an exchange in progress. */
   readonly #meeting = new Set<string>()
-  #rivals: readonly Rival[]
   /** A message for each listed node that belongs to another cluster, as of the last survey. */
   #strangers: readonly string[] = []
 
   constructor(options: TimelineGuardOptions) {
     this.#options = options
-    this.#rivals = options.storage.identity!.rivals ?? []
   }
 
   /**
    * The unresolved conflicts with other timelines and clusters, as messages for the node's status.
    */
   get conflicts(): string[] {
-    return [...this.#openRivals().map(({ problem }) => problem), ...this.#strangers]
+    const { rivals, replica } = this.#options
+    return [...rivals.problems(replica.members), ...this.#strangers]
   }
 
   listen(): Promise<void> {
@@ -79,8 +71,7 @@ export class TimelineGuard {
         ({ address }) =>
           `the listed node at ${formatAddress(address)} belongs to another cluster. Correct peers, or run ${REJOIN} on the nodes whose data is not to be kept`,
       )
-    const open = this.#openRivals()
-    if (open.length < this.#rivals.length) void this.#storeRivals(open)
+    this.#options.rivals.forgetResolved(this.#options.replica.members)
   }
 
   /** Called when a node of another timeline may be at this address. */
@@ -138,34 +129,10 @@ export class TimelineGuard {
 
   /** Stores `other` as a rival if it has to stop, and may have data that this timeline lacks. */
   async #record(own: Contender, other: Contender): Promise<void> {
-    if (!mustYield(other, own)) return
+    if (!mustYield(other, own) || !isRival(own, other)) return
     const { peerId, storageId, entry, addresses } = other.self
-    if (!isRival(own, other) || this.#rivals.some((each) => each.storageId === storageId)) return
     const problem = describeRival(own, other)
-    const peers = this.#options.peers.join()
-    const rival = { peerId, storageId, entry, addresses, problem, peers }
-    this.#options.onEvent({ kind: 'timelineConflict', message: problem })
-    await this.#storeRivals([...this.#rivals, rival].slice(-MEMBERS_MAX))
-  }
-
-  async #storeRivals(rivals: readonly Rival[]): Promise<void> {
-    this.#rivals = rivals
-    // The error can be ignored here: a failed write fails the storage, and the next tick of the
-    // replica then ends the node.
-    await this.#options.storage.updateIdentity({ rivals }).catch(() => undefined)
-  }
-
-  /**
-   * Returns the rivals whose conflicts are unresolved. A conflict lasts until the rival's machine
-   * has joined this timeline, or the option `peers` has changed.
-   */
-  #openRivals(): Rival[] {
-    const { replica, peers } = this.#options
-    return this.#rivals.filter(
-      (rival) =>
-        rival.peers === peers.join() &&
-        !replica.members.all().some((member) => succeeds(member, rival)),
-    )
+    await this.#options.rivals.add({ peerId, storageId, entry, addresses, problem })
   }
 
   #decode(frame: Uint8Array): MemberDescription | undefined {
@@ -177,14 +144,4 @@ export class TimelineGuard {
     const { clusterId, timeline } = this.#options.storage.identity!
     return node.clusterId === clusterId && node.timeline !== timeline
   }
-}
-
-function succeeds(member: Member, rival: Rival): boolean {
-  if (member.storageId === rival.storageId) return false
-  const addresses = rival.addresses.map(withoutPeer)
-  return (
-    member.peerId === rival.peerId ||
-    member.entry === rival.entry ||
-    member.addresses.some((address) => addresses.includes(withoutPeer(address)))
-  )
 }

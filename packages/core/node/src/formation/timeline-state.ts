@@ -53,6 +53,7 @@ export function currentIdentity(storage: NodeStorage): NodeIdentity | undefined 
     nextRecovery: undefined,
     end: undefined,
     rivals: undefined,
+    rollback: undefined,
   }
 }
 

@@ -10,7 +10,7 @@ import {
   loadOrCreateIdentity,
   storeSecrets,
 } from '@quorumlite/transport'
-import { QuorumliteError, type TokenUse } from '@quorumlite/wire'
+import { QuorumliteError, type CommittedHistory, type TokenUse } from '@quorumlite/wire'
 import {
   KEY_FILE,
   SECRET_FILE,
@@ -19,6 +19,8 @@ import {
   type ResolvedNodeOptions,
 } from '../api/options.ts'
 import type { NodeKeyFiles } from '../keys/key-rotation.ts'
+import { readState } from '../replica/checkpoint/shared-roots.ts'
+import { committedHistory } from '../replica/raft/committed-history.ts'
 import type { TokenUseFile } from '../server/access/token-uses.ts'
 import type { SetAsideFiles } from './set-aside-copies.ts'
 
@@ -77,24 +79,43 @@ export async function assertNoDataSetAside({ dataDir }: ResolvedNodeOptions): Pr
   })
 }
 
-/** Returns the content of `EXPIRY_FILE`. The first timeline has the id of the cluster. */
-export function describeExpiry({ clusterId, timeline = clusterId }: NodeIdentity): string {
-  return `${clusterId} ${timeline}\n`
+/** Returns the content of `EXPIRY_FILE`: a line with the timeline, and one with the history. */
+export function describeExpiry({ identity, replica: stored }: NodeStorage): string | undefined {
+  if (!identity) return undefined
+  const history = committedHistory(readState(stored, Buffer.from(identity.clusterId, 'hex')), {
+    commit: stored.initialState().hardState.commit,
+    termAt: (index) => stored.term(index),
+    entries: (first, last) => stored.entries(first, last + 1, 0),
+  })
+  return `${timelineLine(identity)}\n${JSON.stringify(history)}\n`
+}
+
+/** The first timeline has the id of the cluster. */
+function timelineLine({ clusterId, timeline = clusterId }: NodeIdentity): string {
+  return `${clusterId} ${timeline}`
 }
 
 export function setAsideFiles({ dataDir }: ResolvedNodeOptions): SetAsideFiles {
   const scratch = joinPath(dataDir, SET_ASIDE_SCRATCH_DIRECTORY)
   return {
     list: () => listSetAside(dataDir),
-    deleteExpired: async (identity) => {
+    deleteExpired: async (identity, hasDiverged) => {
+      const diverged: string[] = []
       for (const path of await listSetAside(dataDir)) {
-        const expiry = await readFile(joinPath(path, EXPIRY_FILE), 'utf8').catch(() => undefined)
-        if (expiry !== describeExpiry(identity)) continue
+        const expiry = await readFile(joinPath(path, EXPIRY_FILE), 'utf8').catch(() => '')
+        // Release 0.6 writes no history.
+        const [timeline, history] = expiry.split('\n')
+        if (timeline !== timelineLine(identity)) continue
+        if (history && hasDiverged(JSON.parse(history) as CommittedHistory)) {
+          diverged.push(path)
+          continue
+        }
         await rm(joinPath(path, STORAGE_DIRECTORY), { recursive: true, force: true })
         await rename(path, scratch)
         await rm(scratch, { recursive: true })
         await syncDirectory(dataDir)
       }
+      return diverged
     },
   }
 }

@@ -9,6 +9,7 @@ import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { AddressTracker } from '../formation/address-tracker.ts'
 import { Discovery } from '../formation/discovery.ts'
 import { NodePlace, toPlace } from '../formation/node-place.ts'
+import { Rivals } from '../formation/rivals.ts'
 import { storeEnd, wasRemoved } from '../formation/store-end-reason.ts'
 import { TimelineGuard } from '../formation/timeline-guard.ts'
 import { adoptTimeline, awaitsFirstStart } from '../formation/timeline-state.ts'
@@ -157,6 +158,7 @@ export class NodeServer {
       askToFound,
     }
     const here = toPlace(options.peers, transport.addresses)
+    const isNewMember = storage.identity === undefined
     const identity = await establishIdentity(formation, options, here)
     const place = await NodePlace.open(storage, here)
     const { confirmed } = place
@@ -185,9 +187,15 @@ export class NodeServer {
     const { nodeId, keySuccessions: successions = [] } = identity
     await announceKeys(caller, network, { nodeId, successions })
     const logins = new LoginRegistry(clock, resources.tokenUses)
-    const setAside = new SetAsideCopies(platform.setAsideFiles?.(options), identity, storage.disk)
-    void setAside.watch(clock)
     let replica: Replica | undefined
+    const setAside = new SetAsideCopies(
+      platform.setAsideFiles?.(options),
+      identity,
+      storage.disk,
+      (history) => replica?.messages.history.lacksEntriesOf(history) ?? true,
+    )
+    void setAside.watch(clock)
+    const rivals = new Rivals(storage, options.peers, onEvent)
     let timelines: TimelineGuard | undefined
     let announcer: StreamListener | undefined
     try {
@@ -209,7 +217,7 @@ export class NodeServer {
         wasRemoved: wasRemoved(identity),
         isTakeover: options.isTakeover,
         nodeStatus: () => ({
-          conflicts: timelines?.conflicts ?? [],
+          conflicts: [...(timelines?.conflicts ?? []), ...setAside.conflicts],
           setAside: setAside.paths,
           functions: options.functions?.signatures.map(({ name }) => name) ?? [],
           functionsDigest: options.functions?.digest ?? '',
@@ -226,6 +234,12 @@ export class NodeServer {
           read: () => storage.identity?.scrubbed,
           store: (scrubbed) => storage.updateIdentity({ scrubbed }),
         },
+        isNewMember,
+        rollbackStore: {
+          read: () => storage.identity?.rollback ?? { marks: [], isRolledBack: false },
+          store: (rollback) => storage.updateIdentity({ rollback }),
+        },
+        storeConflict: (member) => rivals.addDiverged(member),
         storageFailure: () => storage.failed,
         onEvent,
         onHealth: setAside.deleteBeforeReady(onHealth),
@@ -263,15 +277,13 @@ export class NodeServer {
       if (wasRemoved(identity)) listener.refuseNewWork()
       await listener.listen()
       discovery.replica = replica
-      const { peers } = options
       timelines = new TimelineGuard({
         caller,
         discovery,
         storage,
         network,
         replica,
-        peers,
-        onEvent,
+        rivals,
       })
       await timelines.listen()
       new AddressTracker({

@@ -1,35 +1,61 @@
 import { sleep, type Clock } from '@quorumlite/runtime'
 import type { DiskQueue, NodeIdentity } from '@quorumlite/storage'
+import type { CommittedHistory } from '@quorumlite/wire'
 import type { NodeHealth } from '../api/node.ts'
+import { DIVERGENCE_GUIDE } from '../replica/raft/history-check.ts'
+
+/** Whether a copy with this history has committed entries that the cluster lacks. */
+type HasDiverged = (history: CommittedHistory) => boolean
 
 /** The directories `set-aside-N` of a data directory. */
 export interface SetAsideFiles {
   /** Returns their paths. */
   list(): Promise<string[]>
-  /** Deletes those that the expiry of a member of this cluster and timeline has left. */
-  deleteExpired(identity: NodeIdentity): Promise<void>
+  /**
+   * Deletes the copies that the expiry of a member of this cluster and timeline has left, unless
+   * they have diverged. Returns the paths of the diverged copies.
+   */
+  deleteExpired(identity: NodeIdentity, hasDiverged: HasDiverged): Promise<string[]>
 }
 
 /** While there are copies, they are listed this often, because an operator may delete them. */
 const LIST_MS = 1_000
 
 /**
- * The former data of this node. A copy from an expiry has no committed write that its timeline lacks,
- * so it is deleted when the node has caught up there. All others may have writes that a recovery has
- * lost, and only an operator deletes them.
+ * The former data of this node. A copy from an expiry is deleted when the node has caught up, if
+ * the cluster has all of its committed entries. All others may have writes that a recovery or a
+ * rolled-back disk has lost, and only an operator deletes them.
  */
 export class SetAsideCopies {
   readonly #files: SetAsideFiles | undefined
   readonly #identity: NodeIdentity
   readonly #disk: DiskQueue
+  readonly #hasDiverged: HasDiverged
+  #divergedPaths: readonly string[] = []
   /** Undefined until the copies have been listed. */
   #paths: readonly string[] | undefined
   #deletion: Promise<void> | undefined
 
-  constructor(files: SetAsideFiles | undefined, identity: NodeIdentity, disk: DiskQueue) {
+  constructor(
+    files: SetAsideFiles | undefined,
+    identity: NodeIdentity,
+    disk: DiskQueue,
+    hasDiverged: HasDiverged,
+  ) {
     this.#files = files
     this.#identity = identity
     this.#disk = disk
+    this.#hasDiverged = hasDiverged
+  }
+
+  /** Describes the diverged copies for the node's status, until an operator has moved them. */
+  get conflicts(): string[] {
+    return this.#divergedPaths
+      .filter((path) => this.paths.includes(path))
+      .map(
+        (path) =>
+          `the log in ${path} on node ${this.#identity.nodeId} has diverged, and may have the only copy of acknowledged writes. Export them, and then move that directory elsewhere: see ${DIVERGENCE_GUIDE}`,
+      )
   }
 
   /** The paths of the copies, as they were last listed. */
@@ -75,7 +101,10 @@ export class SetAsideCopies {
 
   async #delete(): Promise<void> {
     const files = this.#files
-    if (files) await this.#disk.run('untimed', () => files.deleteExpired(this.#identity))
+    if (files)
+      this.#divergedPaths = await this.#disk.run('untimed', () =>
+        files.deleteExpired(this.#identity, this.#hasDiverged),
+      )
     await this.#list()
   }
 

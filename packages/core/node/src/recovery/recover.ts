@@ -79,10 +79,10 @@ export async function setDataAside(dataDir: string): Promise<string | undefined>
 
 /** As `setDataAside`, for a member that has expired. The node deletes this copy by itself. */
 export async function setExpiredDataAside(dataDir: string): Promise<string> {
-  const storage = await openStorage({ location: join(dataDir, STORAGE_DIRECTORY) })
-  const { identity } = storage
+  await using storage = await openStorage({ location: join(dataDir, STORAGE_DIRECTORY) })
+  const expiry = describeExpiry(storage)
   await storage.close()
-  return moveAside(dataDir, identity && describeExpiry(identity))
+  return await moveAside(dataDir, expiry)
 }
 
 /**

@@ -7,6 +7,8 @@ import type { NodeHealth } from '../api/node.ts'
 import type { StallDetector } from '../monitoring/stall-detector.ts'
 import type { DatabaseAvailability } from './checkpoint/database-availability.ts'
 import type { SpareMode } from './membership/spare-mode.ts'
+import { DIVERGENCE_GUIDE } from './raft/history-check.ts'
+import type { RaftMessageReceiver } from './raft/message-receiver.ts'
 import type { PeerNetwork } from './raft/peer-network.ts'
 import type { ReadIndexBatcher } from './reads/read-index-batcher.ts'
 import type { StateMachine } from './state-machine/state-machine.ts'
@@ -16,6 +18,7 @@ export interface ReplicaHealthOptions {
   readonly state: StateMachine
   readonly spare: SpareMode
   readonly network: PeerNetwork
+  readonly messages: RaftMessageReceiver
   readonly readIndexes: ReadIndexBatcher
   readonly published: PublishedIndex
   readonly databases: DatabaseAvailability
@@ -145,12 +148,16 @@ export class ReplicaHealth {
   }
 
   #whyNoLeader(): string {
-    const { raft, spare, network, clock } = this.#options
+    const { raft, spare, network, messages, clock } = this.#options
     const remedy = noMajorityRemedy(clock.nowMs() - this.#hadLeaderMs)
     const { voters, votersOutgoing } = spare.view.confState
     const refusing = network.peers.find(({ nodeId }) => network.refusesSecrets(nodeId))
     if (refusing) {
       return `no leader is known, and node ${refusing.nodeId} has none of the cluster secrets of this node (${network.secrets.fingerprints.join(', ')}). Give both the current secret`
+    }
+    const diverged = network.peers.find(({ nodeId }) => messages.history.hasDivergedFrom(nodeId))
+    if (diverged) {
+      return `no leader is known, and the log of ${describePeer(diverged)} has diverged from that of this node. Start all voters, and see ${DIVERGENCE_GUIDE}`
     }
     // A joint configuration needs both majorities.
     for (const group of [voters, votersOutgoing]) {
@@ -159,6 +166,10 @@ export class ReplicaHealth {
         .map(describePeer)
       if (missing.length > 0 && missing.length * 2 >= group.length) {
         return `there is no majority without ${missing.join(', ')}. ${remedy}`
+      }
+      const rolledBack = group.find((nodeId) => messages.isRolledBack(nodeId))
+      if (missing.length > 0 && rolledBack) {
+        return `the disk of node ${rolledBack} was rolled back, so the election needs ${missing.join(', ')}, which may have newer writes. Start the missing voters. If their disks are lost for good, stop the remaining nodes and run 'quorumlite recover'`
       }
     }
     // The votes may have been handed on after this node had stopped.

@@ -1,4 +1,4 @@
-import type { RawNode } from '@quorumlite/raft'
+import { LogTrust, type RawNode } from '@quorumlite/raft'
 import type { ReplicaStorage } from '@quorumlite/storage'
 import type { Clock } from '@quorumlite/runtime'
 import { CLUSTER_VERSION, type NodeStatus } from '@quorumlite/wire'
@@ -90,6 +90,8 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
     },
     checkpointIndex: storage.checkpoint?.index ?? 0,
     failure: '',
+    // A spare never catches up, and nothing relies on its log.
+    ...(raft.trust === LogTrust.rolledBack && !sources.spare.isActive && { isRolledBack: true }),
     ...(stall && { stall: describeStall(stall) }),
     ...(sources.leases.holder.isValid && { hasReadLease: true }),
     storage: {

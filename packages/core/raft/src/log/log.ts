@@ -58,6 +58,7 @@ export class RaftLog {
    */
   #recentFrom: Index = 0
   #recent: readonly Entry[] = NO_ENTRIES
+  #distrustsUncommitted = false
 
   constructor(options: LogOptions) {
     this.#storage = options.storage
@@ -117,7 +118,17 @@ export class RaftLog {
   }
 
   matchTerm(index: Index, term: Term): boolean {
-    return this.term(index) === term
+    return this.term(index) === term && index <= this.lastTrustedIndex()
+  }
+
+  /** Makes the uncommitted entries match no entry of a peer, so that a leader replaces them. */
+  distrustUncommitted(): void {
+    this.#distrustsUncommitted = true
+  }
+
+  /** The last entry that its index and term identify (Log Matching, Raft 5.3). */
+  lastTrustedIndex(): Index {
+    return this.#distrustsUncommitted ? this.committed : this.lastIndex()
   }
 
   /** Whether a log with this last entry is at least as up to date as this one (Raft, 5.4.1). */
@@ -131,6 +142,7 @@ export class RaftLog {
     const from = entries[0]!.index
     assert(from > this.committed, 'an append would replace a committed entry')
     this.#recent = NO_ENTRIES
+    this.#distrustsUncommitted = false
     this.unstable.truncateAndAppend(entries)
     while (this.#confChanges.length > 0 && this.#confChanges.at(-1)! >= from) {
       this.#confChanges.pop()
@@ -315,6 +327,7 @@ export class RaftLog {
   /** Replaces the whole log by a received snapshot. */
   restore(snapshot: Snapshot): void {
     this.#recent = NO_ENTRIES
+    this.#distrustsUncommitted = false
     this.#confChanges = []
     this.committed = snapshot.metadata.index
     this.unstable.restore(snapshot)

@@ -38,6 +38,8 @@ export class Progress {
   lastProbeTick: number = Number.NEGATIVE_INFINITY
   /** The last heartbeat round that the member answered. */
   acknowledgedRound = 0
+  /** Whether the member was rolled back, according to its last message. */
+  isRolledBack = false
 
   constructor(
     id: NodeId,
@@ -65,6 +67,18 @@ export class Progress {
     this.hasResponded = false
     this.lastProbeTick = Number.NEGATIVE_INFINITY
     this.acknowledgedRound = 0
+    this.isRolledBack = false
+  }
+
+  /** Forgets what the member has acknowledged. The leader's log ends just before `next`. */
+  forgetMatch(next: Index): void {
+    this.match = 0
+    this.commit = 0
+    if (this.state !== 'snapshot') {
+      this.#enter('probe')
+      this.next = next
+      this.sentCommit = 0
+    }
   }
 
   /**

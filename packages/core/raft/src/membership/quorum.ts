@@ -45,6 +45,24 @@ export function jointIndex(conf: ConfState, acknowledged: (voter: NodeId) => Ind
   return Math.min(incoming, outgoing)
 }
 
+/**
+ * Like `jointIndex`, but a voter that is not trusted counts only if all voters of its set have
+ * reached the index. Such a voter may have forgotten its part in an earlier quorum, so the two
+ * quorums have to overlap in another voter.
+ */
+export function trustedIndex(
+  conf: ConfState,
+  acknowledged: (voter: NodeId) => Index,
+  isTrusted: (voter: NodeId) => boolean,
+): Index {
+  const indexOf = (voters: readonly NodeId[]): Index => {
+    const ofTrusted = majorityIndex(voters, (id) => (isTrusted(id) ? acknowledged(id) : 0))
+    const ofAll = Math.min(NO_LIMIT, ...voters.map(acknowledged))
+    return Math.max(ofTrusted, ofAll)
+  }
+  return Math.min(indexOf(conf.voters), indexOf(conf.votersOutgoing))
+}
+
 /** The result of an election; `voted` returns undefined for voters that have not voted. */
 export function majorityVote(
   voters: readonly NodeId[],

@@ -3,17 +3,23 @@
 import type { ConfState, Index, NodeId } from '../log/entry.ts'
 import { isVoter, members } from './membership.ts'
 import { Progress } from './progress.ts'
-import { jointIndex, jointVote, type VoteResult } from './quorum.ts'
+import { jointIndex, jointVote, trustedIndex, type VoteResult } from './quorum.ts'
 
 export interface TrackerLimits {
   readonly maxInflightMessages: number
   readonly maxInflightBytes: number
 }
 
+export interface Vote {
+  readonly isGranted: boolean
+  /** Evaluated at each tally, because a later message can show that the voter was rolled back. */
+  readonly isTrusted: () => boolean
+}
+
 export class Tracker {
   readonly #limits: TrackerLimits
   readonly #progress = new Map<NodeId, Progress>()
-  readonly #votes = new Map<NodeId, boolean>()
+  readonly #votes = new Map<NodeId, Vote>()
   #conf: ConfState
   /** All members, sorted by id. */
   #peers: readonly Progress[] = []
@@ -23,7 +29,7 @@ export class Tracker {
   readonly #matchOf = (id: NodeId): Index => this.#progress.get(id)?.match ?? 0
   readonly #roundOf = (id: NodeId): number => this.#progress.get(id)?.acknowledgedRound ?? 0
   readonly #commitOf = (id: NodeId): Index => this.#progress.get(id)?.commit ?? 0
-  readonly #voteOf = (id: NodeId): boolean | undefined => this.#votes.get(id)
+  readonly #voteOf = (id: NodeId): boolean | undefined => this.#votes.get(id)?.isGranted
 
   constructor(conf: ConfState, next: Index, limits: TrackerLimits) {
     this.#limits = limits
@@ -78,17 +84,17 @@ export class Tracker {
 
   /** The highest index that a quorum has stored. */
   committedIndex(): Index {
-    return jointIndex(this.#conf, this.#matchOf)
+    return this.#quorumIndex(this.#matchOf)
   }
 
   /** The highest commit index that a quorum knows. */
   knownCommit(): Index {
-    return jointIndex(this.#conf, this.#commitOf)
+    return this.#quorumIndex(this.#commitOf)
   }
 
   /** The last heartbeat round that a quorum has acknowledged. */
   confirmedRound(): number {
-    return jointIndex(this.#conf, this.#roundOf)
+    return this.#quorumIndex(this.#roundOf)
   }
 
   resetVotes(): void {
@@ -96,9 +102,9 @@ export class Tracker {
   }
 
   /** Records a vote. Only the first vote of each node counts. */
-  recordVote(id: NodeId, granted: boolean): void {
+  recordVote(id: NodeId, vote: Vote): void {
     if (!this.#votes.has(id)) {
-      this.#votes.set(id, granted)
+      this.#votes.set(id, vote)
     }
   }
 
@@ -107,14 +113,27 @@ export class Tracker {
   }
 
   tallyVotes(): VoteResult {
-    return jointVote(this.#conf, this.#voteOf)
+    const result = jointVote(this.#conf, this.#voteOf)
+    if (result !== 'won') {
+      return result
+    }
+    const granted = (id: NodeId): number => (this.#voteOf(id) ? 1 : 0)
+    const isTrusted = (id: NodeId): boolean => this.#votes.get(id)?.isTrusted() ?? false
+    return trustedIndex(this.#conf, granted, isTrusted) > 0 ? 'won' : 'pending'
   }
 
   /** Whether `self` and the members that responded after tick `since` form a quorum. */
   isQuorumActive(self: NodeId, since: number): boolean {
     const isActive = (id: NodeId): boolean =>
       id === self || (this.#progress.get(id)?.lastActiveTick ?? -1) > since
-    return jointVote(this.#conf, isActive) === 'won'
+    return this.#quorumIndex((id) => (isActive(id) ? 1 : 0)) > 0
+  }
+
+  /** The highest value that a quorum has reached. Rolled-back voters count only if all agree. */
+  #quorumIndex(valueOf: (id: NodeId) => number): number {
+    return this.#peers.some(isRolledBack)
+      ? trustedIndex(this.#conf, valueOf, (id) => !this.#progress.get(id)?.isRolledBack)
+      : jointIndex(this.#conf, valueOf)
   }
 
   #createProgress(id: NodeId, isLearner: boolean, next: Index, tick: number): Progress {
@@ -125,4 +144,8 @@ export class Tracker {
     progress.hasResponded = true
     return progress
   }
+}
+
+function isRolledBack(progress: Progress): boolean {
+  return progress.isRolledBack
 }

@@ -5,7 +5,8 @@ import { assert } from '../assert.ts'
 import type { Raft } from '../raft.ts'
 import { NO_NODE, type NodeId } from '../log/entry.ts'
 import { becomeLeader } from './leader.ts'
-import { CAMPAIGN_TRANSFER, type Message, MessageType } from '../message.ts'
+import type { Vote } from '../membership/tracker.ts'
+import { CAMPAIGN_TRANSFER, LogTrust, type Message, MessageType } from '../message.ts'
 import type { CampaignOutcome, StepOutcome } from '../outcomes.ts'
 
 /**
@@ -56,7 +57,7 @@ function becomePreCandidate(raft: Raft): void {
   raft.tracker.resetVotes()
   requestVotes(raft, (id) => raft.send(MessageType.preVote, id, raft.term + 1))
   // A pre-vote need not be durable.
-  countVote(raft, raft.id, true)
+  countOwnVote(raft)
 }
 
 function becomeCandidate(raft: Raft, reason: CampaignReason): void {
@@ -73,20 +74,19 @@ function becomeCandidate(raft: Raft, reason: CampaignReason): void {
 }
 
 function requestVotes(raft: Raft, request: (id: NodeId) => Message): void {
+  // The pre-vote of a learner does not count, but its response may show a rollback.
+  const asksLearners = raft.role === 'preCandidate' && raft.trust === LogTrust.probation
   for (const { id } of raft.tracker.peers) {
-    if (id === raft.id || !raft.tracker.isVoter(id)) {
+    if (id === raft.id || !(raft.tracker.isVoter(id) || asksLearners)) {
       continue
     }
-    const message = request(id)
-    message.index = raft.log.lastIndex()
-    message.logTerm = raft.log.lastTerm()
-    raft.attachCommit(message)
+    raft.describeLog(request(id))
   }
 }
 
 export function ownVoteIsDurable(raft: Raft): void {
   assert(raft.role === 'candidate' && raft.vote === raft.id, 'only a candidate votes for itself')
-  countVote(raft, raft.id, true)
+  countOwnVote(raft)
 }
 
 export function stepCandidate(raft: Raft, message: Message): StepOutcome {
@@ -106,12 +106,25 @@ export function stepCandidate(raft: Raft, message: Message): StepOutcome {
   if (raft.learnCommit(message)) {
     return 'accepted'
   }
-  countVote(raft, message.from, !message.reject)
+  countVote(raft, message.from, {
+    isGranted: !message.reject,
+    isTrusted: () => isTrustedVote(raft, message),
+  })
   return 'accepted'
 }
 
-function countVote(raft: Raft, from: number, granted: boolean): void {
-  raft.tracker.recordVote(from, granted)
+function isTrustedVote({ marks }: Raft, { from, trust, index, logTerm }: Message): boolean {
+  // Release 0.6 does not report the end of its log in a response.
+  const isBelowMark = index > 0 && marks.isAbove(from, index, logTerm)
+  return trust === LogTrust.trusted && !isBelowMark
+}
+
+function countOwnVote(raft: Raft): void {
+  countVote(raft, raft.id, { isGranted: true, isTrusted: () => raft.trust === LogTrust.trusted })
+}
+
+function countVote(raft: Raft, from: number, vote: Vote): void {
+  raft.tracker.recordVote(from, vote)
   const result = raft.tracker.tallyVotes()
   if (result === 'lost') {
     raft.becomeFollower(raft.term, NO_NODE)

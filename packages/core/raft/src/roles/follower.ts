@@ -6,6 +6,7 @@ import { type Index, NO_NODE, type Snapshot } from '../log/entry.ts'
 import { normalizeConfState } from '../membership/membership.ts'
 import { type Message, MessageType, NEEDS_SNAPSHOT } from '../message.ts'
 import type { StepOutcome } from '../outcomes.ts'
+import { becomeRolledBack, endProbation } from './rollback.ts'
 
 export function stepFollower(raft: Raft, message: Message): StepOutcome {
   switch (message.type) {
@@ -31,7 +32,12 @@ export function stepFollower(raft: Raft, message: Message): StepOutcome {
  */
 export function stepTimeoutNow(raft: Raft, message: Message): StepOutcome {
   const isFromLeader = raft.leader === message.from || raft.leader === NO_NODE
-  return isFromLeader && campaign(raft, 'transfer') === 'started' ? 'accepted' : 'ignored'
+  if (!isFromLeader) {
+    return 'ignored'
+  }
+  // The leader chooses a successor that has its log.
+  endProbation(raft)
+  return campaign(raft, 'transfer') === 'started' ? 'accepted' : 'ignored'
 }
 
 /**
@@ -83,7 +89,7 @@ function handleAppend(raft: Raft, message: Message): StepOutcome {
     acknowledge(raft, message, message.index + message.entries.length)
     return 'accepted'
   }
-  reject(raft, message, Math.min(message.index, log.lastIndex()))
+  reject(raft, message, Math.min(message.index, log.lastTrustedIndex()))
   return 'accepted'
 }
 
@@ -123,12 +129,16 @@ function acknowledge(raft: Raft, message: Message, index: number): void {
 
 function handleHeartbeat(raft: Raft, message: Message): StepOutcome {
   const { log } = raft
-  if (message.commit > log.lastIndex()) {
-    // The commit index in a heartbeat is at most the index that this node has acknowledged. If the
-    // log is shorter, acknowledged entries were lost (etcd #10166).
+  const lacksMatch = message.index > log.committed && !log.matchTerm(message.index, message.logTerm)
+  if (lacksMatch) {
+    becomeRolledBack(raft)
+  } else if (message.commit > log.lastTrustedIndex()) {
+    // Acknowledged entries were lost here too (etcd #10166), but the heartbeat has no `index`. It is
+    // from a leader of release 0.6, which would never send those entries again.
     return 'diverged'
+  } else {
+    log.commitTo(message.commit)
   }
-  log.commitTo(message.commit)
   if (message.context > raft.heartbeatRound) {
     raft.heartbeatTick = raft.ticks
     raft.heartbeatRound = message.context
@@ -136,6 +146,11 @@ function handleHeartbeat(raft: Raft, message: Message): StepOutcome {
   }
   const response = raft.send(MessageType.heartbeatResponse, message.from)
   response.context = message.context
+  response.reject = lacksMatch
+  response.index = lacksMatch ? message.index : 0
+  if (message.marks.length > 0) {
+    response.marks = raft.marks.of([{ id: message.from }])
+  }
   return 'accepted'
 }
 
@@ -182,6 +197,10 @@ function restore(raft: Raft, snapshot: Snapshot): StepOutcome {
 function stepReadIndexResponse(raft: Raft, message: Message): StepOutcome {
   if (message.from !== raft.leader) {
     return 'ignored'
+  }
+  if (message.context === raft.catchUp?.context) {
+    raft.catchUp.index ??= message.index
+    return 'accepted'
   }
   const contexts = raft.forwardedReads.answered(message.context)
   for (const context of contexts) {

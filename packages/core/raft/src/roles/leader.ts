@@ -10,6 +10,7 @@ import {
   ProposalDroppedError,
   type RaftError,
 } from '../errors.ts'
+import { type HighWaterMark, NO_MARKS } from '../membership/high-water-marks.ts'
 import { changeConfiguration, isJoint, LEAVE_JOINT } from '../membership/membership.ts'
 import { type Message, MessageType } from '../message.ts'
 import type { StepOutcome, TransferOutcome } from '../outcomes.ts'
@@ -22,12 +23,15 @@ import {
   sendDueAppends,
   stepDownIfKnown,
 } from './replicate-and-commit.ts'
+import { becomeTrusted, noteTrust, raiseMarks } from './rollback.ts'
 
 export function becomeLeader(raft: Raft): void {
   assert(raft.role === 'candidate', 'only a candidate becomes leader')
   raft.reset(raft.term)
   raft.role = 'leader'
   raft.setLeader(raft.id)
+  // The election has shown that this log has all committed entries.
+  becomeTrusted(raft)
   const own = raft.tracker.get(raft.id)
   assert(own !== undefined, 'a leader is a member')
   own.becomeReplicate()
@@ -45,6 +49,7 @@ export function stepLeader(raft: Raft, message: Message): StepOutcome {
   if (progress === undefined) {
     return 'unknownPeer'
   }
+  noteTrust(raft, progress, message)
   switch (message.type) {
     case MessageType.appendResponse:
       return stepAppendResponse(raft, progress, message)
@@ -82,6 +87,7 @@ function stepHeartbeatResponse(raft: Raft, progress: Progress, message: Message)
 export function tickLeader(raft: Raft): void {
   const { config } = raft
   raft.heartbeatElapsed++
+  raiseMarks(raft)
   if (raft.transferTarget !== NO_NODE && ++raft.transferElapsed >= config.electionTicks) {
     raft.abortTransfer()
   }
@@ -92,7 +98,7 @@ export function tickLeader(raft: Raft): void {
   }
   if (raft.heartbeatElapsed >= config.heartbeatTicks) {
     raft.heartbeatElapsed = 0
-    startHeartbeatRound(raft)
+    startHeartbeatRound(raft, raft.marks.of(raft.tracker.peers))
     confirmReads(raft)
   }
   leaveJointIfDue(raft)
@@ -110,13 +116,13 @@ export function flushLeader(raft: Raft): void {
     return
   }
   const requests = raft.reads.takeWaiting()
-  startHeartbeatRound(raft)
+  startHeartbeatRound(raft, NO_MARKS)
   raft.reads.waitForRound(raft.log.committed, requests)
   confirmReads(raft)
 }
 
 /** A heartbeat round resets election timeouts, distributes the commit index and confirms reads. */
-function startHeartbeatRound(raft: Raft): void {
+function startHeartbeatRound(raft: Raft, marks: readonly HighWaterMark[]): void {
   const round = raft.reads.startRound()
   for (const progress of raft.tracker.peers) {
     if (progress.id === raft.id) {
@@ -124,9 +130,17 @@ function startHeartbeatRound(raft: Raft): void {
       continue
     }
     const message = raft.send(MessageType.heartbeat, progress.id)
-    // The commit index is limited to the last index that is known to match, because the peer's
-    // later entries may be from an earlier leader.
-    message.commit = Math.min(progress.match, raft.log.committed)
+    // Without the term of its last acknowledged entry, the peer could not check that it still has
+    // the entry. If that entry is compacted, the peer learns the commit index from a snapshot.
+    const matchTerm = raft.log.term(progress.match)
+    if (matchTerm > 0) {
+      message.index = progress.match
+      message.logTerm = matchTerm
+      // The commit index is limited to the last index that is known to match, because the peer's
+      // later entries may be from an earlier leader.
+      message.commit = Math.min(progress.match, raft.log.committed)
+    }
+    message.marks = marks
     message.context = round
     message.reject = isSpare(raft, progress)
   }

@@ -87,6 +87,10 @@ function sendAppend(raft: Raft, progress: Progress, evenIfEmpty: boolean): boole
   message.logTerm = previousTerm
   message.entries = entries
   message.commit = log.committed
+  if (progress.state === 'probe') {
+    // A rolled-back peer has to see its mark before these entries take its log past the mark.
+    message.marks = raft.marks.of([progress])
+  }
   progress.sentEntries(entries.length, totalEntryBytes(entries))
   progress.sentCommit = log.committed
   return true

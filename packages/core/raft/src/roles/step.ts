@@ -15,6 +15,7 @@ import {
   isWellFormed,
 } from '../message-validation.ts'
 import type { StepOutcome } from '../outcomes.ts'
+import { continueCatchUp, learnMarks } from './rollback.ts'
 import { handleVoteRequest } from './vote.ts'
 
 export function step(raft: Raft, message: Message): StepOutcome {
@@ -27,6 +28,9 @@ export function step(raft: Raft, message: Message): StepOutcome {
   // A delayed response of a removed member must not depose the leader.
   if (isResponse(message) && raft.tracker.get(message.from) === undefined) {
     return 'unknownPeer'
+  }
+  if (message.marks.length > 0) {
+    learnMarks(raft, message.marks)
   }
   if (isRequestInNoTerm(message)) {
     return raft.role === 'leader' ? stepLeader(raft, message) : 'notLeader'
@@ -49,7 +53,9 @@ export function step(raft: Raft, message: Message): StepOutcome {
       }
     }
   }
-  return isCampaign ? handleVoteRequest(raft, message) : stepRole(raft, message)
+  const outcome = isCampaign ? handleVoteRequest(raft, message) : stepRole(raft, message)
+  continueCatchUp(raft)
+  return outcome
 }
 
 function stepRole(raft: Raft, message: Message): StepOutcome {
@@ -95,11 +101,11 @@ function stepOlderTerm(raft: Raft, message: Message): StepOutcome {
     // an unelectable candidate.
     const response = raft.sendAfterAppend(MessageType.voteResponse, message.from)
     response.reject = true
-    raft.attachCommit(response)
+    raft.describeLog(response)
   } else if (message.type === MessageType.preVote) {
     const response = raft.send(MessageType.preVoteResponse, message.from)
     response.reject = true
-    raft.attachCommit(response)
+    raft.describeLog(response)
   }
   return 'ignored'
 }

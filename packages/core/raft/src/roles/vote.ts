@@ -24,7 +24,7 @@ export function handleVoteRequest(raft: Raft, message: Message): StepOutcome {
     const term = isGranted ? message.term : raft.term
     const response = raft.send(MessageType.preVoteResponse, message.from, term)
     response.reject = !isGranted
-    raft.attachCommit(response)
+    raft.describeLog(response)
     return 'accepted'
   }
   if (isGranted) {
@@ -33,6 +33,6 @@ export function handleVoteRequest(raft: Raft, message: Message): StepOutcome {
   }
   const response = raft.sendAfterAppend(MessageType.voteResponse, message.from)
   response.reject = !isGranted
-  raft.attachCommit(response)
+  raft.describeLog(response)
   return 'accepted'
 }

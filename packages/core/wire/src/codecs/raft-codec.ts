@@ -1,8 +1,9 @@
 import assert from 'node:assert'
-import type { Entry, EntryType, Message, MessageType } from '@quorumlite/raft'
+import type { Entry, EntryType, LogTrust, Message, MessageType } from '@quorumlite/raft'
 import * as pb from '../../generated/messages.js'
 import { malformed } from '../errors.ts'
 import { RAFT_FRAME_BYTES } from '../limits.ts'
+import type { CommittedHistory } from '../log-history.ts'
 import type { LeaseMessage } from '../messages/lease-message.ts'
 import type { TermStart } from '../messages/replicated-state.ts'
 import { decodeMessage, encodeMessage } from './protobuf.ts'
@@ -11,6 +12,7 @@ import { decodeMessage, encodeMessage } from './protobuf.ts'
 // entries.
 const MESSAGE_FIELDS_BYTES = 96
 const ENTRY_FIELDS_BYTES = 24
+const MARK_BYTES = 32
 
 /**
  * Messages of one node to another: all of one turn of the event loop, unless they exceed a frame.
@@ -27,9 +29,13 @@ export interface RaftFrame {
   readonly awaitsCommits?: boolean
   /** For how much longer a read lease may last that the next leader has to wait for. */
   readonly leaseGuardMs?: number
-  /** The terms that the leader has applied, on a new connection and after each change. */
+  // The remaining fields are set only in frames without messages.
+  /** The leader's `history`, in the form that release 0.6 sends and reads. */
   readonly termStarts?: readonly TermStart[] | undefined
-  /** Set only in a frame without messages. */
+  /** What the sender has committed, in its first frame on a connection and after each new term. */
+  readonly history?: CommittedHistory | undefined
+  /** The sender has committed other entries than the receiver, and has stored that fact. */
+  readonly divergence?: pb.DivergenceNotice | undefined
   readonly lease?: LeaseMessage
 }
 
@@ -55,6 +61,8 @@ export function encodeRaftFrame(frame: RaftFrame): Uint8Array {
     awaitsCommits,
     leaseGuardMs,
     termStarts: frame.termStarts,
+    history: frame.history,
+    divergence: frame.divergence,
     lease,
   }
   return encodeMessage(pb.RaftFrame, fields)
@@ -87,7 +95,6 @@ export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
         mayBeLeaving,
         awaitsCommits,
         leaseGuardMs,
-        termStarts: frame.termStarts,
       }),
     )
     start = end
@@ -106,6 +113,8 @@ export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
     awaitsCommits,
     leaseGuardMs,
     termStarts,
+    history,
+    divergence,
     lease,
   } = decodeMessage(pb.RaftFrame, bytes)
   const frame: { -readonly [Key in keyof RaftFrame]: RaftFrame[Key] } = {
@@ -117,6 +126,8 @@ export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
   if (awaitsCommits) frame.awaitsCommits = awaitsCommits
   if (leaseGuardMs) frame.leaseGuardMs = leaseGuardMs
   if (termStarts?.length) frame.termStarts = termStarts
+  if (history) frame.history = history
+  if (divergence) frame.divergence = divergence
   if (lease?.body) frame.lease = lease.body
   return frame
 }
@@ -139,8 +150,8 @@ const MESSAGE_TYPES: Readonly<Record<MessageType, true>> = {
 }
 const ENTRY_TYPES: Readonly<Record<EntryType, true>> = { 0: true, 1: true }
 
-function messageBytesMax({ entries, snapshot }: Message): number {
-  let bytes = MESSAGE_FIELDS_BYTES
+function messageBytesMax({ entries, snapshot, marks }: Message): number {
+  let bytes = MESSAGE_FIELDS_BYTES + marks.length * MARK_BYTES
   if (snapshot) bytes += encodeMessage(pb.SnapshotMetadata, snapshot.metadata).length
   for (const { data } of entries) bytes += ENTRY_FIELDS_BYTES + data.length
   return bytes
@@ -172,6 +183,9 @@ function readMessage(message: pb.RaftMessage): Message {
     rejectHint: message.rejectHint,
     context: message.context,
     snapshot: snapshot && { metadata: snapshot },
+    // Raft rejects unknown values.
+    trust: message.trust as LogTrust,
+    marks: message.marks,
   }
 }
 

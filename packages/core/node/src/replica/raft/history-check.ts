@@ -1,46 +1,175 @@
-// Raft takes two entries with the same index and term for the same entry (Log Matching, §5.3 of the
-// paper). A node that is started from an older copy of its disk breaks that rule, because it can
-// vote or lead in one term twice. A follower from the first time would then reject every commit of
-// its leader for a wrong base, and serve stale data. So it compares the starts of their terms.
+// If a rolled-back node and a lagging one elect a leader unnoticed, the log forks: a node that was
+// away has committed entries that the others lack. Raft cannot always see that. The entries may be
+// compacted, and a rolled-back node can vote in one term twice, so that different entries get the
+// same index and term. Members therefore compare where and when their terms began.
+//
+// Two members that have diverged exchange no Raft messages, so neither overwrites the other. Each
+// stores the conflict for `status`, and then tells the other. The side without a leader stops.
 
-import { haveDiverged, type TermStart } from '@quorumlite/wire'
+import type { RawNode } from '@quorumlite/raft'
+import {
+  encodeRaftFrame,
+  haveDiverged,
+  QuorumliteError,
+  type CommittedHistory,
+  type RaftFrame,
+  type TermStart,
+} from '@quorumlite/wire'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+import { committedHistory, type AppliedHistory } from './committed-history.ts'
+import type { PeerNetwork } from './peer-network.ts'
 
-type History = readonly TermStart[]
+export interface HistoryCheckOptions {
+  readonly raft: RawNode
+  readonly state: AppliedHistory & Pick<StateMachine, 'confState' | 'clusterVersion'>
+  readonly network: Pick<PeerNetwork, 'send'>
+  /** Resolves when the conflict with this member is durable. */
+  readonly storeConflict: (nodeId: number) => Promise<void>
+  readonly onFailure: (cause: unknown) => void
+}
+
+/** The state of the check on one connection. */
+interface Link {
+  state: 'agreed' | 'storingConflict' | 'diverged'
+  /** The last history of the member. */
+  received?: CommittedHistory
+  /** False for release 0.6, which neither sends nor reads divergence notices. */
+  knowsNotices?: boolean
+  // The state machine replaces its list at each change, so these two are compared by identity.
+  sentStarts?: readonly TermStart[]
+  checkedStarts?: readonly TermStart[]
+}
+
+/** From this cluster version on, all members read the field `history` of a frame. */
+const HISTORY_VERSION = 6
+
+export const DIVERGENCE_GUIDE = 'docs/guides/vm-snapshots.md#resolve-a-divergence'
 
 export class HistoryCheck {
-  /** The state machine replaces its list at each change, so lists are compared by identity. */
-  readonly #state: { readonly termStarts: History }
-  readonly #sent = new Map<number, History>()
-  #leaderHistory: History = []
-  /** This node's list when it last agreed with that of the leader. */
-  #agreed: History | undefined
+  readonly #options: HistoryCheckOptions
+  readonly #links = new Map<number, Link>()
 
-  constructor(state: { readonly termStarts: History }) {
-    this.#state = state
-  }
-
-  /** Returns the history for the leader's next frame to a member, unless that member has it. */
-  takeUnsent(nodeId: number): History | undefined {
-    const { termStarts } = this.#state
-    if (this.#sent.get(nodeId) === termStarts) return undefined
-    this.#sent.set(nodeId, termStarts)
-    return termStarts
+  constructor(options: HistoryCheckOptions) {
+    this.#options = options
   }
 
   /** Frames may have been lost before a new connection, or the member may have restarted. */
   onConnected(nodeId: number): void {
-    this.#sent.delete(nodeId)
+    this.#links.delete(nodeId)
+    this.share(nodeId)
+  }
+
+  hasDivergedFrom(nodeId: number): boolean {
+    return this.#linkTo(nodeId).state !== 'agreed'
+  }
+
+  /** Sends this node's history to a member, unless that member has it. */
+  share(nodeId: number): void {
+    const { raft, state, network } = this.#options
+    const link = this.#linkTo(nodeId)
+    if (link.sentStarts === state.termStarts) return
+    link.sentStarts = state.termStarts
+    const history = committedHistory(state, raft)
+    const mayLeadOldNodes = raft.role === 'leader' && state.clusterVersion < HISTORY_VERSION
+    const termStarts = mayLeadOldNodes ? history.termStarts : undefined
+    network.send(nodeId, encodeRaftFrame({ messages: [], history, termStarts }))
+  }
+
+  /** Whether the cluster lacks entries of an earlier history. This node must have caught up. */
+  lacksEntriesOf(earlier: CommittedHistory): boolean {
+    const { raft, state } = this.#options
+    const own = committedHistory(state, raft)
+    // A spare has no current log, so it relies on the history of its leader.
+    const ofLeader = this.#links.get(raft.leader)?.received
+    const current = ofLeader && ofLeader.index > own.index ? ofLeader : own
+    return (current.index > 0 && earlier.index > current.index) || haveDiverged(current, earlier)
   }
 
   /**
-   * Whether this node has applied other entries than a leader. It has to be asked for each frame,
-   * because the difference may show only when this node has applied more of its log.
+   * Whether the messages of this frame may be passed to Raft. It has to be asked for each frame,
+   * because a difference may show only when this node has applied more of its log.
    */
-  hasDiverged(received: History | undefined): boolean {
-    const { termStarts } = this.#state
-    if (received) this.#leaderHistory = received
-    else if (this.#agreed === termStarts) return false
-    this.#agreed = haveDiverged(termStarts, this.#leaderHistory) ? undefined : termStarts
-    return this.#agreed === undefined
+  admitsFrame(nodeId: number, { history, termStarts, divergence }: RaftFrame): boolean {
+    const { state } = this.#options
+    const link = this.#linkTo(nodeId)
+    if (history || divergence) link.knowsNotices = true
+    if (divergence) {
+      this.noteDivergence(nodeId)
+      if (this.#mustStopFor(nodeId, divergence.ledVoters)) this.#stop(nodeId)
+      return false
+    }
+    const received = history ?? (termStarts && { index: 0, termStarts })
+    if (received) link.received = received
+    const isNews = received !== undefined || link.checkedStarts !== state.termStarts
+    link.checkedStarts = state.termStarts
+    return isNews && link.received ? this.admits(nodeId, link.received) : link.state === 'agreed'
+  }
+
+  /** Whether this node may take data from a member that has this history. */
+  admits(nodeId: number, history: CommittedHistory): boolean {
+    const { raft, state } = this.#options
+    const own = committedHistory(state, raft)
+    if (haveDiverged(own, history) || this.#isAheadOfIdleLeader(own, history))
+      this.noteDivergence(nodeId)
+    return !this.hasDivergedFrom(nodeId)
+  }
+
+  /**
+   * Until its first write, a term has no time that tells it from another use of the same term. But
+   * no member can have more entries of a term than its leader.
+   */
+  #isAheadOfIdleLeader(own: CommittedHistory, { index, termStarts }: CommittedHistory): boolean {
+    const start = own.termStarts.at(-1)
+    const isSameStart = start?.timeMs === 0 && start.index === termStarts.at(-1)?.index
+    return this.#leads && isSameStart && index > this.#options.raft.lastIndex
+  }
+
+  get #leads(): boolean {
+    const { raft } = this.#options
+    return raft.role === 'leader' && raft.hasCommittedInTerm
+  }
+
+  /** Records that a member contradicts entries that this node has committed. */
+  noteDivergence(nodeId: number): void {
+    const { storeConflict, onFailure } = this.#options
+    const link = this.#linkTo(nodeId)
+    if (link.state !== 'agreed') return
+    link.state = 'storingConflict'
+    if (!link.knowsNotices) return this.#stop(nodeId)
+    storeConflict(nodeId).then(() => (link.state = 'diverged'), onFailure)
+  }
+
+  /** Repeats the notices, because this node may have become the leader since the last one. */
+  tick(): void {
+    const { state, network } = this.#options
+    for (const [nodeId, link] of this.#links) {
+      if (link.state !== 'diverged') continue
+      const divergence = { ledVoters: this.#leads ? state.confState.voters.length : 0 }
+      network.send(nodeId, encodeRaftFrame({ messages: [], divergence }))
+    }
+  }
+
+  /**
+   * A node that was restored to the time when it was the only voter elects itself. It has to give
+   * way to the cluster that has grown from it, and must not stop the members of that cluster.
+   */
+  #mustStopFor(nodeId: number, ledVoters: number): boolean {
+    const { raft, state } = this.#options
+    if (ledVoters === 0) return false
+    const hasOneVoter = state.confState.voters.length === 1
+    if (hasOneVoter !== (ledVoters === 1)) return hasOneVoter
+    return raft.leader === 0 || raft.leader === nodeId
+  }
+
+  #stop(leaderId: number): void {
+    const message = `the log of this node has diverged from that of the leader, node ${leaderId}`
+    const hint = `A disk in the cluster was restored from a snapshot, or has lost data. This node may have the only copy of acknowledged writes, so do not delete its directory. To export them and rejoin, see ${DIVERGENCE_GUIDE}.`
+    this.#options.onFailure(new QuorumliteError('DIVERGED', message, { hint }))
+  }
+
+  #linkTo(nodeId: number): Link {
+    let link = this.#links.get(nodeId)
+    if (!link) this.#links.set(nodeId, (link = { state: 'agreed' }))
+    return link
   }
 }

@@ -1,6 +1,7 @@
 import {
   decodeConfChange,
   EntryType,
+  LogTrust,
   MessageType,
   type Entry,
   type Message,
@@ -13,15 +14,14 @@ import {
   decodeMemberChange,
   decodeRaftFrame,
   type RaftFrame,
-  type TermStart,
 } from '@quorumlite/wire'
-import { HistoryCheck } from './history-check.ts'
+import type { HistoryCheck } from './history-check.ts'
 import type { PeerNetwork } from './peer-network.ts'
 import type { ReadyLoop } from './ready-loop.ts'
 
 export interface RaftMessageReceiverOptions {
   readonly raft: RawNode
-  readonly state: { readonly termStarts: readonly TermStart[] }
+  readonly history: HistoryCheck
   readonly loop: ReadyLoop
   readonly leases: { onFrame(from: number, frame: RaftFrame): void }
   readonly network: Pick<PeerNetwork, 'reconnect'>
@@ -44,13 +44,14 @@ export class RaftMessageReceiver {
   readonly #contactListeners: (() => void)[] = []
   #isSpare: boolean | undefined
   readonly #stalledMs = new Map<number, number>()
+  readonly #trust = new Map<number, LogTrust>()
   readonly #stopping = new Set<number>()
   readonly #goneAtMs = new Map<number, number>()
   readonly #maybeLeaving = new Set<number>()
   readonly #startMs: number
 
   constructor(options: RaftMessageReceiverOptions) {
-    this.history = new HistoryCheck(options.state)
+    this.history = options.history
     this.#options = options
     this.#startMs = options.clock.nowMs()
   }
@@ -89,6 +90,12 @@ export class RaftMessageReceiver {
     return this.#stalledMs.get(nodeId) ?? 0
   }
 
+  /** Whether this node is rolled back, or another member according to its last message. */
+  isRolledBack(nodeId: number): boolean {
+    const { raft } = this.#options
+    return (nodeId === raft.id ? raft.trust : this.#trust.get(nodeId)) === LogTrust.rolledBack
+  }
+
   /** Whether a member is about to stop, according to its last frame or to `noteStopping`. */
   isStopping(nodeId: number): boolean {
     return this.#stopping.has(nodeId)
@@ -120,18 +127,30 @@ export class RaftMessageReceiver {
   onConnected(nodeId: number): void {
     this.#stopping.delete(nodeId)
     this.#goneAtMs.delete(nodeId)
-    this.history.onConnected(nodeId)
+    this.#guard(() => this.history.onConnected(nodeId))
   }
 
   onFrame(nodeId: number, frame: Uint8Array): void {
-    const { network, loop, leases } = this.#options
+    const { network } = this.#options
     const decoded = decodeOrUndefined(frame)
     // After a frame that cannot be decoded, later frames of this stream cannot be trusted either.
     if (!decoded) return network.reconnect(nodeId)
-    if (this.history.hasDiverged(decoded.termStarts))
-      return this.#options.onFailure(
-        diverged('this node has applied other log entries than the leader'),
-      )
+    this.#guard(() => {
+      if (this.history.admitsFrame(nodeId, decoded)) this.#receive(nodeId, decoded)
+    })
+  }
+
+  /** Reading the log can fail. That has to fail the replica, and not be thrown into the transport. */
+  #guard(readsLog: () => void): void {
+    try {
+      readsLog()
+    } catch (cause) {
+      this.#options.onFailure(cause)
+    }
+  }
+
+  #receive(nodeId: number, decoded: RaftFrame): void {
+    const { loop, leases } = this.#options
     if (decoded.stalledMs) this.#stalledMs.set(nodeId, decoded.stalledMs)
     else this.#stalledMs.delete(nodeId)
     if (decoded.isStopping) this.#stopping.add(nodeId)
@@ -145,34 +164,21 @@ export class RaftMessageReceiver {
       if (message.from !== nodeId) continue
       // Snapshots come on a stream of their own, with their pages.
       if (message.type === MessageType.snapshot) continue
-      try {
-        this.#step(message)
-      } catch (cause) {
-        // Answering a message may read the log, which can fail. A disk error has to fail the
-        // replica, instead of being thrown into the transport.
-        return this.#options.onFailure(cause)
-      }
+      this.#step(message)
+      if (this.history.hasDivergedFrom(nodeId)) break
     }
     loop.wake()
   }
 
   #step(message: Message): void {
-    const { raft, clock, onFailure } = this.#options
-    if (raft.step(message) === 'diverged') {
-      const problem = `node ${message.from} relies on log entries that this node does not have, or contradicts committed ones`
-      onFailure(diverged(problem))
-    }
+    const { raft, clock } = this.#options
+    if (raft.step(message) === 'diverged') return this.history.noteDivergence(message.from)
+    this.#trust.set(message.from, message.trust)
     if (message.from !== raft.leader) return
     this.#lastLeaderContactMs = clock.nowMs()
     if (message.type === MessageType.heartbeat) this.#isSpare = message.reject
     for (const listener of this.#contactListeners) listener()
   }
-}
-
-function diverged(problem: string): QuorumliteError {
-  return new QuorumliteError('DIVERGED', problem, {
-    hint: "A disk of the cluster has lost acknowledged data, or is an older copy. This node may have writes that the others lack, so do not delete its directory. 'quorumlite recover --rejoin' sets it aside: see docs/guides/disaster-recovery.md#if-a-recovery-goes-wrong.",
-  })
 }
 
 function decodeOrUndefined(frame: Uint8Array): RaftFrame | undefined {

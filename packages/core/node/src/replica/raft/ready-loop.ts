@@ -34,7 +34,7 @@ const COMMIT_SHARE_DELAYS = 4
  */
 const APPEND_HALF_LIFE_MS = 120_000
 
-type LogStorage = Pick<ReplicaStorage, 'initialState' | 'append'>
+export type LogStorage = Pick<ReplicaStorage, 'initialState' | 'append'>
 
 /** What the replica does for the Raft node. Every call is made within an iteration of the loop. */
 export interface ReadyHandlers {

@@ -1,4 +1,4 @@
-import type { ConfState, RawNode } from '@quorumlite/raft'
+import { LogTrust, type ConfState, type RawNode } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
 import { describeRoleChange } from '@quorumlite/wire'
 import type { NodeEventListener } from '../../api/events.ts'
@@ -40,6 +40,7 @@ export class ChangeReporter {
   /** Changes of roles up to this index are reported, or have come in a snapshot. */
   #rolesIndex = 0
   #isDiskLow = false
+  #isRolledBack = false
   #ranAtMs = Infinity
   /** The last time in which this thread could not run. */
   #pause = { endMs: -Infinity, durationMs: 0 }
@@ -87,6 +88,22 @@ export class ChangeReporter {
       this.#elections.add()
     }
     onEvent({ kind: 'leaderChanged', message, leaderId, term })
+  }
+
+  /** Called for each Ready, because a node can catch up between two ticks. */
+  checkRollback(): void {
+    const { raft, onEvent } = this.#options
+    const isRolledBack = raft.trust === LogTrust.rolledBack
+    if (isRolledBack === this.#isRolledBack) return
+    this.#isRolledBack = isRolledBack
+    if (!isRolledBack)
+      return onEvent({
+        kind: 'rollbackRepaired',
+        message: 'this node has caught up after its rollback',
+      })
+    const message =
+      'this node has lost log entries that it had acknowledged, probably because its disk was restored from a snapshot. It does not count towards a quorum until it has caught up from a leader'
+    onEvent({ kind: 'rolledBack', message })
   }
 
   #checkRoles(): void {

@@ -8,6 +8,7 @@ import {
   decodeReplicatedState,
   malformed,
   storedDatabases,
+  type CommittedHistory,
   type DatabaseState,
   type SnapshotResponse,
   type SnapshotBegin,
@@ -20,6 +21,7 @@ import type { TransferProgress } from './transfer-progress.ts'
 /** What precedes the pages: the log position, the encoded state machine, and its databases. */
 export interface SnapshotHeader extends SnapshotBegin {
   readonly databases: readonly DatabaseState[]
+  readonly history: CommittedHistory
 }
 
 /** The timeout for the first frame. It is long, because the sender first writes a checkpoint. */
@@ -99,5 +101,6 @@ async function receiveBegin(stream: SnapshotStream): Promise<SnapshotHeader> {
   if (!isDeepStrictEqual(first.value.metadata, { index, term, confState })) {
     throw malformed('the position or the members of a snapshot differ from those of its tables')
   }
-  return { ...first.value, state, databases: storedDatabases(tables) }
+  const history = { index, termStarts: tables.termStarts ?? [] }
+  return { ...first.value, state, databases: storedDatabases(tables), history }
 }

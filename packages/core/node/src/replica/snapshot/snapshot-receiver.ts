@@ -14,6 +14,7 @@ import {
 } from '@quorumlite/wire'
 import type { LocatedDamage } from '../integrity/locate-disk-damage.ts'
 import type { PeerPages } from '../integrity/corruption-repair.ts'
+import type { HistoryCheck } from '../raft/history-check.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { ReadyLoop } from '../raft/ready-loop.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
@@ -26,6 +27,7 @@ export interface SnapshotReceiverOptions {
   readonly raft: Pick<RawNode, 'id' | 'step'>
   readonly loop: Pick<ReadyLoop, 'wake'>
   readonly state: StateMachine
+  readonly history: Pick<HistoryCheck, 'admits'>
   readonly storage: ReplicaStorage
   readonly network: Pick<PeerNetwork, 'openStream'>
   readonly clock: Clock
@@ -133,6 +135,7 @@ export class SnapshotReceiver implements PeerPages {
     this.#progress = progress
     try {
       const begin = await this.#receivePages(stream, staging, [], progress)
+      await this.#checkHistory(staging, begin, offer.from)
       await this.#verify(staging, begin)
       await this.#offerToRaft(stream, offer, begin, staging)
       await staging.abort()
@@ -162,6 +165,7 @@ export class SnapshotReceiver implements PeerPages {
     try {
       if (staging.merges) await staging.putPages(lost)
       const begin = await this.#receivePages(stream, staging, corrupt, progress)
+      await this.#checkHistory(staging, begin, from)
       await this.#verify(staging, begin, stream)
       await this.#waitUntilApplied(
         begin.metadata.index,
@@ -196,6 +200,17 @@ export class SnapshotReceiver implements PeerPages {
     this.#progress = undefined
     if (this.#current?.stream === stream) this.#current = undefined
     await staging.suspend()
+  }
+
+  /** Refuses a snapshot that lacks entries which this node has committed. */
+  async #checkHistory(
+    staging: SnapshotStaging,
+    { history }: SnapshotHeader,
+    from: number,
+  ): Promise<void> {
+    if (this.#options.history.admits(from, history)) return
+    await staging.abort()
+    throw new QuorumliteError('DIVERGED', `the snapshot of node ${from} lacks committed entries`)
   }
 
   /**

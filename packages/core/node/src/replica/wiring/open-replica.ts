@@ -71,6 +71,8 @@ function addTeardownSteps({ teardown, core, requests, cluster, pages }: Parts): 
   teardown.add(() => pages.scrubber.stop())
   teardown.add(() => pages.repair.stop())
   teardown.add(() => core.checkpointer.idle())
+  // The storage finishes this write before it closes.
+  teardown.add(() => void core.rollbacks.flush().catch(() => undefined))
 }
 
 /** Starts the Ready loop. Resolves when the databases of the checkpoint are published. */
@@ -91,7 +93,10 @@ async function startLoop({ options, core, requests, cluster, pages }: Parts): Pr
       leases.grantor.watchCommits()
     },
     expectsEntries: () => writes.isBusy || writes.openTransactions.size > 0,
-    beforeReady: () => leases.beforeReady(),
+    beforeReady: () => {
+      leases.beforeReady()
+      cluster.reporter.checkRollback()
+    },
     onSoftState: () => {
       activation.endIfLost()
       waiters.refresh()
@@ -99,13 +104,14 @@ async function startLoop({ options, core, requests, cluster, pages }: Parts): Pr
       cluster.health.refresh()
     },
     send: (to, messages) => {
+      const { history } = requests.messages
+      if (history.hasDivergedFrom(to)) return
+      history.share(to)
       const stalledMs = Math.ceil(requests.stalls.stall?.ms ?? 0)
       const leaseGuardMs = leases.beforeSend(messages)
       const isStopping = requests.messages.isStopping(options.nodeId)
       const mayBeLeaving = requests.messages.mayBeLeaving(options.nodeId)
       const awaitsCommits = loop.demand.isOwn
-      const termStarts =
-        core.raft.role === 'leader' ? requests.messages.history.takeUnsent(to) : undefined
       const whole = {
         messages,
         stalledMs,
@@ -113,7 +119,6 @@ async function startLoop({ options, core, requests, cluster, pages }: Parts): Pr
         mayBeLeaving,
         awaitsCommits,
         leaseGuardMs,
-        termStarts,
       }
       for (const frame of encodeRaftFrames(whole)) network.send(to, frame)
     },
@@ -150,6 +155,7 @@ async function connectPeers({
     },
     onConnected: (peer) => {
       requests.messages.onConnected(peer)
+      raft.reportReachable(peer)
       // A new cluster need not wait for an election timeout. Only one founder campaigns, so that
       // the votes are not split.
       if (raft.term !== FOUNDING_TERM || state.confState.voters[0] !== raft.id) return
@@ -302,6 +308,8 @@ function tick(parts: Parts): void {
   if (failure) return teardown.fail(failure)
   context.clock.setTimer(context.timing.tickMs, () => tick(parts))
   core.raft.tick()
+  core.rollbacks.tick()
+  requests.messages.history.tick()
   requests.stalls.tick()
   requests.writes.tick()
   cluster.leadership.heartbeats.tick()

@@ -15,6 +15,7 @@ import type { ReadLeases } from '../leases/read-leases.ts'
 import { AdminQueue } from '../membership/admin-queue.ts'
 import { ClusterUpgrade } from '../membership/cluster-upgrade.ts'
 import { createMembership, type Membership } from '../membership/create-membership.ts'
+import { HistoryCheck } from '../raft/history-check.ts'
 import { RaftMessageReceiver } from '../raft/message-receiver.ts'
 import { Proposals } from '../raft/proposals.ts'
 import type { ReplicaContext } from '../raft/replica-context.ts'
@@ -107,9 +108,13 @@ function buildRequests(
   const reader = new ReplicaReader({ sql, openReader, limits: context.limits, clock, onFailure })
   const stalls = createStallDetector(context, core, { disk, storage }, databases)
   const leases = createReadLeases(context, options, core, { readIndexes, stalls, databases })
+  const storeConflict = async (nodeId: number): Promise<void> => {
+    const member = state.members.get(nodeId)
+    if (member) await options.storeConflict(member)
+  }
   const messages = new RaftMessageReceiver({
     raft,
-    state,
+    history: new HistoryCheck({ raft, state, network, storeConflict, onFailure }),
     loop,
     leases,
     network,
@@ -183,6 +188,7 @@ function buildCluster(
     raft,
     state,
     spare: membership.spare,
+    messages,
     network,
     readIndexes,
     published,
@@ -211,7 +217,7 @@ function buildPages(
   context: ReplicaContext,
   { storage, network, compression, scrubPosition, onApplied, onMembersChanged }: ReplicaOptions,
   { raft, state, sql, loop, published, retention, history, checkpointer }: ReplicaCore,
-  { databases, proposals, epochs, writes, readIndexes }: RequestComponents,
+  { databases, proposals, epochs, writes, readIndexes, messages }: RequestComponents,
   { leadership, membership, reporter }: ClusterComponents,
 ): PageComponents {
   const { clock, limits, onEvent, onFailure } = context
@@ -233,6 +239,7 @@ function buildPages(
     onFailure,
   })
   const receiver = new SnapshotReceiver({
+    history: messages.history,
     raft,
     loop,
     state,

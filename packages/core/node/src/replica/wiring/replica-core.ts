@@ -1,4 +1,4 @@
-import { RawNode, type RaftStorage } from '@quorumlite/raft'
+import { RawNode } from '@quorumlite/raft'
 import { PublishedIndex, type SqlClient, type Started } from '@quorumlite/sql'
 import {
   MESSAGE_BYTES_MAX,
@@ -12,17 +12,25 @@ import { Checkpointer } from '../checkpoint/checkpointer.ts'
 import { LogRetention } from '../checkpoint/log-retention.ts'
 import { readState, SharedRoots } from '../checkpoint/shared-roots.ts'
 import { LeaseRegistry } from '../leases/lease-registry.ts'
-import { ReadyLoop } from '../raft/ready-loop.ts'
+import { ReadyLoop, type LogStorage } from '../raft/ready-loop.ts'
 import type { ReplicaContext } from '../raft/replica-context.ts'
+import { RollbackRecorder } from '../raft/rollback-recorder.ts'
 import { SpareFeeds } from '../raft/spare-feeds.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { ReplicaOptions } from './replica-options.ts'
+
+/**
+ * After startup, a node waits this many election timeouts for all voters before a majority may
+ * elect a leader. A voter that starts within this time can show that another was rolled back.
+ */
+const PROBATION_TIMEOUTS = 4
 
 /** The basic components of a replica, on which all others build. */
 export interface ReplicaCore {
   readonly sql: SqlClient
   readonly state: StateMachine
   readonly raft: RawNode
+  readonly rollbacks: RollbackRecorder
   readonly spareFeeds: SpareFeeds
   readonly leaseRegistry: LeaseRegistry
   readonly loop: ReadyLoop
@@ -71,8 +79,13 @@ export async function restoreCore(
   options.onApplied(state)
   const spareFeeds = new SpareFeeds(clock)
   const leaseRegistry = new LeaseRegistry(clock)
-  const raft = createRaftNode(context, storage, state, spareFeeds, leaseRegistry)
-  const loop = new ReadyLoop(raft, storage, clock, metrics, onFailure)
+  const raft = createRaftNode(context, options, state, spareFeeds, leaseRegistry)
+  const rollbacks = new RollbackRecorder(raft, options.rollbackStore, clock)
+  const log: LogStorage = {
+    initialState: () => storage.initialState(),
+    append: (write) => rollbacks.beforeLogWrite(() => storage.append(write)),
+  }
+  const loop = new ReadyLoop(raft, log, clock, metrics, onFailure)
   const { readFreeBytes } = options
   const onChange = (): void => loop.wake()
   const diskSpace = new DiskSpaceMonitor({ clock, readFreeBytes, limits, onChange })
@@ -97,6 +110,7 @@ export async function restoreCore(
   return {
     state,
     raft,
+    rollbacks,
     spareFeeds,
     leaseRegistry,
     loop,
@@ -114,11 +128,12 @@ export async function restoreCore(
 
 function createRaftNode(
   { nodeId, random, timing, limits }: ReplicaContext,
-  storage: RaftStorage,
+  { storage, rollbackStore, isNewMember }: ReplicaOptions,
   state: StateMachine,
   spareFeeds: SpareFeeds,
   leaseRegistry: LeaseRegistry,
 ): RawNode {
+  const electionTicks = Math.round(timing.electionTimeoutMs / timing.tickMs)
   return new RawNode({
     id: nodeId,
     storage,
@@ -127,7 +142,9 @@ function createRaftNode(
     isSpare: (id) => state.members.get(id)?.spare === true && !spareFeeds.has(id),
     holdsLease: (id) => leaseRegistry.has(id),
     mayEarlierLeasesLast: () => leaseRegistry.guardMs > 0,
-    electionTicks: Math.round(timing.electionTimeoutMs / timing.tickMs),
+    electionTicks,
+    rollbackState: rollbackStore.read(),
+    probationTicks: isNewMember ? 0 : PROBATION_TIMEOUTS * electionTicks,
     heartbeatTicks: Math.max(1, Math.round(timing.heartbeatMs / timing.tickMs)),
     maxUncommittedBytes: limits.uncommittedBytesMax,
     deferCommits: true,

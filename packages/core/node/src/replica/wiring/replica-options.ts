@@ -1,7 +1,7 @@
 import type { Port } from '@quorumlite/runtime'
 import type { OpenReader, SqlCommand, SqlReport } from '@quorumlite/sql'
 import type { DiskQueue, ReplicaStorage, KnownMember } from '@quorumlite/storage'
-import type { NodeStatus } from '@quorumlite/wire'
+import type { Member, NodeStatus } from '@quorumlite/wire'
 import type { NodeHealth } from '../../api/node.ts'
 import type { ReadFreeBytes } from '../../monitoring/disk-space-monitor.ts'
 import type { ProcessMemory } from '../../monitoring/memory-monitor.ts'
@@ -10,6 +10,7 @@ import type { SharedLease } from '../leases/shared-lease.ts'
 import type { ClusterView } from '../membership/spare-mode.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { ReplicaContext } from '../raft/replica-context.ts'
+import type { RollbackStore } from '../raft/rollback-recorder.ts'
 import type { Compression } from '../snapshot/compression.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 
@@ -43,6 +44,11 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   readonly readLeases: boolean
   readonly sharedLease: SharedLease
   readonly scrubPosition: ScrubPosition
+  /** Whether this node started with an empty directory, which cannot have been rolled back. */
+  readonly isNewMember: boolean
+  readonly rollbackStore: RollbackStore
+  /** Stores that the log of a member has diverged from that of this node. */
+  readonly storeConflict: (member: Member) => Promise<void>
   readonly readFreeBytes: ReadFreeBytes | undefined
   /** Lists the directories in which `recover --rejoin` has kept former data of this node. */
   readonly listSetAside: () => Promise<readonly string[]>
