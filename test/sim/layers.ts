@@ -2,12 +2,15 @@ import type { Layer } from './layer.ts'
 
 export const LAYER_NAMES = [
   'core',
+  'core-rollback',
   'leases',
   'full',
   'transactions',
   'formation',
   'deployment',
   'recovery',
+  'rollback',
+  'rollback-control',
   'fleet',
 ] as const
 export type LayerName = (typeof LAYER_NAMES)[number]
@@ -17,6 +20,8 @@ export async function loadLayer(name: LayerName): Promise<Layer> {
   switch (name) {
     case 'core':
       return (await import('./core/run.ts')).coreLayer
+    case 'core-rollback':
+      return (await import('./core/run.ts')).coreRollbackLayer
     case 'leases':
       return (await import('./leases/run.ts')).leaseLayer
     case 'full':
@@ -29,6 +34,10 @@ export async function loadLayer(name: LayerName): Promise<Layer> {
       return (await import('./deployment/layer.ts')).deploymentLayer
     case 'recovery':
       return (await import('./recovery/layer.ts')).recoveryLayer
+    case 'rollback':
+      return (await import('./rollback/layer.ts')).rollbackLayer
+    case 'rollback-control':
+      return (await import('./rollback/layer.ts')).rollbackControlLayer
     case 'fleet':
       return (await import('./fleet/layer.ts')).fleetLayer
   }

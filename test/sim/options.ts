@@ -9,12 +9,15 @@ export const USAGE = `Runs whole clusters in virtual time, under faults drawn fr
   npm run sim -- --layer full --seed 123 --trace
 
   --layer NAME        core (default): Raft alone on simulated disks and networks, thousands of steps a seed;
+                      core-rollback: the same, and disks are restored to earlier points;
                       leases: Raft with read leases and the reader of the calling thread, under fast faults and bad clocks;
                       full: whole nodes with SQLite, storage, server and driver;
                       formation: whole nodes that start in any order, move and lose their disks;
                       transactions: the same for some seconds, with most transactions in the threads of services;
                       deployment: instances of a service that are replaced, scaled and restarted;
                       recovery: whole nodes, and an operator who recovers the wrong one, twice, or at the wrong time;
+                      rollback: whole nodes, one of which is restored from a snapshot of its disk;
+                      rollback-control: the same seeds without the restore;
                       fleet: two or three clusters of whole nodes, between which databases move
   --seeds N           how many, counted on from --seed (default: 100, or 1 if --seed is given)
   --seed S            the first one (default: a fresh one, which is printed)

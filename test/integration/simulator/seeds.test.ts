@@ -13,6 +13,7 @@ test.each([
   [3, 'transactions'],
   [2, 'deployment'],
   [1, 'recovery'],
+  [2, 'rollback'],
 ] as const)('%i seeds of the %s layer are clean', async (seeds, name) => {
   const chunk = { first: SEED, seeds, batchFirst: SEED }
   expect((await runChunk(await loadLayer(name), chunk)).failures).toEqual([])

@@ -18,6 +18,7 @@ import { PAGE_MEMORY_MUTANTS } from './page-memory.ts'
 import { PAGE_TABLE_MUTANTS } from './page-table.ts'
 import { RARE } from './rare.ts'
 import { RECOVERY_MUTANTS } from './recovery.ts'
+import { ROLLBACK_MUTANTS } from './rollback.ts'
 import { RUN_COMMAND_MUTANTS } from './run-command.ts'
 import { SUCCESSION_MUTANTS } from './succession.ts'
 import { SYNC_MUTANTS } from './sync.ts'
@@ -38,6 +39,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FORMATION_MUTANTS,
   ...DEPLOYMENT_MUTANTS,
   ...RECOVERY_MUTANTS,
+  ...ROLLBACK_MUTANTS,
   ...FLEET_MUTANTS,
   ...SUCCESSION_MUTANTS,
   ...SYNC_MUTANTS,

@@ -38,12 +38,15 @@ export interface Trial {
 /** Number of seeds for each bug, unless the time limit ends earlier. */
 const SEEDS_MAX = {
   core: 100_000,
+  'core-rollback': 100_000,
   leases: 20_000,
   full: 1_500,
   formation: 1_500,
   transactions: 2_000,
   deployment: 1_500,
   recovery: 1_500,
+  rollback: 2_000,
+  'rollback-control': 2_000,
   fleet: 1_500,
 }
 
@@ -168,7 +171,7 @@ export class MutantWorkspace implements Disposable {
     child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text))
     return new Promise((resolve) => {
       child.on('close', () => {
-        const [, reason = '', found] = /^FAILED: (\w+ seed (\d+).*)$/m.exec(errors) ?? []
+        const [, reason = '', found] = /^FAILED: ([\w-]+ seed (\d+).*)$/m.exec(errors) ?? []
         const [, run] = /: (\d+) seeds in /.exec(output) ?? []
         resolve({ reason, seeds: found === undefined ? Number(run) : Number(found) - first + 1 })
       })
