@@ -280,6 +280,18 @@ describe('a handshake is refused', () => {
     expect(failure(served).code).toBe('WRONG_CLUSTER')
   })
 
+  it.each(['initiator', 'responder'])('if the %s is a node of release 0.5', async (role) => {
+    const old = { side: { clusterId: CLUSTER, nodeId: 3, storageId: 's', clusterVersionMax: 5 } }
+    const { started, served } = await run(
+      (channel) => initiate(channel, role === 'initiator' ? old : {}),
+      (channel) => accept(channel, role === 'responder' ? old : {}),
+    )
+    for (const result of [started, served]) {
+      expect(failure(result).code).toBe('PROTOCOL_VERSION')
+      expect(failure(result).message).toContain('node 3 runs quorumlite 0.5')
+    }
+  })
+
   it('without a common version, with a hint', async () => {
     const { started, served } = await run(async (channel) => {
       const side = rawSide(channel)

@@ -107,7 +107,7 @@ async function hold(
   accept: Accept,
 ): Promise<{ server: Server; withdrawClaim: () => void } | undefined> {
   for (let round = 0; !claims.findHolder(); round++) {
-    // The plain name is preferred, because release 0.5 and sandboxed processes know no other.
+    // The plain name is preferred, because sandboxed processes know no other.
     let path = pathOf(name)
     let server = await listen(path, accept)
     if (!server && !claims.listeners()) return undefined

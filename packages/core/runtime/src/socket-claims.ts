@@ -99,7 +99,7 @@ export class SocketClaims {
 
 /**
  * Returns the listener that belongs to a process of the directory's owner or of this user, which has
- * also opened the directory. Such a process has no claim if it runs release 0.5, or if the disk is full.
+ * also opened the directory. Such a process has no claim if the disk is full.
  */
 function findHeldByOwner(directory: string, listeners: readonly Listener[]): Listener | undefined {
   const stats = attempt(() => statSync(directory, { bigint: true }))

@@ -89,7 +89,7 @@ export interface NodeIdentity {
   /** The key rotations that have led to the current key, the oldest first. */
   readonly keySuccessions?: readonly KeySuccession[]
   readonly members: readonly KnownMember[]
-  /** Where this directory has last run. Release 0.5 does not write this field. */
+  /** Where this directory has last run. Absent if it was last used by release 0.5. */
   readonly place?: StoredPlace | undefined
   /** The first members of the cluster, if this node is one of them. */
   readonly founders?: readonly Member[]

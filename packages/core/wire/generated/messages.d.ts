@@ -706,8 +706,6 @@ export interface BeginRequest {
   readonly isDefaultDuration: boolean
   /** The transaction runs in a write thread, and waits for one if all are busy. */
   readonly long?: boolean | undefined
-  /** Only clients of 0.5.0 send this. The transaction then runs in a write thread if one is free. */
-  readonly hasRaisedTimeout?: boolean | undefined
   /** The transaction releases the writer between its statements. Ignored with `long`. */
   readonly concurrent?: boolean | undefined
   /** Other databases that the transaction may read. Only with `readOnly`. */
@@ -1212,7 +1210,7 @@ export interface DatabaseList {
   readonly databasePagesMax: number
   readonly fleet?: FleetState | undefined
   readonly load?: ClusterLoad | undefined
-  /** With `copies`. */
+  /** With `copies`. Fleet clients of release 0.6 require it. */
   readonly clusterVersion?: number | undefined
   /** With the copies 'all' or 'unsettled', and without a name. */
   readonly termStarts?: readonly TermStart[] | undefined
@@ -1614,7 +1612,7 @@ export interface Identity {
   readonly forks?: readonly TimelineFork[] | undefined
   /**
    * A random id that a node draws at each start. It tells a node from a copy of it, which has all
-   * other ids. Absent for a client, and for a node of release 0.5.
+   * other ids. Absent for a client.
    */
   readonly runId?: string | undefined
 }
@@ -1852,12 +1850,12 @@ export interface RaftFrame {
   readonly isStopping?: boolean | undefined
   /**
    * A guest has recently taken the sender over, so it should get a vote only if no other member can
-   * take it. Release 0.5 ignores this.
+   * take it.
    */
   readonly mayBeLeaving?: boolean | undefined
   /**
    * The terms that the leader has applied, on a new connection and after each change. A follower
-   * stops if they contradict its own. Release 0.5 ignores this.
+   * stops if they contradict its own.
    */
   readonly termStarts?: readonly TermStart[] | undefined
   /**
@@ -1999,7 +1997,7 @@ export declare const ConfState: MessageCodec<ConfState>
 
 /**
  * A frame of a Raft connection that is about the connection, and not for Raft. It follows a zero byte,
- * with which no `RaftFrame` begins. It is sent only to a node whose `Identity` has a `runId`.
+ * with which no `RaftFrame` begins.
  */
 export interface ControlFrame {
   readonly body: OneOf<ControlFrameAlternatives> | undefined

@@ -4651,8 +4651,6 @@ export const BeginRequest = {
         Attachment.encode(m.attach[i], w.uint32(162).fork(), q + 1).ldelim()
     }
     if (m.long != null && m.long !== false) w.uint32(1680).bool(m.long)
-    if (m.hasRaisedTimeout != null && m.hasRaisedTimeout !== false)
-      w.uint32(1688).bool(m.hasRaisedTimeout)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -4724,12 +4722,6 @@ export const BeginRequest = {
           if (u !== 0) break
           if ((v = r.bool())) m.long = v
           else delete m.long
-          continue
-        }
-        case 211: {
-          if (u !== 0) break
-          if ((v = r.bool())) m.hasRaisedTimeout = v
-          else delete m.hasRaisedTimeout
           continue
         }
         case 8: {

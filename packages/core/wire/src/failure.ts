@@ -9,7 +9,7 @@ import { FAILURE_MESSAGE_CHARS_MAX } from './limits.ts'
 export type { Failure }
 
 /**
- * The codes that each of these has replaced. Release 0.5 sends and records the first one. So does
+ * The codes that each of these has replaced. Release 0.6 sends and records the first one. So does
  * this release, because all members have to record the same bytes for a failed request.
  */
 const FORMER_CODES: Readonly<Partial<Record<ErrorCode, readonly string[]>>> = {

@@ -61,7 +61,6 @@ export {
 } from './codecs/result-codec.ts'
 export { decodeSnapshotFrame, encodeSnapshotFrame } from './codecs/snapshot-codec.ts'
 export {
-  decodeCatalog,
   decodeMemberChange,
   decodeReplicatedState,
   encodeMemberChange,

@@ -33,7 +33,8 @@ export const CLUSTER_VERSION: number = CLUSTER_VERSION_MIN + CLUSTER_FORMATS.len
  */
 const TOO_OLD_HINT =
   'Run release 0.5 on all nodes, without the limit clusterVersionMax, until `quorumlite status` shows cluster version 5 for each node. ' +
-  'Then stop each node gracefully once, which writes a checkpoint of that version. Start a spare with an empty directory instead.'
+  'Then stop each node gracefully once, which writes a checkpoint of that version. Start a spare with an empty directory instead. ' +
+  'Then upgrade to 0.6, and from there to this release.'
 
 export interface VersionRange {
   readonly version: number
@@ -64,16 +65,12 @@ export function negotiate(remote: VersionRange, own: VersionRange = OWN_VERSIONS
   )
 }
 
-/** @throws QuorumliteError FORMAT_VERSION if this code no longer supports the version */
-export function assertRecentCluster(clusterVersion: number, cluster = 'the cluster'): void {
-  if (clusterVersion >= CLUSTER_VERSION_MIN) return
-  const message = `${cluster} has version ${clusterVersion}; this release needs at least ${CLUSTER_VERSION_MIN}`
-  throw new QuorumliteError('FORMAT_VERSION', message, { hint: TOO_OLD_HINT })
-}
-
 /** @throws QuorumliteError FORMAT_VERSION if this code does not know the version */
 export function formatsOf(clusterVersion: number): ClusterFormats {
-  assertRecentCluster(clusterVersion)
+  if (clusterVersion < CLUSTER_VERSION_MIN) {
+    const message = `the cluster has version ${clusterVersion}; this release needs at least ${CLUSTER_VERSION_MIN}`
+    throw new QuorumliteError('FORMAT_VERSION', message, { hint: TOO_OLD_HINT })
+  }
   const formats = CLUSTER_FORMATS[clusterVersion - CLUSTER_VERSION_MIN]
   if (formats) return formats
   const message = `the cluster has version ${clusterVersion}; this node supports ${CLUSTER_VERSION_MIN} to ${CLUSTER_VERSION}`
@@ -84,7 +81,7 @@ export function formatsOf(clusterVersion: number): ClusterFormats {
 export function clusterVersionOfState(format: number): number {
   const known = CLUSTER_FORMATS.map(({ stateFormat }) => stateFormat)
   if (known.includes(format)) return known.indexOf(format) + CLUSTER_VERSION_MIN
-  // The previous release can upgrade only the format before the oldest known one.
+  // Release 0.5 can upgrade only the format before the oldest known one.
   if (format !== Math.min(...known) - 1)
     throw unknownFormat('the replicated state', format, known.join(' or '))
   const message = `the replicated state has format ${format}, which is from before cluster version ${CLUSTER_VERSION_MIN}`

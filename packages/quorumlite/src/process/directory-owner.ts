@@ -33,9 +33,9 @@ type ServiceOption = (typeof SERVICE_OPTIONS)[number]
 /** What an owner tells its guests. Any local user can read it, so it has no secrets and no data. */
 export interface OwnerState {
   readonly pid: number
-  /** Absent in release 0.5, which takes any data of a guest for its offer to take over. */
-  readonly acceptsProof?: true
-  /** Set once the owner can start a transaction thread. Absent in release 0.5. */
+  /** Guests of release 0.6 send their proof only if this is set. */
+  readonly acceptsProof: true
+  /** Set once the owner can start a transaction thread. */
   readonly offersThread?: true
   readonly options: NodeChoice
   /** Which of the options that make the node do more than serve SQL the owner has. */
@@ -184,7 +184,7 @@ export async function followOwner(
       for (const line of lines) {
         const state = JSON.parse(line) as OwnerState
         // The node has written its key by the time it has started.
-        if (state.acceptsProof && state.info && !proof) {
+        if (state.info && !proof) {
           proof = readProof(dataDir)
           if (proof) socket.write(proof)
         }

@@ -82,7 +82,7 @@ test('a check leaves its thread to the holder of the writer', async () => {
     transaction: 1,
     database: MAIN,
     readOnly: false,
-    long: 'always',
+    long: true,
   })
   await worker.clock.advance(100)
   worker.answer(begin, 'begun')

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { BY_OWNER, BY_PROJECT, TASKS, TASKS_OF } from '../../../support/statistics.ts'
-import { openDatabase, value } from '../../sqlite/support.ts'
+import { openDatabase } from '../../sqlite/support.ts'
 import { MAIN, openLeader } from '../support/sql-worker.ts'
 
-test('the writer takes statistics that a leader of 0.5.0 has changed without the schema cookie', async () => {
+test('the writer uses statistics that another leader has changed', async () => {
   using worker = await openLeader()
   using other = await openDatabase()
   const idsAfter = async (sql: string): Promise<unknown[]> => {
@@ -12,6 +12,5 @@ test('the writer takes statistics that a leader of 0.5.0 has changed without the
     return (await worker.result(TASKS_OF)).rows.map(([id]) => id)
   }
   expect(await idsAfter(TASKS)).toEqual(BY_OWNER)
-  const cookie = Number(value(other.writer, 'pragma schema_version'))
-  expect(await idsAfter(`analyze; pragma schema_version = ${cookie}`)).toEqual(BY_PROJECT)
+  expect(await idsAfter('analyze')).toEqual(BY_PROJECT)
 })

@@ -254,7 +254,7 @@ describe('a long write ends', () => {
 describe('long transactions', () => {
   function begin(transaction: number, more: object = {}): number {
     const command = { kind: 'begin', database: transaction, transaction, readOnly: false } as const
-    return worker.request({ ...command, long: 'always', ...more })
+    return worker.request({ ...command, long: true, ...more })
   }
   const step = (text: string): number =>
     worker.request({ kind: 'step', transaction: MAIN, statement: sql(text) })
@@ -290,7 +290,7 @@ describe('long transactions', () => {
     await open({ writeThreads: 3 })
     for (let database = 2; database <= 7; database++) worker.createDatabase(database)
     for (const [i, principal] of [7, 7, 8, 9, 0, 0].entries()) begin(i + 1, { principal })
-    begin(7, { long: 'if free' })
+    begin(7, { long: false })
     await worker.runPending()
     expect(new Set(begun())).toEqual(new Set([1, 3, 5, 7]))
     worker.request({ kind: 'rollback', transaction: 1 })

@@ -182,7 +182,7 @@ export const databaseState: Arbitrary<DatabaseState> = fc.record({
 })
 
 export const replicatedState: Arbitrary<ReplicatedState> = fc.record({
-  clusterVersion: fc.constant(5),
+  clusterVersion: fc.constantFrom(5, 6),
   appliedIndex: natural,
   appliedTerm: natural,
   confState,

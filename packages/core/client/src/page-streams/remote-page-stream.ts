@@ -1,6 +1,6 @@
 import {
   type DatabaseState,
-  decodeCatalog,
+  decodeReplicatedState,
   type LogPosition,
   malformed,
   OneTimeStream,
@@ -94,7 +94,7 @@ export function toStoredDatabase(state: DatabaseState, draftOf: number): StoredD
 }
 
 function toCatalog(encoded: Uint8Array, position: LogPosition, nodeId: number): Catalog {
-  const state = decodeCatalog(encoded)
+  const state = decodeReplicatedState(encoded)
   const { timeMs = 0, clusterId, databasePagesMax, roleSettings, principals, tokens } = state
   const databases = [
     ...state.databases.map((database) => toStoredDatabase(database, 0)),

@@ -1,12 +1,9 @@
 import { CLIENT_PROTOCOL, type HandshakeSide } from '@quorumlite/transport'
 import {
   QuorumliteError,
-  assertRecentCluster,
   decodeClientResponse,
   encodeClientRequest,
   failureToError,
-  type ClientRequestBody,
-  type ClientResponseBody,
   type Joined,
   type JoinRequest,
 } from '@quorumlite/wire'
@@ -20,8 +17,7 @@ export type JoinOutcome =
  * Asks the leader to add this node, or to update its record. Tries each address once, and those of
  * the leader if an answer names them.
  *
- * @throws QuorumliteError if the leader rejects the request for good; FORMAT_VERSION if the
- * cluster is too old for this release
+ * @throws QuorumliteError if the leader rejects the request for good
  */
 export async function requestJoin(
   caller: Caller,
@@ -37,24 +33,12 @@ export async function requestJoin(
     timeline === side.timeline
       ? undefined
       : new QuorumliteError('WRONG_TIMELINE', `node ${nodeId} is on another timeline`)
-  const ask = (
-    address: string,
-    body: ClientRequestBody,
-  ): Promise<ClientResponseBody | undefined> => {
-    const request = encodeClientRequest({ id: 1, timeoutMs: 0, body })
-    return callPeer(caller, { address, protocol: CLIENT_PROTOCOL, side, request, refuse })
+  const request = encodeClientRequest({ id: 1, timeoutMs: 0, body: { kind: 'join', value: self } })
+  for (const address of candidates) {
+    const call = { address, protocol: CLIENT_PROTOCOL, side, request, refuse }
+    const answer = await callPeer(caller, call)
       .then((frame) => decodeClientResponse(frame).body)
       .catch((cause: unknown) => void failures.push(toCallFailure(address, cause)))
-  }
-  for (const address of candidates) {
-    // A leader of the previous release would add this node also to a cluster that it cannot run in.
-    if (side.nodeId === 0) {
-      const status = await ask(address, { kind: 'status', value: { withoutDatabases: true } })
-      if (!status) continue
-      if (status.kind === 'status' && status.value.leaderId === status.value.nodeId)
-        assertRecentCluster(status.value.clusterVersion.current)
-    }
-    const answer = await ask(address, { kind: 'join', value: self })
     if (!answer) continue
     if (answer.kind === 'joined') return { joined: answer.value }
     if (answer.kind !== 'failure') {

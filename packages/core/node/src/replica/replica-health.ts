@@ -151,9 +151,14 @@ export class ReplicaHealth {
     const { raft, spare, network, messages, clock } = this.#options
     const remedy = noMajorityRemedy(clock.nowMs() - this.#hadLeaderMs)
     const { voters, votersOutgoing } = spare.view.confState
-    const refusing = network.peers.find(({ nodeId }) => network.refusesSecrets(nodeId))
-    if (refusing) {
-      return `no leader is known, and node ${refusing.nodeId} has none of the cluster secrets of this node (${network.secrets.fingerprints.join(', ')}). Give both the current secret`
+    for (const { nodeId } of network.peers) {
+      const refusal = network.refusalOf(nodeId)
+      if (refusal?.code === 'AUTHENTICATION_FAILED') {
+        return `no leader is known, and node ${nodeId} has none of the cluster secrets of this node (${network.secrets.fingerprints.join(', ')}). Give both the current secret`
+      }
+      if (refusal?.code === 'PROTOCOL_VERSION') {
+        return `no leader is known, and a member is incompatible: ${refusal.message}. ${refusal.hint}`
+      }
     }
     const diverged = network.peers.find(({ nodeId }) => messages.history.hasDivergedFrom(nodeId))
     if (diverged) {

@@ -222,8 +222,7 @@ export class TransactionHandler {
     {
       database: name,
       readOnly,
-      long: isLong,
-      hasRaisedTimeout,
+      long,
       concurrent: mayYield,
       attach: names,
       snapshot,
@@ -239,7 +238,7 @@ export class TransactionHandler {
     const database = requireDatabase(state, name)
     const attach = requireAttached(state, names)
     const { id: stream, principal } = this.#stream
-    const concurrent = Boolean(mayYield) && !readOnly && !isLong
+    const concurrent = Boolean(mayYield) && !readOnly && !long
     if (readOnly) this.#quotas.openReads.acquire(this.#stream, 1, database)
     else this.#admitWriter(database, concurrent)
     const now = readOnly ? undefined : writes.epochOf(database)
@@ -271,9 +270,6 @@ export class TransactionHandler {
       this.abandon(transaction)
       responder.fail(error)
     }
-    // Only clients of 0.5.0 send `hasRaisedTimeout`. Their shell and `quorumlite/register` have no
-    // other way to get a write thread for a migration during a rolling upgrade.
-    const long = isLong ? 'always' : hasRaisedTimeout ? 'if free' : undefined
     const requestId: number = sql.ask(
       {
         kind: 'begin',

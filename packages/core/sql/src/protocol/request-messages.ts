@@ -185,11 +185,8 @@ export interface BeginCommand extends FromStream {
    * is read-only.
    */
   readonly time?: TransactionTime | undefined
-  /**
-   * Whether the transaction runs in a write thread: always, or only if one is free, which only
-   * clients of 0.5.0 ask for. Default: no.
-   */
-  readonly long?: 'always' | 'if free' | undefined
+  /** Whether the transaction runs in a write thread. Default: false. */
+  readonly long?: boolean | undefined
   /**
    * If true, the transaction gives up the writer between its statements, and never runs in a write
    * thread. Default: false.

@@ -227,7 +227,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   apply(pages: Uint8Array): void {
     assert(!this.isSpeculative && !this.holder, 'speculative commits are aborted before')
     this.services.memory.retryCommitted(() => this.store.apply(pages))
-    this.#onApplied()
+    this.#speculation.reset()
   }
 
   /** Prepares a fragment of a commit of another node. Readers do not see it. */
@@ -247,14 +247,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     assert(!this.isSpeculative && !this.holder, 'speculative commits are aborted before')
     this.services.memory.retryCommitted(() => this.store.applyStaged(header))
     this.#isStaging = false
-    this.#onApplied()
-  }
-
-  #onApplied(): void {
     this.#speculation.reset()
-    // A leader of 0.5.0 changes statistics without the schema cookie, so a connection from an
-    // earlier term would keep its old ones.
-    this.#writer.close()
   }
 
   encodeFragment({ requestId, speculation }: EncodeFragmentCommand): void {

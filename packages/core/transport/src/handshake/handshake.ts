@@ -60,7 +60,7 @@ export interface HandshakeSide {
   readonly clusterVersionMax?: number | undefined
   /** Id of the data directory; empty for a client. */
   readonly storageId: string
-  /** A random id of this start of a node. Absent for a client, and for a node of release 0.5. */
+  /** A random id of this start of a node. Absent for a client. */
   readonly runId?: string | undefined
   /** The timeline of a node. For a client, the latest timeline that it has seen. */
   readonly timeline?: Timeline
@@ -349,6 +349,19 @@ function checkAdmission(
   if (own.byteLength > 0 && other.byteLength > 0 && Buffer.compare(own, other) !== 0) {
     throw new QuorumliteError('WRONG_CLUSTER', 'the two sides belong to different clusters')
   }
-  const refusal = timelineConflict ?? admit?.(result)
+  const refusal = refuseUnsupportedRelease(result.remote) ?? timelineConflict ?? admit?.(result)
   if (refusal !== undefined) throw refusal
+}
+
+/**
+ * Releases 0.5 and 0.6 both speak protocol 6, so version negotiation cannot tell them apart. A
+ * running node of either release sends `clusterVersionMax`, but only 0.6 also sends `runId`.
+ */
+function refuseUnsupportedRelease(remote: HandshakeSide): QuorumliteError | undefined {
+  if (!remote.clusterVersionMax || remote.runId) return undefined
+  return new QuorumliteError(
+    'PROTOCOL_VERSION',
+    `node ${remote.nodeId} runs quorumlite 0.5, but 0.6 or later is required`,
+    { hint: 'Upgrade all nodes to 0.6 before you deploy a later release.' },
+  )
 }

@@ -26,7 +26,7 @@ import type { Peer, PeerConnectionsOptions } from './peer-options.ts'
 interface ActiveChannel {
   readonly channel: Channel
   readonly origin: 'dialled' | 'accepted'
-  /** The run of the peer. Undefined for release 0.5, which knows no control frames. */
+  /** The run of the peer. */
   readonly runId: string | undefined
   /** The last question whether that run is alive. */
   probe: Probe | undefined
@@ -115,7 +115,7 @@ export class PeerConnection implements DialledConnection {
    */
   checkRun({ runId }: HandshakeSide): QuorumliteError | undefined {
     const current = this.#current
-    if (!current?.runId || !runId || runId === current.runId) return undefined
+    if (!current || !runId || runId === current.runId) return undefined
     const { probe, channel } = current
     const message = `another process is connected as node ${this.nodeId}, from ${channel.remoteAddress}`
     if (probe?.isAnswered && probe.claimantRunId === runId) {
@@ -241,7 +241,7 @@ export class PeerConnection implements DialledConnection {
       added.unansweredSinceMs = undefined
       if (this.#closed) return
       // Frames of a duplicate channel are delivered too until it closes.
-      if (added.runId && isControlFrame(frame)) this.#onControl(added, frame)
+      if (isControlFrame(frame)) this.#onControl(added, frame)
       else events.onFrame(this.nodeId, frame)
     })
     void added.channel.closed.then((error) => {
@@ -334,6 +334,6 @@ export class PeerConnection implements DialledConnection {
 }
 
 /** Control frames bypass the queue, so they are never dropped, and the peer need not answer them. */
-function sendControl({ channel, runId }: ActiveChannel, frame: ControlFrame): void {
-  if (runId) channel.send(encodeControlFrame(frame))
+function sendControl({ channel }: ActiveChannel, frame: ControlFrame): void {
+  channel.send(encodeControlFrame(frame))
 }

@@ -5,13 +5,11 @@ import { checksumFromHex, checksumToHex } from '../checksum-hex.ts'
 import { malformed } from '../errors.ts'
 import type { DatabaseState, MemberChange, ReplicatedState } from '../messages/replicated-state.ts'
 import type { RoleChange, RoleRecords } from '../messages/roles.ts'
-import { CLUSTER_VERSION_MIN, clusterVersionOfState, formatsOf } from '../version.ts'
+import { clusterVersionOfState, formatsOf } from '../version.ts'
 import { readPrincipalState, readTokenState } from './access-codec.ts'
 import { decodeMessage, encodeMessage, readEnum } from './protobuf.ts'
 
 const ROLES: readonly RoleChange['to'][] = ['voter', 'standby', 'spare', 'none']
-/** Release 0.5 gives its catalogs this format at every cluster version. Their fields are the same. */
-const FORMER_CATALOG_FORMAT = 6
 
 export function encodeReplicatedState(state: ReplicatedState): Uint8Array {
   return encodeMessage(pb.ReplicatedState, {
@@ -30,17 +28,7 @@ export function encodeReplicatedState(state: ReplicatedState): Uint8Array {
  * FORMAT_VERSION for an unknown format.
  */
 export function decodeReplicatedState(bytes: Uint8Array): ReplicatedState {
-  return readState(decodeMessage(pb.ReplicatedState, bytes, Infinity))
-}
-
-/** Like `decodeReplicatedState`, for the part of a state with which a page stream begins. */
-export function decodeCatalog(bytes: Uint8Array): ReplicatedState {
-  const catalog = decodeMessage(pb.ReplicatedState, bytes, Infinity)
-  if (catalog.format !== FORMER_CATALOG_FORMAT) return readState(catalog)
-  return readState({ ...catalog, format: formatsOf(CLUSTER_VERSION_MIN).stateFormat })
-}
-
-function readState({ format, confState, drafts, ...state }: pb.ReplicatedState): ReplicatedState {
+  const { format, confState, drafts, ...state } = decodeMessage(pb.ReplicatedState, bytes, Infinity)
   if (format === 0) throw malformed('a replicated state without a format')
   // The format is checked first, because a state of an unknown format may fail the other checks
   // with a misleading error.

@@ -16,7 +16,6 @@ import {
   type FleetChange,
   type FleetConfig,
   type FleetState,
-  assertRecentCluster,
   HOME_CLUSTER,
   type LogPosition,
   type Placement,
@@ -118,8 +117,7 @@ export class ClusterLink {
     const value =
       typeof selection === 'string' ? { copies: selection } : { copies: 'all', ...selection }
     const list = await this.client.ask({ kind: 'listDatabases', value }, 'databases', deadline)
-    const { fleet, load, databasePagesMax, termStarts = [], clusterVersion = 0 } = list
-    assertRecentCluster(clusterVersion, `cluster ${this.name}`)
+    const { fleet, load, databasePagesMax, termStarts = [] } = list
     const misnamed = misnamedCluster(this.name, fleet)
     if (misnamed) throw misnamed
     const position = this.context.reads.observe(list.position)

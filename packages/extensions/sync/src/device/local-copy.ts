@@ -59,7 +59,7 @@ export class LocalCopy {
     const { rows } = await file.run('select json from sync_state')
     const { last, ...state } = JSON.parse(rows[0]![0] as string) as CopyState & { last?: number }
     if (last === undefined) return new LocalCopy(file, state)
-    // This state is from before series existed. Release 0.5 keeps it until the copy changes.
+    // This state is from before series existed. It stays on disk until the copy changes.
     const keyedTables = await readKeyedTables(file)
     return new LocalCopy(file, { ...state, handled: { '': last }, confirmed: 0, keyedTables })
   }

@@ -55,8 +55,8 @@ export class PeerNetwork {
   readonly #rotated = new RotatedKeys()
   /** Open streams to and from members, with their node ids. */
   readonly #streams = new Map<Channel, number>()
-  /** Members that have refused the secrets of this node since they were last connected. */
-  readonly #refusing = new Set<number>()
+  /** The latest handshake refusal for each member since it was last connected. */
+  readonly #refusals = new Map<number, QuorumliteError>()
   readonly #wrongPeerListeners: ((peer: Peer) => void)[] = []
   readonly #otherTimelineListeners: ((peer: Peer) => void)[] = []
   readonly #duplicateListeners: ((error: QuorumliteError) => void)[] = []
@@ -98,15 +98,14 @@ export class PeerNetwork {
       events: {
         ...events,
         onConnected: (nodeId) => {
-          this.#refusing.delete(nodeId)
-          this.#confirmFormerRelease()
+          this.#refusals.delete(nodeId)
           events.onConnected?.(nodeId)
         },
         onAddresses: (addresses) => this.confirmed.add(addresses),
         onRefused: (nodeId, error) => {
           if (error.code === 'DUPLICATE_NODE')
             for (const listener of this.#duplicateListeners) listener(error)
-          if (error.code === 'AUTHENTICATION_FAILED') this.#refusing.add(nodeId)
+          this.#refusals.set(nodeId, error)
           const peer = this.#peer(nodeId)
           if (peer) for (const listener of this.#listenersFor(error)) listener(peer)
           events.onRefused?.(nodeId, error)
@@ -125,7 +124,6 @@ export class PeerNetwork {
       const isRecorded = addresses.every((each) => members.get(nodeId)?.addresses.includes(each))
       if (isRecorded || members.isRemoved(nodeId)) this.#located.delete(nodeId)
     }
-    this.#confirmFormerRelease()
     this.#updatePeers()
     for (const [channel, nodeId] of this.#streams) {
       const error = this.#checkKey(nodeId, channel)
@@ -141,14 +139,6 @@ export class PeerNetwork {
     confirmed.trim(used)
     this.#connections.shareAddresses(used.toSorted())
     this.#connections.setPeers(peers)
-  }
-
-  /** A member of release 0.5 shares no addresses, so its connection confirms its recorded ones. */
-  #confirmFormerRelease(): void {
-    for (const { nodeId, addresses } of this.#members.all()) {
-      const remote = this.remoteOf(nodeId)
-      if (remote && !remote.runId) this.confirmed.add(addresses)
-    }
   }
 
   /** Calls `listener` when a member refuses this node, because another process answers under its id. */
@@ -294,8 +284,8 @@ export class PeerNetwork {
     return this.#connections?.remoteOf(nodeId)
   }
 
-  refusesSecrets(nodeId: number): boolean {
-    return this.#refusing.has(nodeId)
+  refusalOf(nodeId: number): QuorumliteError | undefined {
+    return this.#refusals.get(nodeId)
   }
 
   sentBytes(nodeId: number): number {

@@ -160,7 +160,7 @@ function configure(state: FleetTables, request: ConfigureFleet, index: number): 
 
 /**
  * A configuration without `foundedAtMs` keeps the fields that its sender did not know. Release 0.5
- * accepts such requests from older clients, so its logs may have them.
+ * accepted such requests, and its entries can still be in the log of an upgraded node.
  */
 function toStoredConfig(state: FleetTables, given: FleetConfig): FleetConfig {
   const old = state.fleet?.config

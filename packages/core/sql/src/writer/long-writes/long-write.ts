@@ -57,10 +57,7 @@ const SMALL_DATABASE_PAGES = 2048
 
 export function startsInThread(host: LongWriteHost, task: WriteTask): boolean {
   if (task.kind === 'import') return !task.failure
-  if (task.kind === 'begin') {
-    const { long, principal = 0 } = task
-    return long === 'always' || (long === 'if free' && host.services.threads.hasRoomFor(principal))
-  }
+  if (task.kind === 'begin') return task.long === true
   if (task.needsThread) return true
   return isMaintenance(task.writes[0]!) && host.store.pageCount > SMALL_DATABASE_PAGES
 }

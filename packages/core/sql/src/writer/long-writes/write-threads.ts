@@ -66,7 +66,7 @@ export class WriteThreads {
   }
 
   /** Whether this principal would not have to wait for the write of another database. */
-  hasRoomFor(principal: number): boolean {
+  #hasRoomFor(principal: number): boolean {
     const threadsMax = this.#options.limits.writeThreads
     const users = [...this.#threads].flatMap(({ user }) => user?.principal ?? [])
     if (principal === 0) return users.length < threadsMax
@@ -104,7 +104,7 @@ export class WriteThreads {
 
   #serve(): void {
     for (const user of this.#waiting) {
-      if (!this.hasRoomFor(user.principal)) continue
+      if (!this.#hasRoomFor(user.principal)) continue
       const thread = [...this.#threads].find(({ isIdle }) => isIdle) ?? this.#start()
       if (!thread) return
       this.#waiting.delete(user)
