@@ -73,9 +73,7 @@ test.runIf(release)(
     expect(ranges[0]!.from.index).toBeLessThan(samples[0]!.position.index)
     for (const each of samples) {
       expect(await restore(current, each)).toBe(each.sha256)
-      // A release that knows no packs has to fail, and must not return another state.
-      const outcome = await restore(previous, each).catch((error: { code: string }) => error.code)
-      expect([each.sha256, 'ARCHIVE_DAMAGED']).toContain(outcome)
+      expect(await restore(previous, each)).toBe(each.sha256)
     }
   },
 )

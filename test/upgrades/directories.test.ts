@@ -32,11 +32,17 @@ const VERSIONS = Array.from(
   (_, i) => CLUSTER_VERSION_MIN + i,
 )
 
-test.each(VERSIONS)(
-  'a directory of cluster version %i has all its data and sessions',
-  async (version) => {
+const RECORDINGS = [
+  ...VERSIONS.map((version) => ({ recording: `cluster-version-${version}`, version })),
+  // Cluster version 5 was recorded before release 0.6.0, which stores more at the same version.
+  { recording: 'release-0.6.0', version: 5 },
+]
+
+test.each(RECORDINGS)(
+  'the directory $recording has all its data and sessions',
+  async ({ recording, version }) => {
     await using scratch = await Scratch.create('upgrades')
-    const { databases, writes, cursor } = unpack(`cluster-version-${version}`, scratch.path)
+    const { databases, writes, cursor } = unpack(recording, scratch.path)
     expect((await verifyDirectory(scratch.path)).findings).toEqual([])
 
     await using opened = await open({

@@ -1,7 +1,9 @@
 // Records a data directory of a release in directories/, as a killed process leaves it: a checkpoint, a log behind it, and open
 // sessions in both. Its key and secret belong to no real cluster.
 //
-// Usage: node test/upgrades/make-directory.mjs BUILT_CHECKOUT
+// Usage: node test/upgrades/make-directory.mjs BUILT_CHECKOUT [NAME]
+//
+// NAME defaults to cluster-version-N. Pass it for a release that has no cluster version of its own.
 
 import assert from 'node:assert'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
@@ -68,7 +70,8 @@ for (const name of readdirSync(dataDir, { recursive: true, encoding: 'utf8' }).t
     .toString('base64')
     .match(/.{1,88}/g)
 }
-const file = join(import.meta.dirname, `directories/cluster-version-${clusterVersion.current}.json`)
+const recording = process.argv[3] ?? `cluster-version-${clusterVersion.current}`
+const file = join(import.meta.dirname, `directories/${recording}.json`)
 writeFileSync(file, `${JSON.stringify({ databases, writes, cursor, files }, null, 2)}\n`)
 
 await Promise.all(clients.map((each) => each.close()))

@@ -10,7 +10,7 @@ import { type Client, connect } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { addSecret } from '@quorumlite/transport'
-import { CLUSTER_VERSION, CLUSTER_VERSION_MIN, formatsOf, type NodeStatus } from '@quorumlite/wire'
+import { CLUSTER_VERSION, formatsOf, type NodeStatus } from '@quorumlite/wire'
 import { recover } from 'quorumlite/admin'
 import { afterEach, expect, test } from 'vitest'
 import { describeStatus } from '../../packages/quorumlite/src/cli/commands/cluster/status.ts'
@@ -36,17 +36,20 @@ const NEW = { args: ARGS }
 const OLD = { args: ARGS, main: fileOf(PREVIOUS, 'quorumlite', 'dist/cli/main.js') }
 type Build = typeof NEW
 
-const { CLUSTER_VERSION: PREVIOUS_VERSION, CLUSTER_VERSION_MIN: PREVIOUS_VERSION_MIN } =
-  (await import(fileOf(PREVIOUS, '@quorumlite/wire', 'src/version.ts'))) as {
-    CLUSTER_VERSION: number
-    CLUSTER_VERSION_MIN: number
-  }
+const { CLUSTER_VERSION: PREVIOUS_VERSION } = (await import(
+  fileOf(PREVIOUS, '@quorumlite/wire', 'src/version.ts')
+)) as {
+  CLUSTER_VERSION: number
+}
 const HAS_NEW_VERSION = CLUSTER_VERSION > PREVIOUS_VERSION
-/** The previous release, held at the lowest cluster version that it knows. */
-const HELD = { ...OLD, args: [...ARGS, '--limit', `clusterVersionMax=${PREVIOUS_VERSION_MIN}`] }
+/** This build, held at the cluster version of the previous release. */
+const HELD = { args: [...ARGS, '--limit', `clusterVersionMax=${PREVIOUS_VERSION}`] }
 
-/** For each cluster version that the previous release lacks, a call that needs it. */
-const FEATURES: Record<number, () => Promise<unknown>> = {}
+/**
+ * For each cluster version that the previous release lacks, a call that needs it, or null if the
+ * version adds no such call.
+ */
+const FEATURES: Record<number, (() => Promise<unknown>) | null> = { 6: null }
 
 let cluster: ProcessCluster
 let client: Client
@@ -97,7 +100,7 @@ test.runIf(release)(
   'a rolling upgrade with a rollback fails no call of an old driver, and raises the cluster version',
   async () => {
     const useFeature = FEATURES[CLUSTER_VERSION]
-    if (HAS_NEW_VERSION && !useFeature)
+    if (HAS_NEW_VERSION && useFeature === undefined)
       throw new Error(`FEATURES lacks cluster version ${CLUSTER_VERSION}`)
     await found(OLD, OLD, OLD)
     await using oldClient = await connectOldDriver()
@@ -178,38 +181,16 @@ test.runIf(release)(
   },
 )
 
-test.runIf(release && PREVIOUS_VERSION_MIN < CLUSTER_VERSION_MIN)(
-  'a cluster of a version that is too old is refused, until the steps of the hint are taken',
-  async () => {
-    const hint = 'stop each node gracefully'
-    await found(HELD, HELD, HELD)
-    await client.execute('create table t as select 1 as a')
-    await lead(0)
-    const { members } = await client.status(idOf(0))
-    await cluster.wipe(2)
-    await expect(start(2, NEW)).rejects.toThrow(hint)
-    expect((await client.status(idOf(0))).members).toHaveLength(members.length)
-
-    await start(2, OLD)
-    await untilAll(({ confState }) => confState.voters.includes(idOf(2)))
-    for (const i of [0, 1]) {
-      await cluster.nodes[i]!.stop()
-      await start(i, OLD)
-    }
-    await untilAll(({ clusterVersion }) => clusterVersion.current === PREVIOUS_VERSION)
-    // The version has risen in the log of this node, but not in its checkpoint.
-    await cluster.nodes[0]!.kill()
-    await expect(start(0, NEW)).rejects.toThrow(hint)
-
-    await start(0, OLD)
-    await untilAll(({ clusterVersion }) => clusterVersion.current === PREVIOUS_VERSION)
-    for (const i of [0, 1, 2]) {
-      await cluster.nodes[i]!.stop()
-      await start(i, NEW)
-    }
-    expect(await client.query('select a from t')).toEqual([{ a: 1 }])
-  },
-)
+test.runIf(release)('a held cluster version allows a rollback after the last node', async () => {
+  await found(HELD)
+  await client.execute('create table t as select 1 as a')
+  await writeCheckpoint(0)
+  await client.execute('insert into t values (2)')
+  await cluster.nodes[0]!.kill()
+  await start(0, OLD)
+  await client.execute('insert into t values (3)')
+  expect(await client.query('select a from t')).toEqual([{ a: 1 }, { a: 2 }, { a: 3 }])
+})
 
 test.runIf(release)('each release backs up a node of the other', async () => {
   await found(OLD)

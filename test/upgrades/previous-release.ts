@@ -5,8 +5,8 @@ import { join, resolve } from 'node:path'
 import { afterAll } from 'vitest'
 import { ROOT } from '../architecture/sources.ts'
 
-/** Release 0.5.0. Each later release is a commit that changes the version. */
-const BASE_RELEASE = '0c00d0c816d5cdfe7afcaabb6b491aa6b2755d5e'
+/** Release 0.6.0. Each later release is a commit that changes the version. */
+const BASE_RELEASE = '631fcb1dbaf4ae205945335f8b4d935d1b72c375'
 
 const run = (cwd: string, command: string, ...args: string[]): string =>
   execFileSync(command, args, { cwd, encoding: 'utf8', stdio: 'pipe' }).trim()
