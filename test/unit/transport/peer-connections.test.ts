@@ -437,9 +437,9 @@ describe('a slow peer', () => {
     harness.network.freeze('node2')
     const frameBytes = 1024 * 1024
     // A leading zero byte would make it a control frame.
-    const frame = new Uint8Array(frameBytes).fill(1)
+    const frame = (): Uint8Array => new Uint8Array(frameBytes).fill(1)
     let taken = 0
-    while (one.connections.send(2, frame)) {
+    while (one.connections.send(2, frame())) {
       taken += 1
       expect(taken * frameBytes).toBeLessThan(2 * PEER_QUEUE_BYTES_MAX)
       await harness.clock.advance(1)
@@ -448,7 +448,7 @@ describe('a slow peer', () => {
     expect(one.events).toEqual([])
     harness.network.thaw('node2')
     await harness.until(() => two.frames.length === taken)
-    expect(one.connections.send(2, frame)).toBe(true)
+    expect(one.connections.send(2, frame())).toBe(true)
     await harness.until(() => two.frames.length === taken + 1)
     expect(one.events).toEqual([])
   })
