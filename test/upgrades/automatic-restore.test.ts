@@ -3,6 +3,7 @@
 // @module-tag posix
 
 import { join } from 'node:path'
+import { CLUSTER_VERSION_MIN } from '@quorumlite/wire'
 import * as current from 'quorumlite'
 import { expect, test } from 'vitest'
 import { temporaryDirectory } from '../integration/archive/archived-cluster.ts'
@@ -37,4 +38,19 @@ test.runIf(release)('instances of both releases succeed each other', async () =>
   await writeAndClose(old)
   await writeAndClose(await starting)
   for (const build of [previous, current]) await writeAndClose(await start(build))
+})
+
+test('an automatic restore respects clusterVersionMax', async () => {
+  const url = join(temporaryDirectory(), 'archive')
+  for (const sql of ['create table t (v)', 'insert into t values (1)']) {
+    await using ql = await current.open({
+      dataDir: temporaryDirectory(),
+      bootstrap: true,
+      archive: { url, ifExists: 'restore', closeTimeout: '2m' },
+      limits: { clusterVersionMax: CLUSTER_VERSION_MIN },
+      onEvent: () => undefined,
+    })
+    await ql.db.execute(sql)
+    expect((await ql.cluster.status()).clusterVersion).toBe(CLUSTER_VERSION_MIN)
+  }
 })

@@ -24,7 +24,7 @@ import { type NodeArchiveOptions, storeOptionsOf } from './archive-options.ts'
 
 export type StartOptions = Pick<
   OpenOptions,
-  'dataDir' | 'fleet' | 'joinOnly' | 'logger' | 'onWaiting' | 'signal'
+  'dataDir' | 'fleet' | 'joinOnly' | 'limits' | 'logger' | 'onWaiting' | 'signal'
 >
 
 /** A store that does not answer in this time does not keep a new cluster from being founded. */
@@ -174,7 +174,12 @@ export class FoundingCheck {
     const { dataDir, signal } = this.#options
     const source = await openArchive(url, storeOptionsOf(this.#archive))
     const options = { dataDir, scratchDirectory, keepTokens, signal, onProgress }
-    const restored = await restoreCluster((read) => source.readCluster(read), options, steps)
+    const restored = await restoreCluster(
+      (read) => source.readCluster(read),
+      options,
+      steps,
+      this.#options.limits?.clusterVersionMax,
+    )
     // A cluster of a fleet takes no writes, and is not archived, until an operator has confirmed it.
     this.#awaitsFirstCopy = !member && !isInFleet(restored.databases)
     const ended = keepTokens ? 0 : restored.tokens.length

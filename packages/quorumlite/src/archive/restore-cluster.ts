@@ -52,13 +52,14 @@ export interface RestoredCluster extends ArchivedState {
 }
 
 /**
- * Implements `Archive.restoreCluster`. `automatic` is given if a starting node restores its own
- * directory.
+ * Implements `Archive.restoreCluster`. `automatic` and `clusterVersion` are given if a starting node
+ * restores its own directory.
  */
 export async function restoreCluster(
   read: (options: ReadClusterOptions) => Promise<ArchivedCluster>,
   { dataDir, withoutPrincipals, keepTokens, withoutFleet, ...options }: RestoreClusterOptions,
   automatic?: AutomaticRestore,
+  clusterVersion?: number,
 ): Promise<RestoredCluster> {
   checkOption('dataDir', dataDir, rule.required(rule.text))
   checkOption('withoutPrincipals', withoutPrincipals, rule.boolean)
@@ -84,6 +85,7 @@ export async function restoreCluster(
   using engine = await createEngine()
   const seed = toSeed(source, engine, { withoutPrincipals, keepTokens, withoutFleet })
   const newClusterId = await seedDirectory(dataDir, seed, {
+    clusterVersion,
     isAtStart: automatic !== undefined,
     beforeCommit: async (id) => automatic?.link(source, id),
     signal: options.signal,

@@ -61,6 +61,8 @@ interface SeedPage {
 }
 
 export interface SeedOptions extends InstallOptions {
+  /** The version of the new cluster. Default: the highest that this release supports. */
+  readonly clusterVersion?: number | undefined
   /**
    * True if the node itself has begun this restore, because it was about to found a cluster. If
    * such a restore is interrupted, the node is allowed to start, and then restores again.
@@ -138,12 +140,12 @@ export async function seedStorage(
   storage: NodeStorage,
   peerId: string,
   seed: Seed,
-  options: InstallOptions,
+  options: InstallOptions & Pick<SeedOptions, 'clusterVersion'>,
 ): Promise<string> {
   const id = systemRandom.bytes(CLUSTER_ID_BYTES)
   id.set(seed.originalClusterId.subarray(-CLUSTER_FAMILY_BYTES), id.length - CLUSTER_FAMILY_BYTES)
   const state = new StateMachine(id, id)
-  state.clusterVersion = CLUSTER_VERSION
+  state.clusterVersion = options.clusterVersion ?? CLUSTER_VERSION
   // Principals and sessions have log indexes as their ids. New ones must differ from those of the
   // original cluster.
   state.appliedIndex = seed.appliedIndex + TIMELINE_GAP
