@@ -5,11 +5,13 @@ import assert from 'node:assert'
 import type { Deadline } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
 import { entryOf, isOtherFleet, overlaps, withAddresses, withEntry } from '../clusters/binding.ts'
-import type { ClusterLink, Listing } from '../clusters/cluster-link.ts'
+import { type ClusterLink, type Listing, within } from '../clusters/cluster-link.ts'
 import { ANSWER_MS, type Clusters } from '../clusters/clusters.ts'
 import { hasPassed, listWithTermTime, markOf } from '../clusters/history-marks.ts'
 
 const POLL_MS = 200
+/** The agent of a moved cluster finds a moved home within this time. */
+const FIND_HOME_MS = 5 * ANSWER_MS
 
 /** Resolves when the cluster serves, or when it has to wait for a cluster that is down or fenced. */
 export async function replaceCluster(
@@ -29,7 +31,13 @@ export async function replaceCluster(
   await listOthers()
   const addresses = given ?? (await presentAddresses(clusters, name, deadline))
   const isBound = await clusters.visit(name, addresses, async (link) => {
+    if (name !== clusters.homeName) await awaitHome(clusters, link, deadline)
+    const hasMoved = !overlaps(clusters.describe(name)?.addresses ?? addresses, addresses)
     await bind(clusters, await awaitEnrolled(clusters, link, deadline), addresses, deadline)
+    if (hasMoved) {
+      const listings = [await link.list('none', deadline), ...(await listOthers())]
+      await announceAddresses(clusters, listings, deadline)
+    }
     while (!(await link.list('none', deadline)).isConfirmed) {
       if ((await listOthers()).some((it) => !it || it.isFenced)) break
       await deadline.sleep(POLL_MS)
@@ -38,7 +46,7 @@ export async function replaceCluster(
   })
   if (isBound) return
   throw new QuorumliteError('UNAVAILABLE', `no node answers at ${addresses.join(', ')}`, {
-    hint: 'Start the nodes that take the place of the cluster, and connect to one of them with the secret.',
+    hint: 'Start the nodes that take the place of the cluster, and connect to one of them with the secret, or pass their addresses with --at.',
   })
 }
 
@@ -53,11 +61,58 @@ async function presentAddresses(
   const link = await clusters.link(name, limit).catch((error: unknown) => {
     if (!recorded) throw error
   })
-  // This updates the members that the client knows.
-  await link?.client.waitForLeader({ timeoutMs: ANSWER_MS }).catch(() => undefined)
+  if (link) await refreshMembers(clusters, link, deadline).catch(() => undefined)
   if (recorded && (!link || !clusters.isElsewhere(link))) return recorded
   assert(link, 'without recorded addresses, a failure to connect was thrown')
   return link.client.members.flatMap((member) => member.addresses)
+}
+
+/** Members that have just moved report no addresses until their leader has recorded the new ones. */
+async function refreshMembers(
+  clusters: Clusters,
+  { client }: ClusterLink,
+  deadline: Deadline,
+): Promise<void> {
+  using limit = clusters.deadline(ANSWER_MS, deadline)
+  for (; ; await limit.sleep(POLL_MS)) {
+    await within(limit, (options) => client.waitForLeader(options))
+    if (client.members.every(({ addresses }) => addresses.length > 0)) return
+  }
+}
+
+/**
+ * Waits until the home responds. If the home has moved too, the candidate reports its new addresses
+ * a few seconds after it was replaced.
+ */
+async function awaitHome(
+  clusters: Clusters,
+  candidate: ClusterLink,
+  deadline: Deadline,
+): Promise<void> {
+  const { homeName, clock } = clusters
+  const endMs = clock.nowMs() + FIND_HOME_MS
+  for (; clock.nowMs() < endMs; await deadline.sleep(POLL_MS)) {
+    await candidate.list('none', deadline)
+    if (await clusters.tryList(homeName, 'none', deadline)) return
+  }
+  const addresses = clusters.describe(homeName)!.addresses.join(', ')
+  const message = `cluster ${candidate.name} cannot be replaced, because the home cluster does not respond at ${addresses}`
+  const hint = `Start the home cluster. If it has moved, first run 'quorumlite fleet replace ${homeName}' with one of its new addresses, and check that the \`fleet\` option of ${candidate.name} lists them.`
+  throw new QuorumliteError('UNAVAILABLE', message, { hint })
+}
+
+/**
+ * Stores the new configuration in the serving clusters, so that the operator's next command dials no
+ * old address, whichever cluster it connects to. The controller updates any that this misses.
+ */
+async function announceAddresses(
+  clusters: Clusters,
+  listings: readonly (Listing | undefined)[],
+  deadline: Deadline,
+): Promise<void> {
+  using limit = clusters.deadline(ANSWER_MS, deadline)
+  const links = listings.flatMap((it) => (it?.isConfirmed ? [it.link] : []))
+  await Promise.allSettled(links.map((link) => link.store(clusters.knownConfig, limit)))
 }
 
 /** The agent of new or restored nodes gives them their name soon after their start. */

@@ -37,6 +37,8 @@ interface Connecting {
    */
   readonly link: Promise<ClusterLink>
   readonly resolve: (link: ClusterLink) => void
+  /** Abandons the attempt. The waiting calls get a new one, to the cluster's current addresses. */
+  readonly redial: () => void
 }
 
 /** A client learns of new and of drained clusters within this time, even if it meets none. */
@@ -86,6 +88,11 @@ export class Clusters implements FleetKnowledge {
 
   get homeName(): string {
     return (this.config?.clusters ?? this.#options.seeds)[0]!.name
+  }
+
+  /** The addresses that the options give for the home. Empty if they name no clusters. */
+  get listedHomeAddresses(): readonly string[] {
+    return this.#options.seeds[0]?.addresses ?? []
   }
 
   /** The names of the clusters that can have databases: all but joining and drained ones. */
@@ -145,6 +152,10 @@ export class Clusters implements FleetKnowledge {
       const isDrained = is?.state === 'drained' && was?.state !== 'drained'
       if (isMoved || isReplaced || isDrained) this.reopen(link)
     }
+    for (const [name, { redial }] of this.#connecting) {
+      const [was, is] = [entryOf(before, name), this.describe(name)]
+      if (was && is && !overlaps(was.addresses, is.addresses)) redial()
+    }
   }
 
   /** Whether the fleet knows this cluster under none of its addresses, as it is for a copy of it. */
@@ -181,7 +192,7 @@ export class Clusters implements FleetKnowledge {
     if (home && home !== link) {
       const isDrill =
         home === this.#own
-          ? await this.checkElsewhere(home, this.#options.seeds[0]!.addresses, deadline)
+          ? await this.checkElsewhere(home, this.listedHomeAddresses, deadline)
           : home.client.fleetState?.unconfirmedIndex && this.isElsewhere(home)
       if (isDrill) throw fencedCluster(home.name)
     }
@@ -392,8 +403,10 @@ export class Clusters implements FleetKnowledge {
         'Correct the name. A new cluster joins a few seconds after its nodes have started.'
       throw new QuorumliteError('INVALID_ARGUMENT', message, { hint })
     }
+    const addresses = this.#addressesToDial(seed)
+    const dialing = new AbortScope(this.#closing.signal)
     const attempt = this.#options
-      .connect(this.#addressesToDial(seed), this.#closing.signal)
+      .connect(addresses, dialing.signal)
       .then(async (client) => {
         const misnamed = misnamedCluster(name, fleetStateOf(client))
         if (misnamed) {
@@ -403,12 +416,20 @@ export class Clusters implements FleetKnowledge {
         this.#opened.add(client)
         return this.#links.get(name) ?? this.adopt(name, client, true)
       })
-      .finally(() => this.#connecting.delete(name))
+      .finally(() => {
+        dialing.detach()
+        this.#connecting.delete(name)
+      })
     const { promise: link, resolve, reject } = withResolvers<ClusterLink>()
-    attempt.then(resolve, reject)
+    attempt
+      .catch((error: unknown) => {
+        if (dialing.signal.aborted && !this.lifetime.reason) return this.link(name, this.lifetime)
+        throw error
+      })
+      .then(resolve, reject)
     // All callers may have stopped waiting before it fails.
     link.catch(() => undefined)
-    return { attempt, link, resolve }
+    return { attempt, link, resolve, redial: dialing.abort }
   }
 
   async #refreshPeriodically(): Promise<void> {

@@ -114,6 +114,7 @@ export class Membership {
   async #register(own: Listing, deadline: Deadline): Promise<void> {
     const clusters = this.#clusters
     const { name } = this.#self
+    if (this.isElsewhere) await this.#followMovedHome(own, deadline)
     // A copy has to notice its original also while the home is down.
     if (
       own.isConfirmed &&
@@ -136,6 +137,24 @@ export class Membership {
       // The home was replaced by one from before this cluster joined.
       await clusters.configure((now) => ({ clusters: withEntry(now, stored) }), deadline)
     } else await this.#join(own, deadline)
+  }
+
+  /**
+   * Fetches the configuration from a home that has moved together with this cluster. The home cannot
+   * push it, because it has only this cluster's old addresses, and clients need it to find the home.
+   */
+  async #followMovedHome({ fleet }: Listing, deadline: Deadline): Promise<void> {
+    const clusters = this.#clusters
+    const { homeName, listedHomeAddresses: listed } = clusters
+    const recorded = entryOf(fleet?.config, homeName)?.addresses
+    if (!fleet || !recorded || overlaps(recorded, listed)) return
+    using limit = clusters.deadline(ANSWER_MS, deadline)
+    const home = await clusters.visit(homeName, listed, (link) =>
+      link.list('none', limit).catch(() => undefined),
+    )
+    if (!home?.fleet || home.isFenced) return
+    const { config } = home.fleet
+    if (config.revision > fleet.config.revision) await this.#own.store(config, deadline)
   }
 
   /** Gives a fenced home the configuration, so that it knows what it would replace. */
