@@ -2692,6 +2692,8 @@ export interface NodeStatus {
   /** The names of the node's SQL functions in JavaScript, and a hash of the file that exports them. */
   readonly functions?: readonly string[] | undefined
   readonly functionsDigest?: string | undefined
+  /** The built-in functions that `functions` overrides, in lower case. Absent before protocol 7. */
+  readonly overriddenFunctions?: readonly string[] | undefined
   /**
    * The last status that an archiver has sent to this node, and the result of checking the store of
    * the node's own option `archive`.

@@ -17631,6 +17631,10 @@ export const NodeStatus = {
     }
     if (m.functionsDigest != null && m.functionsDigest !== '')
       w.uint32(1370).string(m.functionsDigest)
+    if (m.overriddenFunctions != null && m.overriddenFunctions.length) {
+      for (var i = 0; i < m.overriddenFunctions.length; ++i)
+        w.uint32(1442).string(m.overriddenFunctions[i])
+    }
     if (m.archive != null) ArchiveStatus.encode(m.archive, w.uint32(2722).fork(), q + 1).ldelim()
     if (m.archiveCheck != null)
       ArchiveCheck.encode(m.archiveCheck, w.uint32(2730).fork(), q + 1).ldelim()
@@ -17899,6 +17903,12 @@ export const NodeStatus = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.functionsDigest = v
           else delete m.functionsDigest
+          continue
+        }
+        case 180: {
+          if (u !== 2) break
+          if (!(m.overriddenFunctions && m.overriddenFunctions.length)) m.overriddenFunctions = []
+          m.overriddenFunctions.push(r.stringVerify())
           continue
         }
         case 340: {

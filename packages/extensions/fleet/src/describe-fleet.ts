@@ -3,6 +3,7 @@ import { type FleetCluster, isServing, PAGE_BYTES, QuorumliteError } from '@quor
 import { type Copy, hasCode, type Listing } from './clusters/cluster-link.ts'
 import { ANSWER_MS, type Clusters } from './clusters/clusters.ts'
 import { fillOf } from './clusters/fill.ts'
+import { describeDifferences, readLeaderFunctions } from './clusters/sql-functions.ts'
 import { isKept } from './controller/keep-copy.ts'
 import { MISSING_MAX } from './controller/watch-histories.ts'
 import type { FleetClusterStatus, FleetOverview, FleetPolicy, MoveStatus } from './fleet-types.ts'
@@ -45,6 +46,7 @@ export async function describeFleet(
       answers.some(({ isFenced }) => isFenced),
     ),
     ...described.flatMap((cluster, i) => problemsOf(cluster, config.clusters[i]!)),
+    ...(await functionProblemsOf(clusters, answers, deadline)),
     ...moves.flatMap((move) => stuckProblemOf(move, nowMs) ?? []),
     ...answers.flatMap(({ copies }) => copies.flatMap((copy) => keptProblemOf(copy) ?? [])),
   )
@@ -110,6 +112,18 @@ function fencedProblemOf(clusters: Clusters, own: Listing, answers: readonly Lis
   const copies =
     outdated.length > 0 ? ` Other clusters serve ${quoted(outdated)}, of which it has a copy.` : ''
   return `cluster ${name} is fenced, because ${cause}.${copies} Start it from its own disks, or accept these with 'quorumlite fleet replace ${name}'`
+}
+
+async function functionProblemsOf(
+  clusters: Clusters,
+  answers: readonly Listing[],
+  deadline: Deadline,
+): Promise<string[]> {
+  using limit = clusters.deadline(ANSWER_MS, deadline)
+  const leaders = await Promise.all(
+    answers.map(({ link }) => readLeaderFunctions(link, limit).catch(() => undefined)),
+  )
+  return describeDifferences(leaders.filter((it) => it !== undefined))
 }
 
 function missingProblemOf(home: Listing | undefined, isAnyFenced: boolean): string[] {

@@ -52,8 +52,9 @@ import { awaitCopy, beginMove, holdDatabase, REQUESTED } from './changes/move-da
 import { purgeFleet } from './changes/purge-fleet.ts'
 import { replaceCluster } from './changes/replace-cluster.ts'
 import { type Copy, hasCode, ignoring, type Listing, within } from './clusters/cluster-link.ts'
-import { type Clusters, fencedCluster } from './clusters/clusters.ts'
+import { ANSWER_MS, type Clusters, fencedCluster } from './clusters/clusters.ts'
 import { Directory, type DirectoryRow } from './clusters/directory.ts'
+import { readMismatch, requireFunctions, SAME_FUNCTIONS_HINT } from './clusters/sql-functions.ts'
 import { type Plan, currentPlan } from './controller/current-plan.ts'
 import { describeFleet, describeMove, requireLoad } from './describe-fleet.ts'
 import type {
@@ -293,6 +294,7 @@ export class FleetClient extends RemoteClient implements Fleet {
     const source = await router.findCopy(name, beginning)
     if (source.link.name === cluster) return await holdDatabase(clusters, source, pin, beginning)
     const target = await acceptingCluster(clusters, cluster, beginning)
+    await requireFunctions(source.link, target, beginning)
     const settings = { reason: REQUESTED, force, pin }
     const begun = await beginMove(clusters, source, target, settings, beginning)
     // The same move was running, and has gone on while it got the pin.
@@ -352,7 +354,9 @@ export class FleetClient extends RemoteClient implements Fleet {
       assertNonePinned(listing)
       return listing
     }
-    if (!(await list())) return
+    const initial = await list()
+    if (!initial) return
+    await requireDrainTarget(clusters, initial, deadline)
     await this.#changeCluster(cluster, deadline, (own, all) => {
       if (all.some((it) => it !== own && it.state === 'serving' && it.timeline !== ''))
         return { state: own.state === 'drained' ? own.state : 'draining' }
@@ -464,6 +468,26 @@ export class FleetClient extends RemoteClient implements Fleet {
       }
     }, deadline)
   }
+}
+
+/** Refuses a drain that could never finish, because no other cluster has the SQL functions. */
+async function requireDrainTarget(
+  clusters: Clusters,
+  { link, copies }: Listing,
+  deadline: Deadline,
+): Promise<void> {
+  const targets = clusters.members.filter(
+    (name) => name !== link.name && clusters.describe(name)?.state === 'serving',
+  )
+  if (targets.length === 0 || !copies.some(isServing)) return
+  using limit = clusters.deadline(ANSWER_MS, deadline)
+  const compare = async (name: string): Promise<string | undefined> =>
+    readMismatch(link, await clusters.link(name, limit), limit)
+  // A cluster that is down may take the databases when it returns.
+  const mismatches = await Promise.all(targets.map((name) => compare(name).catch(() => undefined)))
+  if (mismatches.includes(undefined)) return
+  const message = `no other cluster could take the databases of ${link.name}: ${mismatches.join('; ')}`
+  throw new QuorumliteError('INVALID_ARGUMENT', message, { hint: SAME_FUNCTIONS_HINT })
 }
 
 function assertNonePinned({ link, copies }: Listing): void {

@@ -120,6 +120,7 @@ export interface Fleet extends Client {
    * There is no time limit by default. The drain goes on if the call ends: see {@link undrain}.
    *
    * @throws QuorumliteError INVALID_ARGUMENT if it has pinned databases, or no other cluster serves
+   * and has its SQL functions
    * @example
    * await fleet.drain('c2', { onProgress: ({ databases }) => console.log(databases, 'left') })
    */

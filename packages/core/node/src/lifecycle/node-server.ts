@@ -221,6 +221,7 @@ export class NodeServer {
           setAside: setAside.paths,
           functions: options.functions?.signatures.map(({ name }) => name) ?? [],
           functionsDigest: options.functions?.digest ?? '',
+          overriddenFunctions: options.functions?.overrides ?? [],
         }),
         compression: platform.compression,
         openReader: platform.openReader,

@@ -20,6 +20,8 @@ export interface FunctionModule {
   /** A hash of the module's file. It does not cover the files that the module imports. */
   readonly digest: string
   readonly signatures: readonly FunctionSignature[]
+  /** The built-in functions that the module overrides, in lower case. */
+  readonly overrides: readonly string[]
 }
 
 const DIGEST_LENGTH = 12
@@ -38,7 +40,8 @@ export async function inspectFunctions(source: string | URL): Promise<FunctionMo
     isAggregate: 'step' in definition,
   }))
   await refuseBuiltIns(signatures)
-  return { url, digest, signatures }
+  const overrides = signatures.map(({ name }) => name.toLowerCase()).filter(isAddedFunction)
+  return { url, digest, signatures, overrides }
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   within,
 } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
+import { requireFunctions } from '../clusters/sql-functions.ts'
 import { type Found, follows } from '../routing/mirrors.ts'
 import type { Router } from '../routing/router.ts'
 import { Copier, sourceIsGone, STEP_MS } from './copier.ts'
@@ -94,6 +95,9 @@ export class Mover {
       void copier.follow()
       if (copy.placement.state === 'arriving') {
         await this.#awaitCheckpoints(Math.min(this.#advancedAtMs - beganMs, CHECKPOINT_MS_MAX))
+        // Either cluster may have restarted with other options since the move was requested.
+        using deadline = clusters.deadline(STEP_MS, scope)
+        await requireFunctions(source.link, own, deadline)
         return await this.#handOver(copier, source)
       }
       await copier.reach(source.position.index)

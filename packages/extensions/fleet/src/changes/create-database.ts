@@ -23,6 +23,7 @@ import {
 import { Directory, type DirectoryRow } from '../clusters/directory.ts'
 import { Drops } from '../clusters/drops.ts'
 import { fillOf } from '../clusters/fill.ts'
+import { findMismatch, readLeaderFunctions, type SqlFunctions } from '../clusters/sql-functions.ts'
 import type { Router } from '../routing/router.ts'
 import { refreshGrantees } from './copy-access.ts'
 import { awaitCopy } from './move-database.ts'
@@ -209,7 +210,7 @@ async function createHidden(
   const cluster = given ?? (original?.copy.placement.pinned ? original.link.name : undefined)
   const link = cluster
     ? await acceptingCluster(clusters, cluster, deadline)
-    : await chooseCluster(clusters, deadline)
+    : await chooseCluster(clusters, original?.link ?? (await clusters.home(deadline)), deadline)
   const placement = { ...newIdentity(clusters), state: 'created', pinned: cluster !== undefined }
   if (!original || original.link === link)
     return { link, copy: await link.create({ name, source: source ?? '' }, placement, deadline) }
@@ -256,24 +257,56 @@ function nameOfMissing({ name, cluster }: DirectoryRow): QuorumliteError {
   return new QuorumliteError('DATABASE_EXISTS', message, { hint })
 }
 
-/** Returns the emptier of two random clusters, so that concurrent callers do not all choose one. */
-async function chooseCluster(clusters: Clusters, deadline: Deadline): Promise<ClusterLink> {
+interface Candidate {
+  readonly link: ClusterLink
+  readonly fill: number
+  readonly functions: SqlFunctions
+}
+
+/**
+ * Returns the emptier of two random clusters, so that concurrent callers do not all choose one.
+ * Clusters with more SQL functions come first. A cluster that lacks functions of `reference` is the
+ * last resort rather than an error, because functions differ during every deployment that adds one.
+ */
+async function chooseCluster(
+  clusters: Clusters,
+  reference: ClusterLink,
+  deadline: Deadline,
+): Promise<ClusterLink> {
   const left = clusters.members.filter((name) => {
     const { state, obstacle } = clusters.describe(name) ?? {}
     return state === 'serving' && !obstacle
   })
   const take = (): string[] => left.splice(randomInteger(clusters.random, 0, left.length - 1), 1)
+  const required = await readLeaderFunctions(reference, deadline)
+  let lastResort: Candidate | undefined
   while (left.length > 0) {
-    using limit = clusters.deadline(CHOICE_MS, deadline)
     const asked = [...take(), ...(left.length > 0 ? take() : [])].map((name) =>
-      clusters.list(name, 'none', limit).catch(() => undefined),
+      readCandidate(clusters, name, deadline).catch(() => undefined),
     )
-    const [best] = (await Promise.all(asked))
-      .flatMap((it) => (it?.isConfirmed ? [{ link: it.link, fill: fillOf(it.load!).fill }] : []))
-      .filter(({ fill }) => fill < 1 || left.length === 0)
+    const candidates = (await Promise.all(asked))
+      .filter((it) => it !== undefined)
       .toSorted((a, b) => a.fill - b.fill)
+    const withRoom = candidates.filter(({ fill }) => fill < 1)
+    const [best] = withRoom
+      .filter(({ functions }) => !findMismatch(required, [functions]))
+      .toSorted((a, b) => b.functions.names.length - a.functions.names.length)
     if (best) return best.link
+    lastResort ??= left.length > 0 ? withRoom[0] : candidates[0]
     deadline.throwIfEnded()
   }
+  if (lastResort) return lastResort.link
   throw new QuorumliteError('UNAVAILABLE', 'no cluster of the fleet accepts a new database')
+}
+
+async function readCandidate(
+  clusters: Clusters,
+  name: string,
+  deadline: Deadline,
+): Promise<Candidate | undefined> {
+  using listLimit = clusters.deadline(CHOICE_MS, deadline)
+  const { link, load, isConfirmed } = await clusters.list(name, 'none', listLimit)
+  if (!isConfirmed) return undefined
+  using statusLimit = clusters.deadline(CHOICE_MS, deadline)
+  return { link, fill: fillOf(load!).fill, functions: await readLeaderFunctions(link, statusLimit) }
 }

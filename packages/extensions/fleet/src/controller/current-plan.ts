@@ -3,6 +3,7 @@ import { type ClusterStatus, clusterOf } from '@quorumlite/cluster'
 import { isServing } from '@quorumlite/wire'
 import type { Listing } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
+import { findMismatch, toSqlFunctions } from '../clusters/sql-functions.ts'
 import { type PlannedMove, planMoves, type PlannerCluster } from './plan-moves.ts'
 
 /** The balancer moves a database at most once in this time. */
@@ -10,7 +11,7 @@ const REST_MS = 3_600_000
 
 export interface Plan {
   readonly moves: readonly PlannedMove[]
-  /** A sentence for each cluster that takes part in no move now, with the reason. */
+  /** A sentence for each cluster or pair of clusters that is excluded from moves, with the reason. */
   readonly obstacles: readonly string[]
 }
 
@@ -30,7 +31,10 @@ export async function currentPlan(
       ),
     ),
   )
-  const obstacles: string[] = []
+  const mismatches = findMismatches(listings, statuses)
+  const obstacles = mismatches.map(
+    ({ from, to, reason }) => `nothing moves from ${from} to ${to}: ${reason}`,
+  )
   const nowMs = clusters.clock.wallMs()
   const described = listings.map(({ link, copies, load, isConfirmed }, i): PlannerCluster => {
     const obstacle = isConfirmed ? obstacleOf(statuses[i]) : 'it is not confirmed yet'
@@ -53,11 +57,34 @@ export async function currentPlan(
       isDraining: clusters.describe(link.name)?.state !== 'serving',
       isHealthy: !obstacle,
       isClosed: refusal !== undefined,
+      incompatibleTargets: mismatches.filter(({ from }) => from === link.name).map(({ to }) => to),
       load: { ...rest, databases: load!.databases - left.length, busy: load!.busy },
       databases,
     }
   })
   return { moves: planMoves(described, balances), obstacles }
+}
+
+/** Returns the pairs of clusters whose SQL functions rule out a move. */
+function findMismatches(
+  listings: readonly Listing[],
+  statuses: readonly (ClusterStatus | undefined)[],
+): Omit<PlannedMove, 'database'>[] {
+  const clusters = listings.map(({ link: { name } }, i) => {
+    const nodes = statuses[i]?.nodes.flatMap(({ status }) => status ?? []) ?? []
+    const leader = nodes.find(({ nodeId }) => nodeId === statuses[i]?.leaderId)
+    return {
+      name,
+      leader: leader && toSqlFunctions(name, leader),
+      nodes: nodes.map((status) => toSqlFunctions(name, status)),
+    }
+  })
+  return clusters.flatMap(({ name: from, leader }) =>
+    clusters.flatMap(({ name: to, nodes }) => {
+      const reason = leader && from !== to && findMismatch(leader, nodes)
+      return reason ? [{ from, to, reason }] : []
+    }),
+  )
 }
 
 function obstacleOf(status: ClusterStatus | undefined): string | undefined {

@@ -17,6 +17,8 @@ export interface PlannerCluster {
   readonly isHealthy: boolean
   /** True if databases may only leave it. */
   readonly isClosed?: boolean
+  /** The names of the clusters that cannot serve this cluster's databases. */
+  readonly incompatibleTargets?: readonly string[]
   readonly load: Load
   readonly databases: readonly PlannerDatabase[]
 }
@@ -74,7 +76,7 @@ export function planMoves(clusters: readonly PlannerCluster[], balances: boolean
     for (const database of databases
       .filter((it) => !it.isPinned)
       .sort((a, b) => b.pages - a.pages)) {
-      const to = bestTarget(targets, database)
+      const to = bestTarget(from, targets, database)
       if (to) move(database, from, to, `${name} is draining`)
     }
   }
@@ -90,7 +92,7 @@ export function planMoves(clusters: readonly PlannerCluster[], balances: boolean
       const resource = fullestResource(from.load)
       const database = candidates.take(resource)
       if (!database) break
-      const to = bestTarget(others, database)
+      const to = bestTarget(from, others, database)
       const left = fillOf(loadWith(from.load, database, -1)).fill
       // A database that overloads any cluster alone stays, and its neighbours leave.
       if (!to || fillWith(to, database) > Math.max(goal, left)) continue
@@ -132,10 +134,15 @@ class Candidates {
 
 const BUSY_MIN = 1e-6
 
-function bestTarget(targets: readonly Planned[], database: PlannerDatabase): Planned | undefined {
+function bestTarget(
+  from: Planned,
+  targets: readonly Planned[],
+  database: PlannerDatabase,
+): Planned | undefined {
   let [best, lowest]: [Planned | undefined, number] = [undefined, Infinity]
   for (const target of targets) {
     if (target.fill >= lowest || target.cluster.isClosed) continue
+    if (from.cluster.incompatibleTargets?.includes(target.cluster.name)) continue
     const { fill, disk, count } = fillOf(loadWith(target.load, database, 1))
     if (fill < lowest && Math.max(disk, count) <= FILL_MAX) [best, lowest] = [target, fill]
   }

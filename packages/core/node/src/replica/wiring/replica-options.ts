@@ -34,7 +34,7 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   /** Returns the parts of the node's status that the replica does not know. */
   readonly nodeStatus: () => Pick<
     NodeStatus,
-    'conflicts' | 'setAside' | 'functions' | 'functionsDigest'
+    'conflicts' | 'setAside' | 'functions' | 'functionsDigest' | 'overriddenFunctions'
   >
   /**
    * Opens a reader for short queries. Undefined if this thread shares no memory with the SQL worker.
