@@ -65,7 +65,7 @@ const NIGHTLY_TESTS = [
   'test/integration/console/commands.test.ts',
   'test/integration/databases/{chinook,large-database,large-loads}.test.ts',
   'test/integration/feed/{random,live/random-writes}.test.ts',
-  'test/integration/fleet/{archive,deployments,fencing,new-address,operations,processes,recovery,routing,tools,write-rate}.test.ts',
+  'test/integration/fleet/{archive,deployments,fencing,new-address,operations,processes,recovery,relocation,routing,tools,write-rate}.test.ts',
   'test/integration/formation/{addresses,healing,processes}.test.ts',
   'test/integration/functions/threads.test.ts',
   'test/integration/http/{bank,budget,fleet,restores,server,websocket}.test.ts',
