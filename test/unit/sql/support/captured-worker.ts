@@ -106,7 +106,7 @@ export class CapturedWorker implements Disposable {
     }
     const transaction = ++this.#transactions
     const mode = {
-      long: kind === 'long' ? 'always' : undefined,
+      long: kind === 'long',
       concurrent: kind === 'concurrent',
     } as const
     const answerTo = async (requestId: number): Promise<ReturnType<TestWorker['answers']>[0]> => {
