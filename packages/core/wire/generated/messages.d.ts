@@ -2461,11 +2461,6 @@ export interface Member {
   readonly failureDomain?: string | undefined
   /** Whether the node is a spare: a learner that gets no entries. Read it with `roleOf`. */
   readonly spare?: boolean | undefined
-  /**
-   * The member that has given this one its vote. Only a leader of release 0.5 sets and reads this.
-   * Later releases store it, so that all members have the same state.
-   */
-  readonly holdsVoteOf?: number | undefined
   /** Set for a member without a vote that does not answer: since when, by the log clock. */
   readonly awaySinceMs?: number | undefined
 }

@@ -16256,13 +16256,6 @@ export const Member = {
     if (m.failureDomain != null && m.failureDomain !== '') w.uint32(570).string(m.failureDomain)
     if (m.spare != null && m.spare !== false) w.uint32(576).bool(m.spare)
     if (
-      m.holdsVoteOf != null &&
-      (typeof m.holdsVoteOf === 'object'
-        ? m.holdsVoteOf.low || m.holdsVoteOf.high
-        : m.holdsVoteOf !== 0)
-    )
-      w.uint32(584).uint64(m.holdsVoteOf)
-    if (
       m.awaySinceMs != null &&
       (typeof m.awaySinceMs === 'object'
         ? m.awaySinceMs.low || m.awaySinceMs.high
@@ -16358,12 +16351,6 @@ export const Member = {
           if (u !== 0) break
           if ((v = r.bool())) m.spare = v
           else delete m.spare
-          continue
-        }
-        case 73: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.holdsVoteOf = v
-          else delete m.holdsVoteOf
           continue
         }
         case 74: {

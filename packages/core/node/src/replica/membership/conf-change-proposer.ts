@@ -80,8 +80,7 @@ export class ConfChangeProposer {
       ...record,
       provisional,
       ...(role && { spare: role === 'spare' }),
-      // A leader of release 0.5 would act on a `holdsVoteOf` that is left from an earlier vote.
-      ...(role === 'voter' && { holdsVoteOf: 0, awaySinceMs: 0 }),
+      ...(role === 'voter' && { awaySinceMs: 0 }),
     }
     const roleChanges = assignments.map(({ nodeId, to, reason }): RoleChange => {
       const known = state.members.get(nodeId)
