@@ -140,16 +140,55 @@ test('a node that a guest has restarted takes a vote that no other member can ta
 })
 
 test(
-  'a listed node gets its vote back if the guest keeps running it',
+  'listed nodes get their votes back if the guests keep running them',
   { tags: ['nightly'] },
   async () => {
-    const { instances, first, close, wait } = await deploy('listed', 1)
-    await close(first[0]!)
-    await instances.start(first[0]!, { isTakeover: true })
+    const { instances, first, close, wait } = await deploy('listed', 3)
+    await close(...first)
+    for (const instance of first) await instances.start(instance, { isTakeover: true })
     await wait(14 * 60_000)
     expect(instances.voters).not.toContain(first[0])
     await wait(2 * 60_000)
     expect(instances.voters).toEqual(first)
+  },
+)
+
+test.for([
+  { restarts: 2, isTakeover: false },
+  { restarts: 2, isTakeover: true },
+  { restarts: 3, isTakeover: true },
+] as const)(
+  'the majority returns from canaries after $restarts restarts (takeover: $isTakeover)',
+  async ({ restarts, isTakeover }) => {
+    const { instances, inline, client, first, added, close, wait } = await deploy('shared name', 2)
+    for (const instance of first.slice(-restarts)) {
+      await close(instance)
+      await instances.start(instance, { isTakeover })
+      await instances.whenReady()
+    }
+    await wait(40_000)
+    for (const canary of added) instances.kill(canary)
+    await inline.run(client.execute('insert into t values (1)'))
+  },
+)
+
+test.for([
+  { extras: 2, reloads: 3 },
+  { extras: 3, reloads: 1 },
+])(
+  'a PM2 reload of $reloads listed nodes leaves no vote on $extras added ones',
+  async ({ extras, reloads }) => {
+    const { instances, inline, first, close } = await deploy('listed', extras)
+    for (const instance of first.slice(0, reloads)) {
+      await close(instance)
+      await instances.start(instance, { isTakeover: true })
+      await instances.whenReady()
+    }
+    await inline.until(
+      () => first.every((it) => instances.voters.includes(it)),
+      'return of the votes',
+      RETURN_MS,
+    )
   },
 )
 

@@ -29,8 +29,8 @@ export const DEPLOYMENT_MUTANTS: readonly Mutant[] = [
     ],
     'a vote does not return to a listed node': [
       'node/src/replica/membership/role-assignment.ts',
-      'return isListed ? 0 : 1',
-      'return isListed ? 1 : 1',
+      'Number(b.isListed) - Number(a.isListed) ||',
+      'Number(a.isListed) - Number(b.isListed) ||',
     ],
     'listed nodes give their majority to two added ones': [
       'node/src/replica/membership/role-assignment.ts',
@@ -47,6 +47,22 @@ export const DEPLOYMENT_MUTANTS: readonly Mutant[] = [
       'this.#maybeLeaving.add(nodeId)',
       'void nodeId',
     ],
+  }),
+  ...mutantsOfTests('test/integration/membership/deployments.test.ts', {
+    'the majority returns from canaries': {
+      'the newest members rank highest': [
+        'node/src/replica/membership/role-assignment.ts',
+        'a.nodeId - b.nodeId',
+        'b.nodeId - a.nodeId',
+      ],
+    },
+    'a PM2 reload of': {
+      'every takeover demotes a node': [
+        'node/src/replica/membership/role-assignment.ts',
+        '< voterCount) return ranked',
+        '< voterCount) return staying',
+      ],
+    },
   }),
   ...mutantsOfTests('test/unit/storage/directory-lock.test.ts', {
     'is locked without the help of LevelDB': {

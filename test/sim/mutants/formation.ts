@@ -18,8 +18,8 @@ export const FORMATION_MUTANTS: readonly Mutant[] = mutantsOf('formation', {
   ],
   'voters move between equally crowded failure domains': [
     'node/src/replica/membership/role-assignment.ts',
-    'sharing(candidate, voters) + 1 <',
-    'sharing(candidate, voters) <',
+    'if (count > policy.voters) ranked.sort((a, b) =>',
+    'if (count >= policy.voters) ranked.sort((b, a) =>',
   ],
   'a spare serves reads': [
     'node/src/replica/reads/read-consistency.ts',

@@ -71,6 +71,10 @@ const anyCluster: fc.Arbitrary<Members> = fc
   .map(([members, traits]) => members.map((member, i) => ({ ...member, ...traits[i] })))
 
 function apply(members: Members, step: MembershipStep): Members {
+  if (step.kind === 'resign') {
+    const successor = votersOf(members).findLast(({ isLeader }) => !isLeader)
+    return members.map((member) => ({ ...member, isLeader: member === successor }))
+  }
   return members.flatMap((member) => {
     if (step.kind === 'confirm')
       return member.nodeId === step.nodeId ? { ...member, provisional: false } : member
@@ -91,7 +95,7 @@ function apply(members: Members, step: MembershipStep): Members {
 function settle(members: Members, policy: MembershipPolicy, steps = 0): Members {
   if (steps > STEPS_MAX) throw new Error('the roles flap')
   const step = planMembership(members, policy)
-  if (step && step.kind !== 'resign') return settle(apply(members, step), policy, steps + 1)
+  if (step) return settle(apply(members, step), policy, steps + 1)
   const next = members.find(({ silentMs, isStable }) => silentMs === 0 && !isStable)
   if (!next) return members
   const later = { ...next, isCurrent: true, isStable: next.isCurrent }
@@ -202,6 +206,28 @@ test('at the end, the policy is met as far as the nodes allow, and no swap would
       )
     },
   )
+  fc.assert(property, RUNS)
+})
+
+test('whichever members vote at first, the listed and then the oldest of each domain vote in the end', () => {
+  const listings = fc.array(fc.boolean(), { minLength: 11 })
+  const property = fc.property(clusters([], false), listings, policies, (start, listed, policy) => {
+    fc.pre(votersOf(start).length <= policy.voters)
+    const members = settle(
+      start.map((member, i) => ({ ...member, fixedRole: undefined, isListed: listed[i]! })),
+      policy,
+    )
+    const ranked = [true, false].flatMap((it) => members.filter(({ isListed }) => isListed === it))
+    const votesBeside = ({ failureDomain }: ObservedMember): number =>
+      votersOf(members).filter((voter) => voter.failureDomain === failureDomain).length
+    for (const voter of votersOf(members)) {
+      const higher = ranked.slice(0, ranked.indexOf(voter)).filter(({ role }) => role !== 'voter')
+      for (const passedOver of higher) {
+        expect(passedOver.failureDomain).not.toBe(voter.failureDomain)
+        expect(votesBeside(passedOver)).toBeGreaterThanOrEqual(votesBeside(voter))
+      }
+    }
+  })
   fc.assert(property, RUNS)
 })
 

@@ -1,8 +1,8 @@
 // Decides which role each member has, and which members are removed. The functions are pure;
 // `MembershipReconciler` executes their decisions.
 //
-// Votes belong on the members that are most likely to stay: see `transienceOf`. Members that `peers`
-// does not list hold votes in their place, as far as `mayTakeVote` allows, or to add a failure domain.
+// Voters follow one ranking, `compareRank`, within the failure domains. A voter that stops or fails is
+// replaced by a member that is available now, and `rebalanceVoters` restores the ranking afterwards.
 
 import type { FixedRole, Member, Role, RoleSettings } from '@quorumlite/wire'
 
@@ -98,11 +98,9 @@ export function planMembership(members: Members, policy: MembershipPolicy): Plan
     confirmArrival(members) ??
     removeObsolete(members, policy) ??
     addStandby(members, policy) ??
-    spreadVoters(members) ??
-    settleVote(members) ??
-    retireStandby(members, policy) ??
     recordAbsence(members, policy) ??
-    resignToSettleVote(members)
+    rebalanceVoters(members, policy) ??
+    retireStandby(members, policy)
   )
 }
 
@@ -133,9 +131,8 @@ export function findLongestAway(members: Members): ObservedMember | undefined {
 
 /**
  * Returns the members that could become a voter in addition to `voters`, the best first. Those that
- * may be leaving come last. The others are sorted by how soon they can vote, and then by how few
- * voters share their failure domain. Among equals, listed members come first, and then the newest,
- * because a deployment ends the older ones.
+ * may be leaving come last. The others are sorted by how soon they can vote, by how few voters share
+ * their failure domain, and then by rank.
  */
 export function candidatesFor(members: Members, voters: Members): ObservedMember[] {
   const delayOf = ({ role, isCurrent }: ObservedMember): number =>
@@ -147,8 +144,7 @@ export function candidatesFor(members: Members, voters: Members): ObservedMember
         Number(a.mayBeLeaving ?? 0) - Number(b.mayBeLeaving ?? 0) ||
         delayOf(a) - delayOf(b) ||
         sharing(a, voters) - sharing(b, voters) ||
-        Number(b.isListed) - Number(a.isListed) ||
-        b.nodeId - a.nodeId,
+        compareRank(a, b),
     )
 }
 
@@ -162,10 +158,9 @@ export function chooseSpread<T extends InDomain>(nodes: readonly T[], count: num
   return nodes.filter((node) => chosen.includes(node))
 }
 
-/** Ranks a member by how likely it is to disappear with its disk. */
-function transienceOf({ mayBeLeaving, isListed }: ObservedMember): number {
-  if (mayBeLeaving) return 2
-  return isListed ? 0 : 1
+/** Sorts the members that are most likely to stay first: listed in `peers`, and then oldest. */
+function compareRank(a: ObservedMember, b: ObservedMember): number {
+  return Number(b.isListed) - Number(a.isListed) || a.nodeId - b.nodeId
 }
 
 function canHoldVote({ fixedRole, silentMs, isStopping }: Presence): boolean {
@@ -206,37 +201,51 @@ function relieveStoppingVoter(members: Members): Plan {
 }
 
 /**
- * Moves a vote to a member that is more likely to stay. Without this, a rolling restart would leave
- * the votes on whichever members happened to be standbys, although those may lose their disks.
+ * Moves one vote to a preferred voter, once that member is stable. No swap makes the spread over the
+ * failure domains worse. The leader's vote moves last, because that takes a leadership transfer.
  */
-function settleVote(members: Members): Plan {
-  for (const voter of withRole(members, 'voter').filter(({ isLeader }) => !isLeader)) {
-    const next = findBetterHolder(voter, members)
-    const why = voter.mayBeLeaving ? 'may be leaving' : 'is not in peers'
-    if (next) return swap(members, voter, next, why)
+function rebalanceVoters(members: Members, policy: MembershipPolicy): Plan {
+  const voters = withRole(members, 'voter')
+  if (!voters.every(({ isCurrent, isStopping }) => isCurrent && !isStopping)) return undefined
+  const preferred = preferredVoters(members, policy)
+  const incoming = preferred.filter(({ role, isStable }) => role !== 'voter' && isStable)
+  const outgoing = voters
+    .filter((voter) => !preferred.includes(voter))
+    .toSorted((a, b) => Number(a.isLeader) - Number(b.isLeader) || compareRank(b, a))
+  for (const voter of outgoing) {
+    const others = otherVoters(voter, members)
+    const next = incoming.find((each) => sharing(each, others) <= sharing(voter, others))
+    if (!next) continue
+    if (voter.isLeader) return { kind: 'resign', nodeId: voter.nodeId }
+    const isCrowded = sharing(next, others) < sharing(voter, others)
+    const why = isCrowded ? 'shares its failure domain with other voters' : 'has a lower rank'
+    return swap(members, voter, next, why)
   }
   return undefined
 }
 
-function resignToSettleVote(members: Members): Plan {
-  const leader = withRole(members, 'voter').find(({ isLeader }) => isLeader)
-  if (!leader || !findBetterHolder(leader, members)) return undefined
-  return { kind: 'resign', nodeId: leader.nodeId }
+/** Returns the members that should hold the current votes: the highest ranked of each domain. */
+function preferredVoters(members: Members, policy: MembershipPolicy): Members {
+  const count = withRole(members, 'voter').length
+  const ranked = members.filter(canHoldVote).toSorted(compareRank)
+  // Only an operator adds voters beyond the policy, and the ranking must not undo that choice.
+  if (count > policy.voters) ranked.sort((a, b) => Number(isCandidate(a)) - Number(isCandidate(b)))
+  return chooseSpread(withoutReplaced(ranked, count), count)
 }
 
-/** The better holder is never in a more crowded failure domain, or `spreadVoters` would swap it back. */
-function findBetterHolder(voter: ObservedMember, members: Members): ObservedMember | undefined {
-  const isCalm = withRole(members, 'voter').every(
-    ({ isCurrent, isStopping }) => isCurrent && !isStopping,
-  )
-  if (!isCalm) return undefined
-  const others = otherVoters(voter, members)
-  const next = successorsOf(voter, members).find(
-    (candidate) =>
-      transienceOf(candidate) < transienceOf(voter) &&
-      sharing(candidate, others) <= sharing(voter, others),
-  )
-  return next?.isStable ? next : undefined
+/**
+ * Omits the members that a deployment may be about to kill together. A guest takes a node over in a
+ * PM2 reload, but also if a worker outlives its service, so a takeover counts only while a complete
+ * set of other voters is running. Unless all voters may be leaving, a minority of them is harmless.
+ */
+function withoutReplaced(ranked: Members, voterCount: number): Members {
+  const leaving = ranked.filter(({ mayBeLeaving }) => mayBeLeaving)
+  const staying = ranked.filter(({ mayBeLeaving }) => !mayBeLeaving)
+  const listedCount = staying.filter(({ isListed }) => isListed).length
+  if (Math.max(listedCount, staying.length - listedCount) < voterCount) return ranked
+  if (leaving.length >= voterCount) return staying
+  const minority = leaving.slice(0, Math.floor((voterCount - 1) / 2))
+  return ranked.filter((member) => !member.mayBeLeaving || minority.includes(member))
 }
 
 function addVoter(members: Members, policy: MembershipPolicy): Plan {
@@ -330,29 +339,6 @@ function addStandby(members: Members, { standbys, replaceAfterMs }: MembershipPo
   if (managedStandbys(replicas).length >= standbys) return undefined
   const [next] = withRole(candidatesFor(members, replicas), 'spare')
   return next && assign(next, 'standby', 'the policy asks for more standbys')
-}
-
-/**
- * Swaps a voter in a crowded failure domain for a member in a less crowded one. Each swap lowers
- * the sum of the squares of the voters per domain, so the swaps come to an end. They may end the
- * majority of the listed members, because the cluster has to survive the loss of their domain too.
- */
-function spreadVoters(members: Members): Plan {
-  const voters = withRole(members, 'voter')
-  if (!voters.every(({ isStable }) => isStable)) return undefined
-  // The leader is never swapped. It need not be, since a crowded domain has another voter.
-  const voter = mostCrowded(
-    voters.filter(({ isLeader }) => !isLeader),
-    voters,
-  )
-  if (!voter) return undefined
-  const next = candidatesFor(members, voters).find(
-    (candidate) =>
-      !candidate.mayBeLeaving && sharing(candidate, voters) + 1 < sharing(voter, voters),
-  )
-  return next?.isStable
-    ? swap(members, voter, next, 'shares its failure domain with other voters')
-    : undefined
 }
 
 function retireStandby(members: Members, { standbys, replaceAfterMs }: MembershipPolicy): Plan {
