@@ -145,10 +145,13 @@ export class RolePhase {
 
   async #awaitQuiet(): Promise<void> {
     const { clock } = this.#cluster.inline
-    let last = { index: -1, atMs: 0 }
+    let last = { index: -1, term: -1, atMs: 0 }
     await this.#until('the roles do not settle', () => {
       const index = this.#state?.members.roleChanges.at(-1)?.index ?? -1
-      if (index !== last.index || !this.#isPolicyMet()) last = { index, atMs: clock.nowMs() }
+      // A leader that has to give up its vote first resigns, which is a step of the policy too.
+      const term = this.#state?.appliedTerm ?? -1
+      if (index !== last.index || term !== last.term || !this.#isPolicyMet())
+        last = { index, term, atMs: clock.nowMs() }
       return clock.nowMs() - last.atMs >= QUIET_MS
     })
     const { voters, reserve, standbys } = this.#roles()!
