@@ -146,6 +146,7 @@ export class InlineCluster {
   readonly key: Uint8Array
   readonly #prefix: string
   #clients = 0
+  #probes = 0
   #isFounded = false
 
   /** Creates the machines, and starts no node. */
@@ -313,6 +314,8 @@ export class InlineCluster {
         this.#options.observer?.onTransport(i, transport)
         return Promise.resolve(transport)
       },
+      openProbeTransport: async () =>
+        this.network.createTransport(`${this.#prefix}probe-${this.#probes++}`, { listen: false }),
       resolveAddress: async (name: string) => {
         const { namespace } = this.#options
         return this.network.resolve(namespace ? name.replace('/tcp/', `.${namespace}/tcp/`) : name)

@@ -64,6 +64,46 @@ export const DEPLOYMENT_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
+  ...mutantsOfTests('test/integration/formation/split-brain.test.ts', {
+    'single nodes refuse writes until one is left': {
+      'a single node takes its copy for itself': [
+        'node/src/formation/discovery.ts',
+        'SelfDialError) return this.#probe(resolved)',
+        'SelfDialError) return this.#describe()',
+      ],
+      'a node joins one side of a split brain': [
+        'node/src/replica/membership/membership-changes.ts',
+        'if (refusal) throw',
+        'if (refusal && size < 0) throw',
+      ],
+    },
+    'a copy accepts no write before its first survey has ended': {
+      'a single node serves before its first survey': [
+        'node/src/formation/address-tracker.ts',
+        'if (splitBrain.isSingleNode) await this.#survey()',
+        'void splitBrain',
+      ],
+    },
+    'writes resume when the copy has stopped': {
+      'a partition ends a split brain': [
+        'node/src/formation/split-brain-guard.ts',
+        '.some(mayBePartition)) continue',
+        '.some(mayBePartition)) void key',
+      ],
+    },
+    'a stray node does not stop a larger cluster': {
+      'a copy from before the cluster grew keeps running': [
+        'node/src/formation/address-tracker.ts',
+        'if (splitBrain.isOutgrownBy(node))',
+        'if (splitBrain.isOutgrownBy(node) && !conflict)',
+      ],
+      'a stray node stops a larger cluster': [
+        'node/src/formation/split-brain-guard.ts',
+        'members.length === 1 &&',
+        'members.length >= 1 &&',
+      ],
+    },
+  }),
   ...mutantsOfTests('test/unit/storage/directory-lock.test.ts', {
     'is locked without the help of LevelDB': {
       "only LevelDB's lock guards the storage": [

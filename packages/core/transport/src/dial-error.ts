@@ -43,7 +43,7 @@ export class DialError extends QuorumliteError {
   }
 }
 
-/** The address leads to the transport that has dialled it. */
+/** The address leads to the transport that has dialled it, or to another one with the same key. */
 export class SelfDialError extends QuorumliteError {
   constructor(address: string) {
     super('INVALID_ARGUMENT', `${address} is an address of this process`)

@@ -1249,6 +1249,8 @@ export interface NodeDescription {
   readonly state?: TimelineState | undefined
   /** Only when a member describes itself to an empty node, to invite it: the member's option `peers`. */
   readonly peers?: readonly string[] | undefined
+  /** Random for each start of the node, so it differs between copies of a data directory. */
+  readonly runId?: string | undefined
 }
 
 export declare const NodeDescription: MessageCodec<NodeDescription>

@@ -8322,6 +8322,7 @@ export const NodeDescription = {
     if (m.peers != null && m.peers.length) {
       for (var i = 0; i < m.peers.length; ++i) w.uint32(826).string(m.peers[i])
     }
+    if (m.runId != null && m.runId !== '') w.uint32(1122).string(m.runId)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -8397,6 +8398,12 @@ export const NodeDescription = {
           if (u !== 2) break
           if (!(m.peers && m.peers.length)) m.peers = []
           m.peers.push(r.stringVerify())
+          continue
+        }
+        case 140: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.runId = v
+          else delete m.runId
           continue
         }
       }

@@ -102,6 +102,10 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'A data directory was copied, and both run. Give the copy `peers` that name no node of the original cluster. To add a member, start with an empty directory.',
   },
+  SPLIT_BRAIN: {
+    retryable: false,
+    hint: 'Keep the node or cluster whose data you need. Stop the other nodes, move their data directories away, and start each with an empty data directory. If the clusters are meant to be separate, correct `peers`. See docs/guides/troubleshooting.md#split-brain.',
+  },
 
   // Access control.
   PERMISSION_DENIED: {

@@ -143,6 +143,7 @@ export function beginLeading(): void {
     diskSpace,
     network: network as never,
     checkpointer,
+    writeRefusal: () => undefined,
     wake: () => undefined,
     blank: {
       kind: 'started',

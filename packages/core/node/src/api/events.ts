@@ -226,8 +226,8 @@ export interface SnapshotFailedEvent {
 }
 
 /**
- * An entry of `peers` leads to another cluster, or the leader has not accepted a new address of
- * this node. The node continues.
+ * An entry of `peers` leads to another cluster or to a copy of this node, or the leader has not
+ * accepted a new address of this node. The node continues.
  */
 export interface AddressProblemEvent {
   readonly kind: 'addressProblem'

@@ -5,7 +5,7 @@ import {
   REDIAL_BACKOFF_RATIO,
   type HandshakeSide,
 } from '@quorumlite/transport'
-import type { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeEventListener } from '../api/events.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -14,6 +14,7 @@ import type { Discovery, FoundNode } from './discovery.ts'
 import type { NodePlace } from './node-place.ts'
 import { requestJoin } from './request-join.ts'
 import { describeFailures, type Caller } from './peer-call.ts'
+import type { SplitBrainGuard } from './split-brain-guard.ts'
 import type { TimelineGuard } from './timeline-guard.ts'
 
 export interface AddressTrackerOptions {
@@ -24,6 +25,9 @@ export interface AddressTrackerOptions {
   readonly place: NodePlace
   readonly replica: Replica
   readonly timelines: TimelineGuard
+  readonly splitBrain: SplitBrainGuard
+  /** The `size` option. */
+  readonly size: number
   readonly onEvent: NodeEventListener
 }
 
@@ -65,9 +69,15 @@ export class AddressTracker {
     this.#options = options
   }
 
-  /** Starts the surveys and announcements, which run until the clock of the node is closed. */
-  start(): void {
-    this.#options.network.onDuplicate((error) => void this.#onDuplicate(error))
+  /**
+   * Starts the surveys and announcements, which run until the clock of the node is closed. On a single
+   * node, it resolves after the first survey, which decides whether the node may accept writes. Each
+   * node responds to surveys before it makes one, so of two that start together, one finds the other.
+   */
+  async start(): Promise<void> {
+    const { network, splitBrain } = this.#options
+    network.onDuplicate((error) => void this.#onDuplicate(error))
+    if (splitBrain.isSingleNode) await this.#survey()
     void this.#repeat(
       () => SURVEY_MS,
       () => this.#survey(),
@@ -93,20 +103,24 @@ export class AddressTracker {
   }
 
   async #survey(): Promise<boolean> {
-    const { self, discovery, network, place, timelines, caller } = this.#options
+    const { self, discovery, network, place, timelines, splitBrain, size, caller } = this.#options
     const isMissing =
       this.#mayMissTimeline || network.peers.some(({ nodeId }) => !network.isConnected(nodeId))
     if (!isMissing && caller.clock.nowMs() < this.#nextSurveyMs) return false
     const { nodes, failures } = await discovery.survey(
       (node) => this.#onFound(node),
-      (node) => !isMissing && this.#isCurrent(node),
+      (node) => !isMissing && !splitBrain.isSingleNode && this.#isCurrent(node),
     )
     place.onResolved(discovery.resolved)
     timelines.onSurvey(nodes)
+    splitBrain.onSurvey({ nodes, failures })
     this.#mayMissTimeline =
       self.timeline !== undefined &&
       (failures.length > 0 || nodes.some(({ timeline }) => timeline !== self.timeline))
-    const idleMs = backoffMs(++this.#surveys, { firstMs: SURVEY_MS, maxMs: IDLE_SURVEY_MAX_MS })
+    // A copy may start at any of the other addresses, and no lost connection would reveal that.
+    const expectsOthers = splitBrain.isSingleNode && (size > 1 || splitBrain.refusal !== undefined)
+    const maxMs = expectsOthers ? SURVEY_MS : IDLE_SURVEY_MAX_MS
+    const idleMs = backoffMs(++this.#surveys, { firstMs: SURVEY_MS, maxMs })
     this.#nextSurveyMs = caller.clock.nowMs() + idleMs
     return isMissing
   }
@@ -117,21 +131,23 @@ export class AddressTracker {
    */
   #isCurrent(node: FoundNode): boolean {
     const { self, network } = this.#options
-    if (node.self.peerId === network.peerId)
-      return node.phase === 'member' && node.timeline === self.timeline
+    if (node.runId === self.runId) return node.phase === 'member' && node.timeline === self.timeline
     const connection = this.#connections.get(node)
     return connection !== undefined && connection === network.remoteOf(node.self.nodeId)
   }
 
   #onFound(node: FoundNode): void {
     const { phase, clusterId, timeline, self: member, address } = node
-    const { self, discovery, network, replica, timelines } = this.#options
+    const { self, discovery, network, replica, timelines, splitBrain } = this.#options
+    const where = formatAddress(address)
+    const conflict = splitBrain.check(node)
+    if (splitBrain.isOutgrownBy(node)) return void this.#failAsCopy(outgrown(where))
+    if (conflict) return this.#report(where, `${conflict}, so this node refuses writes`)
     if (phase !== 'member') {
       // A cluster without a leader could not accept the node.
       if (replica.raft.leader !== 0) void discovery.invite(node)
       return
     }
-    const where = formatAddress(address)
     if (!Buffer.from(clusterId, 'hex').equals(self.clusterId)) {
       this.#report(where, `the listed node at ${where} belongs to another cluster, with other data`)
     } else if (timeline === self.timeline) {
@@ -173,9 +189,13 @@ export class AddressTracker {
    * not accepted it here, it is the copy. Otherwise it goes on dialling until the other one is gone.
    */
   async #onDuplicate(error: QuorumliteError): Promise<void> {
-    const { place, replica } = this.#options
-    if (!place.isNew || this.#isRecorded)
+    if (!this.#options.place.isNew || this.#isRecorded)
       return this.#report('duplicate', `${error.message}. ${error.hint}`)
+    await this.#failAsCopy(error)
+  }
+
+  async #failAsCopy(error: QuorumliteError): Promise<void> {
+    const { place, replica } = this.#options
     await place.storeRefusal(error)
     replica.fail(error)
   }
@@ -185,4 +205,9 @@ export class AddressTracker {
     this.#reported.set(subject, message)
     this.#options.onEvent({ kind: 'addressProblem', message })
   }
+}
+
+function outgrown(where: string): QuorumliteError {
+  const message = `this data directory is a copy from before the node at ${where} joined the cluster: move it away, and start with an empty data directory`
+  return new QuorumliteError('DUPLICATE_NODE', message)
 }

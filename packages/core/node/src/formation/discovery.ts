@@ -9,6 +9,7 @@ import {
   type Channel,
   type HandshakeResult,
   hasPeer,
+  type Transport,
 } from '@quorumlite/transport'
 import {
   decodeNodeDescription,
@@ -36,6 +37,7 @@ import { describeTimeline } from './timeline-state.ts'
 
 /** An empty node remembers this many members that have invited it. One that answers is enough. */
 const INVITERS_MAX = 3
+const RUN_ID_BYTES = 8
 
 /** Returns a multiaddr for each IP address of a host name. */
 export type ResolveAddress = (address: string) => Promise<readonly string[]>
@@ -79,10 +81,13 @@ export class Discovery {
   phase: Exclude<FormationPhase, 'member'> = 'waiting'
   /** Set when the member has loaded its data. */
   replica: Replica | undefined
+  /** Distinguishes this run of the node from earlier runs, and from copies of its data directory. */
+  readonly runId: string
   readonly #caller: Caller
   readonly #storage: NodeStorage
   readonly #options: ResolvedNodeOptions
   readonly #resolve: ResolveAddress
+  readonly #openProbeTransport: (() => Promise<Transport>) | undefined
   /** The endpoint at which this node has reached itself. */
   #own: Endpoint | undefined
   #resolved: readonly string[] = []
@@ -96,11 +101,14 @@ export class Discovery {
     storage: NodeStorage,
     options: ResolvedNodeOptions,
     resolve: ResolveAddress,
+    openProbeTransport: (() => Promise<Transport>) | undefined,
   ) {
+    this.runId = Buffer.from(caller.random.bytes(RUN_ID_BYTES)).toString('hex')
     this.#caller = caller
     this.#storage = storage
     this.#options = options
     this.#resolve = resolve
+    this.#openProbeTransport = openProbeTransport
   }
 
   /** Whether an entry of `peers` has led to this node. */
@@ -199,10 +207,10 @@ export class Discovery {
 
   /** Returns the nodes that answer at these addresses, which need not be listed. */
   async askAll(addresses: readonly string[]): Promise<FoundNode[]> {
-    const ask = async (address: string): Promise<FoundNode> => {
-      const call = { address, protocol: DISCOVERY_PROTOCOL, side: ANONYMOUS }
-      return { ...decodeNodeDescription(await callPeer(this.#caller, call)), address }
-    }
+    const ask = async (address: string): Promise<FoundNode> => ({
+      ...(await requestDescription(this.#caller, address)),
+      address,
+    })
     const answers = await Promise.allSettled(addresses.map(ask))
     return answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
   }
@@ -227,7 +235,7 @@ export class Discovery {
   }
 
   #isSelf(answer: FoundNode | CallFailure): boolean {
-    return 'self' in answer && answer.self.peerId === this.#caller.transport.peerId
+    return 'self' in answer && answer.runId === this.runId
   }
 
   async #endpointsOf(listed: string): Promise<Endpoint[]> {
@@ -245,30 +253,49 @@ export class Discovery {
 
   async #ask(endpoint: Endpoint): Promise<FoundNode | CallFailure> {
     const { address, resolved } = endpoint
-    const found = (node: NodeDescription): FoundNode => ({
-      ...node,
-      address: withPeer(withoutPeer(address), node.self.peerId),
-    })
-    // This node does not dial its own advertised address, since it may not reach it behind NAT.
-    if (!this.#options.advertise.includes(address)) {
-      try {
-        const call = { address: resolved, protocol: DISCOVERY_PROTOCOL, side: ANONYMOUS }
-        return found(decodeNodeDescription(await callPeer(this.#caller, call)))
-      } catch (cause) {
-        // A peer id in `peers` is outdated after a key rotation. A member tries again without it,
-        // since it has the keys of the others in its member table.
-        if (
-          this.#storage.identity &&
-          hasPeer(resolved) &&
-          (cause as QuorumliteError).code === 'WRONG_PEER'
-        ) {
-          return this.#ask({ ...endpoint, resolved: withoutPeer(resolved) })
-        }
-        if (!(cause instanceof SelfDialError)) return toCallFailure(address, cause)
+    try {
+      const node = await this.#identify(endpoint)
+      if (node.runId === this.runId) this.#own ??= endpoint
+      return { ...node, address: withPeer(withoutPeer(address), node.self.peerId) }
+    } catch (cause) {
+      // A peer id in `peers` is outdated after a key rotation. A member tries again without it,
+      // since it has the keys of the others in its member table.
+      if (
+        this.#storage.identity &&
+        hasPeer(resolved) &&
+        (cause as QuorumliteError).code === 'WRONG_PEER'
+      ) {
+        return this.#ask({ ...endpoint, resolved: withoutPeer(resolved) })
       }
+      return toCallFailure(address, cause)
     }
-    this.#own ??= endpoint
-    return found(this.#describe())
+  }
+
+  /** Returns the description of the node at an endpoint, which may be this node. */
+  async #identify({ address, resolved }: Endpoint): Promise<NodeDescription> {
+    const { advertise } = this.#options
+    // Behind NAT, this node may be unable to reach its own advertised address.
+    if (advertise.includes(address)) return this.#probe(resolved).catch(() => this.#describe())
+    const listening = advertise.length > 0 ? [] : this.#caller.transport.addresses
+    if (listening.map(withoutPeer).includes(resolved)) return this.#describe()
+    try {
+      return await requestDescription(this.#caller, resolved)
+    } catch (cause) {
+      if (cause instanceof SelfDialError) return this.#probe(resolved)
+      throw cause
+    }
+  }
+
+  /**
+   * Asks an address that leads to this node or to a copy of it. A transport refuses to connect to its
+   * own key, and reuses one connection for all addresses of another key, so each probe needs a new
+   * transport. Only a single node probes: in a larger cluster, the other members detect copies.
+   */
+  async #probe(address: string): Promise<NodeDescription> {
+    if (!this.#openProbeTransport || this.#storage.identity?.members.length !== 1)
+      return this.#describe()
+    await using transport = await this.#openProbeTransport()
+    return await requestDescription({ ...this.#caller, transport }, address)
   }
 
   async #answer(channel: Channel): Promise<void> {
@@ -305,6 +332,7 @@ export class Discovery {
     return {
       phase: identity ? 'member' : this.phase,
       self,
+      runId: this.runId,
       clusterId,
       timeline,
       founders,
@@ -313,6 +341,11 @@ export class Discovery {
       state: identity && describeTimeline(this.#storage, this.replica),
     }
   }
+}
+
+async function requestDescription(caller: Caller, address: string): Promise<NodeDescription> {
+  const call = { address, protocol: DISCOVERY_PROTOCOL, side: ANONYMOUS }
+  return decodeNodeDescription(await callPeer(caller, call))
 }
 
 /** Returns `Member.entry` for a node that its addresses alone do not identify. */

@@ -10,6 +10,7 @@ import { AddressTracker } from '../formation/address-tracker.ts'
 import { Discovery } from '../formation/discovery.ts'
 import { NodePlace, toPlace } from '../formation/node-place.ts'
 import { Rivals } from '../formation/rivals.ts'
+import { SplitBrainGuard } from '../formation/split-brain-guard.ts'
 import { storeEnd, wasRemoved } from '../formation/store-end-reason.ts'
 import { TimelineGuard } from '../formation/timeline-guard.ts'
 import { adoptTimeline, awaitsFirstStart } from '../formation/timeline-state.ts'
@@ -40,8 +41,6 @@ import {
 import { prepareKeys } from './prepare-keys.ts'
 import { systemPlatform, type Platform, type PlatformResources } from './platform.ts'
 import { SetAsideCopies } from './set-aside-copies.ts'
-
-const RUN_ID_BYTES = 8
 
 export interface NodeServerEvents {
   /** Called at most once, when the node has failed and answers no more requests. */
@@ -139,7 +138,13 @@ export class NodeServer {
     const onWrongProof = (channel: Channel): void =>
       audit.recordLoginFailure(channel, { reason: 'wrong_secret' })
     const caller = { transport, clock, random, key, onWrongProof }
-    const discovery = new Discovery(caller, storage, options, platform.resolveAddress)
+    const discovery = new Discovery(
+      caller,
+      storage,
+      options,
+      platform.resolveAddress,
+      platform.openProbeTransport,
+    )
     await discovery.listen()
     const onWaiting = (reason: string): void =>
       onHealth({ live: true, ready: false, leader: false, reason })
@@ -171,7 +176,7 @@ export class NodeServer {
     }
     onWaiting('the node is loading its data')
     const { clusterVersionMax } = options.limits
-    const runId = Buffer.from(random.bytes(RUN_ID_BYTES)).toString('hex')
+    const { runId } = discovery
     const self = { ...toHandshakeSide(storage, identity), clusterVersionMax, runId }
     const network = new PeerNetwork({
       transport,
@@ -197,6 +202,7 @@ export class NodeServer {
     void setAside.watch(clock)
     const rivals = new Rivals(storage, options.peers, onEvent)
     let timelines: TimelineGuard | undefined
+    let splitBrain: SplitBrainGuard | undefined
     let announcer: StreamListener | undefined
     try {
       replica = await openReplica({
@@ -216,8 +222,13 @@ export class NodeServer {
         knownMembers: identity.members,
         wasRemoved: wasRemoved(identity),
         isTakeover: options.isTakeover,
+        writeRefusal: () => splitBrain?.refusal,
         nodeStatus: () => ({
-          conflicts: [...(timelines?.conflicts ?? []), ...setAside.conflicts],
+          conflicts: [
+            ...(splitBrain?.conflicts ?? []),
+            ...(timelines?.conflicts ?? []),
+            ...setAside.conflicts,
+          ],
           setAside: setAside.paths,
           functions: options.functions?.signatures.map(({ name }) => name) ?? [],
           functionsDigest: options.functions?.digest ?? '',
@@ -275,6 +286,7 @@ export class NodeServer {
       announcer = listener
       confirmed.onAdded(() => clock.setImmediate(() => listener.announceMembers()))
       replica.beforeClose((reason) => listener.close(reason))
+      const closed = new Promise((resolve) => replica?.beforeClose(resolve))
       if (wasRemoved(identity)) listener.refuseNewWork()
       await listener.listen()
       discovery.replica = replica
@@ -287,7 +299,8 @@ export class NodeServer {
         rivals,
       })
       await timelines.listen()
-      new AddressTracker({
+      splitBrain = new SplitBrainGuard(discovery, replica, clock)
+      const tracker = new AddressTracker({
         caller,
         self,
         discovery,
@@ -295,8 +308,12 @@ export class NodeServer {
         place,
         replica,
         timelines,
+        splitBrain,
+        size,
         onEvent,
-      }).start()
+      })
+      // A failure of the replica cancels the timeouts of the survey. `replica.start` throws its cause.
+      await Promise.race([tracker.start(), closed])
       void reloadSecrets(key, storage.disk, clock, onEvent)
       await replica.start()
       resources.tokenUses.start(replica.state)

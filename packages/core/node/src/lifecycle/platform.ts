@@ -62,6 +62,8 @@ export interface Platform {
   /** Accepts the client streams of other processes on this machine. Absent if there are none. */
   readonly listenLocally?: typeof listenLocally
   readonly openTransport: (options: ResolvedNodeOptions) => Promise<Transport>
+  /** Opens a transport with a new key, which only dials. Absent if a node cannot be copied. */
+  readonly openProbeTransport?: () => Promise<Transport>
   /**
    * Returns the files of the node's private key, for rotations. Absent if the transport has no key.
    */
@@ -124,6 +126,7 @@ export const systemPlatform: Platform = {
       announce: advertise.map(withoutPeer),
       strangerLimits: STRANGER_LIMITS,
     }),
+  openProbeTransport: () => openLibp2pTransport(),
   listenLocally,
   resolveAddress,
   keyFiles: nodeKeyFiles,

@@ -67,14 +67,20 @@ export async function recover(
 }
 
 export async function setDataAside(dataDir: string): Promise<string | undefined> {
+  let wasBootstrapped = false
   try {
     // Opening the storage fails if the node is running.
     await using storage = await openExisting(dataDir)
     if (!storage) return undefined
+    const { founders, members } = storage.identity ?? {}
+    wasBootstrapped = founders?.length === 1 && members?.length === 1
   } catch (error) {
     if (!isDamage(error)) throw error
   }
-  return moveAside(dataDir)
+  const target = await moveAside(dataDir)
+  // The directory may be a copy of the node that it will join, and two nodes cannot share a key.
+  if (wasBootstrapped) await rm(join(dataDir, KEY_FILE), { force: true })
+  return target
 }
 
 /** As `setDataAside`, for a member that has expired. The node deletes this copy by itself. */

@@ -2,7 +2,7 @@ import type { RawNode } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
 import type { PublishedIndex } from '@quorumlite/sql'
 import { formatAddress, type Peer } from '@quorumlite/transport'
-import { type Member, roleOf } from '@quorumlite/wire'
+import { type Member, type QuorumliteError, roleOf } from '@quorumlite/wire'
 import type { NodeHealth } from '../api/node.ts'
 import type { StallDetector } from '../monitoring/stall-detector.ts'
 import type { DatabaseAvailability } from './checkpoint/database-availability.ts'
@@ -24,6 +24,8 @@ export interface ReplicaHealthOptions {
   readonly databases: DatabaseAvailability
   readonly clock: Clock
   readonly stalls: StallDetector
+  /** Returns an error while this node must accept no writes, even as the leader. */
+  readonly writeRefusal: () => QuorumliteError | undefined
   readonly wake: () => void
   /** Called when the health has changed. */
   readonly onHealth: (health: NodeHealth) => void
@@ -118,8 +120,10 @@ export class ReplicaHealth {
   }
 
   #whyNotReady(): string | undefined {
-    const { raft, databases, stalls } = this.#options
+    const { raft, databases, stalls, writeRefusal } = this.#options
     if (stalls.stall) return `the node is stalled: its ${stalls.stall.part} makes no progress`
+    const refusal = writeRefusal()
+    if (refusal) return `${refusal.message}. ${refusal.hint}`
     if (raft.leader === 0) return this.#whyNoLeader()
     if (databases.corruption) return databases.corruption.message
     if (this.#catchUp !== 'done') return 'the node is catching up with the leader'

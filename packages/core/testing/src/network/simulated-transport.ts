@@ -170,6 +170,11 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
         })
       })
     }).then((end) => {
+      // Like libp2p, this takes any process with the same key for itself.
+      if (target.peerId === undefined && end.remotePeer === this.peerId) {
+        end.close(undefined)
+        throw new SelfDialError(address)
+      }
       if (target.peerId === undefined || end.remotePeer === target.peerId) return end
       end.close(undefined)
       throw new QuorumliteError('WRONG_PEER', `another peer answers at ${address}`)

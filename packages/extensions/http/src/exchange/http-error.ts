@@ -71,6 +71,7 @@ const STATUSES: Partial<Record<ErrorCode, number>> = {
   PROTOCOL_VERSION: 502,
   WRONG_CLUSTER: 502,
   WRONG_TIMELINE: 503,
+  SPLIT_BRAIN: 503,
   CLOSED: 503,
 }
 

@@ -117,6 +117,9 @@ export class MembershipChanges {
         await this.#proposer.put(moved)
         return moved
       }
+      // A second member would lift the refusal, possibly on both sides of a split brain.
+      const { refusal } = writes
+      if (refusal) throw new QuorumliteError('UNAVAILABLE', refusal.message, { hint: refusal.hint })
       const voterTarget = members.voterTarget > 1 ? members.voterTarget : voterTargetFor(size)
       if (voterTarget === 1) throw singleNode()
       if (members.all().length >= MEMBERS_MAX) await this.#makeRoom()

@@ -81,7 +81,7 @@ function buildRequests(
   options: ReplicaOptions,
   core: ReplicaCore,
 ): RequestComponents {
-  const { network, disk, storage, openReader, isTakeover } = options
+  const { network, disk, storage, openReader, isTakeover, writeRefusal } = options
   const { raft, state, sql, loop, published, checkpointer, diskSpace, blank } = core
   const { clock, random, timing, onFailure } = context
   const wake = (): void => loop.wake()
@@ -99,6 +99,7 @@ function buildRequests(
     network,
     checkpointer,
     blank,
+    writeRefusal,
     wake,
   })
   // A context identifies a read index request. The first one is random, because the answer to a
@@ -139,7 +140,7 @@ function buildRequests(
 /** Builds the components that manage leadership and members, and that report their changes. */
 function buildCluster(
   context: ReplicaContext,
-  { network, peers, size, knownMembers, onMembersChanged, onHealth }: ReplicaOptions,
+  { network, peers, size, knownMembers, onMembersChanged, onHealth, writeRefusal }: ReplicaOptions,
   { raft, state, loop, published }: ReplicaCore,
   { databases, diskSpace, proposals, writes, readIndexes, messages, stalls }: RequestComponents,
 ): ClusterComponents {
@@ -195,6 +196,7 @@ function buildCluster(
     databases,
     clock,
     stalls,
+    writeRefusal,
     wake: () => loop.wake(),
     onHealth,
   })

@@ -1,7 +1,7 @@
 import type { Port } from '@quorumlite/runtime'
 import type { OpenReader, SqlCommand, SqlReport } from '@quorumlite/sql'
 import type { DiskQueue, ReplicaStorage, KnownMember } from '@quorumlite/storage'
-import type { Member, NodeStatus } from '@quorumlite/wire'
+import type { Member, NodeStatus, QuorumliteError } from '@quorumlite/wire'
 import type { NodeHealth } from '../../api/node.ts'
 import type { ReadFreeBytes } from '../../monitoring/disk-space-monitor.ts'
 import type { ProcessMemory } from '../../monitoring/memory-monitor.ts'
@@ -31,6 +31,8 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   readonly wasRemoved: boolean
   /** Whether a guest starts this node, because the process that ran it has ended. */
   readonly isTakeover: boolean
+  /** Returns an error while this node must accept no writes, even as the leader. */
+  readonly writeRefusal: () => QuorumliteError | undefined
   /** Returns the parts of the node's status that the replica does not know. */
   readonly nodeStatus: () => Pick<
     NodeStatus,

@@ -36,6 +36,8 @@ export interface WriteServiceOptions extends WriteRunnerOptions {
   readonly admission: WriteAdmission
   readonly members: DraftMembers
   readonly gate: PlacementGate
+  /** Returns an error while this node must accept no writes, even as the leader. */
+  readonly writeRefusal: () => QuorumliteError | undefined
 }
 
 /**
@@ -78,6 +80,11 @@ export class WriteService {
     return this.term > 0 && !this.#isDraining
   }
 
+  /** The error with which this node refuses all writes of clients; undefined if it accepts them. */
+  get refusal(): QuorumliteError | undefined {
+    return this.#options.writeRefusal()
+  }
+
   /** The term in which this node runs writes; 0 while it does not. */
   get term(): number {
     return this.#options.epochs.term
@@ -112,13 +119,13 @@ export class WriteService {
   }
 
   /**
-   * @throws QuorumliteError NOT_LEADER, NO_LEADER, UNAVAILABLE or DISK_LOW if an interactive
+   * @throws QuorumliteError NOT_LEADER, NO_LEADER, UNAVAILABLE, SPLIT_BRAIN or DISK_LOW if an interactive
    * transaction cannot begin in this database
    */
   assertCanBegin(name: string): void {
     const { admission, gate } = this.#options
     if (!this.isOpen || this.#refusesTransactions) throw this.#notLeader()
-    const refusal = gate.beginRefusal(name) ?? admission.diskRefusal('begin', name)
+    const refusal = this.refusal ?? gate.beginRefusal(name) ?? admission.diskRefusal('begin', name)
     if (refusal) throw refusal
   }
 
@@ -142,7 +149,11 @@ export class WriteService {
       if (operation.kind === 'outcome') this.#withdrawIfBlocked(request)
       return false
     }
-    const refusal = this.#sequenceRefusal(request) ?? admission.capacityRefusal(write)
+    // A client can always ask for the outcome of an earlier write.
+    const refusal =
+      (operation.kind === 'outcome' ? undefined : this.refusal) ??
+      this.#sequenceRefusal(request) ??
+      admission.capacityRefusal(write)
     if (refusal) return refuse(refusal)
     pending.add(write)
     // COMMIT runs even while other writes are held back for a leadership transfer, because running
@@ -319,7 +330,8 @@ export class WriteService {
     const { request, operation } = write
     assert(operation.kind === 'execute', 'only statements are coalesced')
     const { admission, gate } = this.#options
-    if (this.isOpen && !gate.holdsWrites(write.database) && admission.admitsCoalesced(write)) {
+    const mayRun = this.isOpen && !this.refusal && !gate.holdsWrites(write.database)
+    if (mayRun && admission.admitsCoalesced(write)) {
       this.#options.pending.add(write)
       this.#run(write)
       return true
