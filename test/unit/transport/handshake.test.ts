@@ -129,6 +129,7 @@ describe('a handshake', () => {
   it('returns to each side the identity and the credential of the other', async () => {
     const { started, served } = await run((channel) => initiate(channel), accept)
     expect(value(started)).toEqual({
+      remoteNonce: expect.any(Uint8Array),
       remote: {
         peerId: responder.peerId,
         clusterId: CLUSTER,

@@ -31,9 +31,11 @@ export const OUTCOME_ATTEMPT_MS = 5000
 export const SESSION_TTL_MS = 600_000
 /**
  * When this fraction of a session's lifetime has passed without a confirmed renewal, the session
- * may have expired, so new writes use a new one.
+ * may have expired, so new writes first renew or replace it.
  */
 export const SESSION_DOUBT_RATIO = 0.8
+/** How long writes wait for the renewal of such a session before a new one is opened. */
+export const SESSION_CHECK_MS = 1000
 
 /**
  * The maximum number of writes, reads and BEGINs in flight on one connection. The rest of the

@@ -223,9 +223,8 @@ export class RemoteClient extends RemoteDatabase implements Client {
   async outcomeOf(handle: WriteHandle, options: OperationOptions = {}): Promise<WriteOutcome> {
     checkHandle(handle)
     using deadline = this.createDeadline(options)
-    const { session, sequenceNumber } = handle
     const { outcomes } = this.#options
-    const { result, position } = await outcomes.outcomeOf({ session, sequenceNumber }, deadline)
+    const { result, position } = await outcomes.outcomeOf(handle, deadline)
     return toWriteOutcome(result, position)
   }
 

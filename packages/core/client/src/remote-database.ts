@@ -407,10 +407,10 @@ export class RemoteDatabase implements Database {
     try {
       const sendBatch = toSendBatch(batch, inForce, changes.length > 0 && !migration)
       const queue = this.context.transactions.queues.of(this.name)
-      const send: SendWrite = (to, key, until, onSent) => {
+      const send: SendWrite = (to, number, until, onSent) => {
         const earlier = queue.afterReplays(to)
-        if (!earlier) return sendBatch(to, key, until, onSent)
-        return until.race(earlier).then(() => sendBatch(to, key, until, onSent))
+        if (!earlier) return sendBatch(to, number, until, onSent)
+        return until.race(earlier).then(() => sendBatch(to, number, until, onSent))
       }
       executed = await queue.write(deadline, () =>
         routeWrite(this.context, this.name, deadline, (writes) =>

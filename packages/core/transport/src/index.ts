@@ -10,6 +10,7 @@ export {
   type Credential,
   type FindToken,
   type HandshakeResult,
+  type InitiatedHandshake,
   type HandshakeSide,
   initiateHandshake,
   type InitiateOptions,

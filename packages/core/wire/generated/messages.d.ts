@@ -1095,6 +1095,11 @@ export interface RecordedResultAlternatives {
   readonly notExecuted: boolean
   /** The write was committed. The name of the limit because of which its result is not stored, or `purge`. */
   readonly resultNotKept: string
+  /**
+   * Not executed, because the sequence number belongs to a write with a different fingerprint.
+   * This is only sent in responses, and never stored.
+   */
+  readonly numberReused: boolean
 }
 
 export declare const RecordedResult: MessageCodec<RecordedResult>
@@ -2192,6 +2197,11 @@ export interface RequestKey {
    * writes never run again.
    */
   readonly lowWatermark: number
+  /**
+   * One non-zero value for each write, which its retries repeat. It distinguishes writes that share
+   * a sequence number because the client's memory was rolled back. Release 0.6 sends none.
+   */
+  readonly fingerprints?: readonly number[] | undefined
 }
 
 export declare const RequestKey: MessageCodec<RequestKey>
@@ -2340,6 +2350,8 @@ export interface OpenSession {
   readonly peer: string
   /** Ends the oldest session that has never written, if there is one. */
   readonly replacesUnused: boolean
+  /** A random session id. Absent before cluster version 6, where the id is the index of this entry. */
+  readonly id?: number | undefined
   /** The id of the principal that may use the session; absent for the cluster secret. */
   readonly owner?: number | undefined
 }
@@ -2550,6 +2562,8 @@ export interface SessionRecord {
   readonly index: number
   /** An encoded RecordedResult. */
   readonly result: Uint8Array
+  /** The fingerprint from the write's RequestKey. Stored from cluster version 6 on. */
+  readonly fingerprint?: number | undefined
 }
 
 export declare const SessionRecord: MessageCodec<SessionRecord>

@@ -7257,6 +7257,7 @@ export const RecordedResult = {
       Failure.encode(m.outcome.value, w.uint32(18).fork(), q + 1).ldelim()
     if (m.outcome.kind === 'notExecuted') w.uint32(24).bool(m.outcome.value)
     if (m.outcome.kind === 'resultNotKept') w.uint32(34).string(m.outcome.value)
+    if (m.outcome.kind === 'numberReused') w.uint32(40).bool(m.outcome.value)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -7316,6 +7317,12 @@ export const RecordedResult = {
           if (u !== 2) break
           const value = r.stringVerify()
           m.outcome = { kind: 'resultNotKept', value }
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          const value = r.bool()
+          m.outcome = { kind: 'numberReused', value }
           continue
         }
       }
@@ -14756,6 +14763,9 @@ export const RequestKey = {
         : m.lowWatermark !== 0)
     )
       w.uint32(24).uint64(m.lowWatermark)
+    if (m.fingerprints != null && m.fingerprints.length) {
+      w.uint32(34).uint32s(m.fingerprints)
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -14797,6 +14807,17 @@ export const RequestKey = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lowWatermark = v
           else m.lowWatermark = 0
+          continue
+        }
+        case 4: {
+          if (u === 2) {
+            if (!(m.fingerprints && m.fingerprints.length)) m.fingerprints = []
+            r.uint32s(m.fingerprints)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.fingerprints && m.fingerprints.length)) m.fingerprints = []
+          m.fingerprints.push(r.uint32())
           continue
         }
       }
@@ -15529,6 +15550,8 @@ export const OpenSession = {
       w.uint32(8).uint64(m.ttlMs)
     if (m.peer != null && m.peer !== '') w.uint32(18).string(m.peer)
     if (m.replacesUnused != null && m.replacesUnused !== false) w.uint32(24).bool(m.replacesUnused)
+    if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
+      w.uint32(32).uint64(m.id)
     if (
       m.owner != null &&
       (typeof m.owner === 'object' ? m.owner.low || m.owner.high : m.owner !== 0)
@@ -15575,6 +15598,12 @@ export const OpenSession = {
           if (u !== 0) break
           if ((v = r.bool())) m.replacesUnused = v
           else m.replacesUnused = false
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.id = v
+          else delete m.id
           continue
         }
         case 50: {
@@ -16914,6 +16943,7 @@ export const SessionRecord = {
     )
       w.uint32(16).uint64(m.index)
     if (m.result != null && m.result.length) w.uint32(26).bytes(m.result)
+    if (m.fingerprint != null && m.fingerprint !== 0) w.uint32(32).uint32(m.fingerprint)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -16955,6 +16985,12 @@ export const SessionRecord = {
           if (u !== 2) break
           if ((v = r.bytes()).length) m.result = v
           else m.result = EMPTY_BYTES
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.fingerprint = v
+          else delete m.fingerprint
           continue
         }
       }

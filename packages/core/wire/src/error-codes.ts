@@ -255,7 +255,7 @@ export const ERROR_CODES = {
   },
   NUMBER_TOO_OLD: {
     retryable: false,
-    hint: 'The client has acknowledged the result of this request, so it is no longer stored.',
+    hint: 'Check the effect of the write. Its result is no longer stored, because the client has acknowledged it, or a copy of the client from a VM snapshot has.',
   },
 
   // Reads.

@@ -105,8 +105,10 @@ export function checkCallOptions(options: object): void {
  * @throws QuorumliteError INVALID_ARGUMENT
  */
 export function checkHandle(handle: unknown): void {
-  const { session, sequenceNumber } = (handle ?? {}) as Record<string, unknown>
-  if (isId(session) && isId(sequenceNumber)) return
+  const { session, sequenceNumber, fingerprint } = (handle ?? {}) as Record<string, unknown>
+  const isFingerprint =
+    fingerprint === undefined || rule.integer(1, 2 ** 32 - 1).accepts(fingerprint)
+  if (isId(session) && isId(sequenceNumber) && isFingerprint) return
   const message = 'a handle must be the session and sequence number of an OUTCOME_UNKNOWN error'
   throw new QuorumliteError('INVALID_ARGUMENT', message)
 }

@@ -100,6 +100,8 @@ export type WriteOutcome =
 export interface WriteHandle {
   readonly session: number
   readonly sequenceNumber: number
+  /** Distinguishes the write from those of a process that was resumed from the same VM snapshot. */
+  readonly fingerprint?: number
   /** In a fleet: the cluster to which the write was sent. */
   readonly cluster?: string
 }

@@ -55,8 +55,7 @@ export function rolledBack({ code, message, cause }: QuorumliteError): WriteErro
 
 /**
  * It is not known whether the write was executed. `ask()` waits for the answer while the client is
- * open. `details.session` and `details.sequenceNumber` identify the write in any process, for
- * `client.outcomeOf`. In a fleet, it also needs `details.cluster`.
+ * open. `details` identifies the write in any process: pass it to `client.outcomeOf`.
  *
  * @example
  * try {

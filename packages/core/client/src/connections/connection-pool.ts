@@ -6,6 +6,7 @@ import {
   type HandshakeResult,
   hasHostName,
   hasPeer,
+  type InitiatedHandshake,
   initiateHandshake,
   RELAY_PROTOCOL,
   requestRelay,
@@ -318,7 +319,7 @@ export class ConnectionPool {
   ): Promise<NodeConnection> {
     const { clock } = this.#options
     const connections = route === 'direct' ? this.#connections : this.#relayed
-    const { remote, version: protocol } = await this.#handshake(channel, address)
+    const { remote, version: protocol, remoteNonce } = await this.#handshake(channel, address)
     const { nodeId } = remote
     this.#followTimeline(channel, remote)
     if (this.#closing.signal.aborted) {
@@ -340,6 +341,7 @@ export class ConnectionPool {
       nodeId,
       address,
       protocol,
+      nonce: Buffer.from(remoteNonce).readInt32LE(),
       clock,
       onSilent,
       onMembers: (status) => topology.learnStatus(status),
@@ -355,12 +357,9 @@ export class ConnectionPool {
     return connection
   }
 
-  async #handshake(
-    channel: Channel,
-    address: string,
-  ): Promise<Pick<HandshakeResult, 'remote' | 'version'>> {
+  async #handshake(channel: Channel, address: string): Promise<InitiatedHandshake> {
     const { transport, credential, topology, clock, random } = this.#options
-    const { remote, version } = await initiateHandshake(channel, {
+    const handshake = await initiateHandshake(channel, {
       localPeer: transport.peerId,
       side: {
         clusterId: topology.clusterId,
@@ -377,6 +376,7 @@ export class ConnectionPool {
         ? new UnfinishedHandshakeError(error)
         : error
     })
+    const { remote } = handshake
     if (remote.nodeId === 0) {
       discard(channel)
       throw new QuorumliteError('NOT_A_MEMBER', `the node at ${address} has not joined a cluster`, {
@@ -385,7 +385,7 @@ export class ConnectionPool {
       })
     }
     topology.pinCluster(remote.clusterId)
-    return { remote, version }
+    return handshake
   }
 
   /**

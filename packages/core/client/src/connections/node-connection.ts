@@ -54,6 +54,8 @@ export interface NodeConnectionOptions {
   readonly address: string
   /** The protocol version that the handshake has negotiated. */
   readonly protocol: number
+  /** A random value that the node has drawn for this connection. */
+  readonly nonce: number
   readonly clock: Clock
   /** Called when the node is late with its answer to a probe. */
   readonly onSilent: (connection: NodeConnection) => void
@@ -103,6 +105,7 @@ export class NodeConnection {
   readonly nodeId: number
   readonly address: string
   readonly protocol: number
+  readonly nonce: number
   readonly uploads: UploadSlots = new UploadSlots()
   readonly #channel: Channel
   readonly #clock: Clock
@@ -143,6 +146,7 @@ export class NodeConnection {
     this.nodeId = nodeId
     this.address = address
     this.protocol = protocol
+    this.nonce = options.nonce
     this.#silence = new SilenceTimer(clock, () => this.#pending.size > 0, [
       { afterMs: SILENCE_MS, run: () => this.send(PROBE) },
       { afterMs: PROBE_OVERDUE_MS, run: () => onSilent(this) },

@@ -30,6 +30,7 @@ export class WriteCoalescer {
   #first: OutgoingRequest | undefined
   #last: RequestKey | undefined
   #writes: EncodedWrites[] = []
+  #fingerprints: number[] = []
   #bytes = 0
   /**
    * The longest timeout of the pending writes. The joined request gets it, since the leader
@@ -50,6 +51,7 @@ export class WriteCoalescer {
     this.#timeoutMs = Math.max(this.#timeoutMs, request.timeoutMs || Infinity)
     this.#last = key
     this.#writes.push(write)
+    if (key.fingerprints) this.#fingerprints.push(key.fingerprints[0]!)
     this.#bytes += bytes
     return true
   }
@@ -60,15 +62,21 @@ export class WriteCoalescer {
     const last = this.#last
     if (!first || !last) return undefined
     const writes = this.#writes
+    const fingerprints = this.#fingerprints
     const timeoutMs = this.#timeoutMs === Infinity ? 0 : this.#timeoutMs
     this.#timeoutMs = 0
     this.#first = undefined
     this.#writes = []
+    this.#fingerprints = []
     this.#bytes = 0
     if (writes.length === 1) return first
     // The request takes the low watermark of the last write, which is the highest. That is valid
     // for all the joined writes, since none of them has completed.
-    const request = { ...last, sequenceNumber: last.sequenceNumber + 1 - writes.length }
+    const request = {
+      ...last,
+      sequenceNumber: last.sequenceNumber + 1 - writes.length,
+      fingerprints,
+    }
     const operation = { kind: 'execute', value: coalesceWrites(writes) } as const
     const body = { kind: 'write', value: { request, operation } } as const
     return { id: first.id, timeoutMs, body, forwardedFor: first.forwardedFor }

@@ -238,9 +238,10 @@ export class Loan {
     group.timer.cancel()
     const { connection, begun, commits } = this.node
     const { transaction } = begun
-    const send: SendWrite = (to, request, until) => {
+    const send: SendWrite = (to, number, until) => {
       const logs = encodeTransactionLogs(group.logs)
       const loan = { logs, count: group.logs.length, predecessors: this.#sentCount++, keepsWriter }
+      const request = number.keyToSend(to, { database: this.#options.database, statements: logs })
       return to.requestOutcome({ kind: 'commit', value: { transaction, request, loan } }, until)
     }
     // The request has no time limit, because each of its transactions has its own.

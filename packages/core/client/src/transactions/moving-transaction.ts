@@ -22,7 +22,7 @@ import { encodeStatement as toStatement } from '../encoding/encode-statement.ts'
 import { LOCAL_TRANSACTION_MS } from '../limits.ts'
 import type { EmbeddedReads } from '../reads/embedded-reads.ts'
 import { Deadline } from '../timing/deadline.ts'
-import { endedWrite } from '../writes/outcome-resolver.ts'
+import { endedWrite, isSessionLost } from '../writes/outcome-resolver.ts'
 import { type Loan, LoanTransaction } from './loan.ts'
 import { sendCommit, sendRollback, sendStatement, sendStep } from './node-requests.ts'
 import { findMismatch, isUnchanged, whyNotRunAgain } from './replay.ts'
@@ -396,7 +396,9 @@ export class MovingTransaction implements WriterHolder {
       })
     const refusal = whyNotRunAgain(before, node, ticket)
     // The same leader may have cancelled the transaction while the driver could not hear that.
-    const isHeard = (wasInLoan && connection.isOpen) || termOf(node) > termOf(before)
+    // A refusal of the COMMIT's session arrives after any such message.
+    const isHeard =
+      (wasInLoan && connection.isOpen) || termOf(node) > termOf(before) || isSessionLost(loss.cause)
     if (isHeard && !refusal)
       return isUnchanged(before, node) ? { ...node, ownSequence: before.ownSequence } : node
     rollBack(node)

@@ -5,6 +5,7 @@ import { INLINE_BATCH_BYTES, STEP_RETRY_MS } from '../limits.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { toRereadable, withUpload } from '../writes/chunked-upload.ts'
 import type { SendWrite } from '../writes/exactly-once-requests.ts'
+import { isSessionLost } from '../writes/outcome-resolver.ts'
 import { lost, toQuorumliteError } from './transaction-errors.ts'
 import type { NodeTransaction } from './transaction-sites.ts'
 
@@ -58,8 +59,10 @@ export function sendStep(
 export async function sendCommit(node: NodeTransaction, deadline: Deadline): Promise<void> {
   const { connection, begun, commits, ownSequence } = node
   const { transaction } = begun
-  const send: SendWrite = (to, request, until, onSent) =>
-    to.requestOutcome({ kind: 'commit', value: { transaction, request } }, until, onSent)
+  const send: SendWrite = (to, number, until, onSent) => {
+    const value = { transaction, request: number.keyToSend(to) }
+    return to.requestOutcome({ kind: 'commit', value }, until, onSent)
+  }
   try {
     if ((await commits.runOnce(connection, send, deadline)).hasChanged) ownSequence.value++
   } catch (error) {
@@ -70,7 +73,7 @@ export async function sendCommit(node: NodeTransaction, deadline: Deadline): Pro
       throw error
     }
     if (cause.code === 'TRANSACTION_TIMEOUT' || cause.code === 'TRANSACTION_CONFLICT') throw cause
-    throw cause.retryable || cause.code === 'SESSION_EXPIRED' ? lost(cause) : cause
+    throw cause.retryable || isSessionLost(cause) ? lost(cause) : cause
   }
 }
 

@@ -4,7 +4,6 @@ import {
   failureToError,
   type LogPosition,
   QuorumliteError,
-  type RequestKey,
   type WriteOperation,
   describeLimit,
 } from '@quorumlite/wire'
@@ -13,7 +12,12 @@ import type { NodeConnection, RecordedOutcome } from '../connections/node-connec
 import type { PositionTracker } from '../connections/position-tracker.ts'
 import type { Router } from '../connections/request-router.ts'
 import type { Deadline } from '../timing/deadline.ts'
-import { endedWrite, type OutcomeResolver } from './outcome-resolver.ts'
+import {
+  endedWrite,
+  isNumberReused,
+  isSessionLost,
+  type OutcomeResolver,
+} from './outcome-resolver.ts'
 import type { SequenceNumber, WriteSessions } from './write-sessions.ts'
 
 export interface ExecutedWrite extends BatchResult {
@@ -23,7 +27,7 @@ export interface ExecutedWrite extends BatchResult {
 /** Sends a write once. Calls `onSent` as soon as it may be executed. */
 export type SendWrite = (
   connection: NodeConnection,
-  key: RequestKey,
+  number: SequenceNumber,
   deadline: Deadline,
   onSent: () => void,
 ) => Promise<RecordedOutcome>
@@ -65,8 +69,10 @@ export class ExactlyOnceRequests {
   /** Executes an operation on the leader exactly once. It throws the same errors as `run`. */
   write(operation: WriteOperation, deadline: Deadline, database?: string): Promise<ExecutedWrite> {
     return this.run(
-      (connection, request, until, onSent) =>
-        connection.requestOutcome({ kind: 'write', value: { request, operation } }, until, onSent),
+      (connection, number, until, onSent) => {
+        const value = { request: number.keyToSend(connection), operation }
+        return connection.requestOutcome({ kind: 'write', value }, until, onSent)
+      },
       deadline,
       database,
       !BACKGROUND_KINDS.has(operation.kind),
@@ -92,7 +98,7 @@ export class ExactlyOnceRequests {
         const number =
           this.#sessions.acquireNow(deadline, database) ?? (await this.#acquire(deadline, database))
         const outcome = await this.#sendUntilAnswered(number, send, deadline, reportsTimelineChange)
-        if (outcome) return toExecuted(outcome)
+        if (outcome && !isNumberReused(outcome)) return toExecuted(outcome)
       }
     } finally {
       this.#onEnd()
@@ -109,7 +115,7 @@ export class ExactlyOnceRequests {
     return this.#whileRunning(async () => {
       const number = await this.#acquire(deadline)
       let isSent = false
-      const answer = send(connection, number.key(), deadline, () => (isSent = true))
+      const answer = send(connection, number, deadline, () => (isSent = true))
       return this.#awaitOnce({ connection, number, answer }, deadline, () => isSent)
     })
   }
@@ -128,7 +134,7 @@ export class ExactlyOnceRequests {
       number && {
         connection,
         number,
-        answer: send(connection, number.key(), lifetime, () => undefined),
+        answer: send(connection, number, lifetime, () => undefined),
       }
     )
   }
@@ -170,7 +176,7 @@ export class ExactlyOnceRequests {
   }
 
   /**
-   * Sends a write until its outcome is known. Returns undefined if the session had expired before
+   * Sends a write until its outcome is known. Returns undefined if the session was lost before
    * any attempt could be executed; the write then needs a sequence number of another session.
    */
   async #sendUntilAnswered(
@@ -200,14 +206,14 @@ export class ExactlyOnceRequests {
       // A recovery ends all sessions. If the answer that says so were lost, the outcome of this write
       // would stay unknown, so it takes a new session before it is sent.
       if (!mayExecute && number.timeline !== this.#router.timeline) {
-        this.#sessions.removeExpired(number.session)
+        this.#sessions.abandon(number.session)
         number.release()
         return undefined
       }
       let isSent = false
       let error: QuorumliteError
       try {
-        const outcome = await send(connection, number.key(), deadline, () => {
+        const outcome = await send(connection, number, deadline, () => {
           isSent = true
         })
         return this.#complete(number, outcome)
@@ -219,8 +225,8 @@ export class ExactlyOnceRequests {
       if (deadline.reason) {
         return this.#stop(number, deadline, mayExecute, lastError, deadline.reason)
       }
-      if (error.code === 'SESSION_EXPIRED') {
-        this.#sessions.removeExpired(number.session)
+      if (isSessionLost(error)) {
+        this.#sessions.abandon(number.session)
         number.release()
         if (!mightHaveExecuted) return undefined
         throw this.#outcomes.unknown(number, 'OUTCOME_UNKNOWN', error)
@@ -273,13 +279,15 @@ export class ExactlyOnceRequests {
   ): Promise<RecordedOutcome> {
     let error: QuorumliteError
     try {
-      return this.#complete(number, await answer)
+      const outcome = this.#complete(number, await answer)
+      if (!isNumberReused(outcome)) return outcome
+      error = sessionCopied(number)
     } catch (cause) {
       error = toSendError(cause, number)
     }
     if (!isSent() || isRejected(error)) {
       number.release()
-      if (error.code === 'SESSION_EXPIRED') this.#sessions.removeExpired(number.session)
+      if (isSessionLost(error)) this.#sessions.abandon(number.session)
       throw deadline.reason
         ? endedWrite(deadline.reason, 'not-executed', error)
         : notExecuted(error)
@@ -293,7 +301,9 @@ export class ExactlyOnceRequests {
     throw error.code === 'ENGINE_FAILED' ? error : notExecuted(error)
   }
 
-  #complete(number: SequenceNumber, { position, result }: RecordedOutcome): RecordedOutcome {
+  #complete(number: SequenceNumber, outcome: RecordedOutcome): RecordedOutcome {
+    const { position, result } = outcome
+    if (isNumberReused(outcome)) this.#sessions.abandon(number.session)
     number.release()
     return { position: this.#positions.observe(position), result }
   }
@@ -335,7 +345,6 @@ const UNCERTAIN_CODES: ReadonlySet<ErrorCode> = new Set([
   'DISK_FULL',
   'STORAGE_DAMAGED',
   'FORMAT_VERSION',
-  'NUMBER_TOO_OLD',
 ])
 
 function toExecuted({ position, result }: RecordedOutcome): ExecutedWrite {
@@ -380,6 +389,11 @@ function toResendError(error: unknown): QuorumliteError {
   const why = error instanceof Error ? error.message : String(error)
   const message = `the request cannot be sent again: ${why}`
   return new QuorumliteError('INVALID_ARGUMENT', message, { cause: error })
+}
+
+function sessionCopied({ session }: SequenceNumber): QuorumliteError {
+  const message = `session ${session} has been used by a copy of this process, such as a VM snapshot`
+  return new QuorumliteError('SESSION_EXPIRED', message)
 }
 
 function notExecuted(cause: QuorumliteError): WriteError {

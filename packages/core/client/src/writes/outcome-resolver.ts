@@ -91,7 +91,9 @@ export class OutcomeResolver {
 
   /** The outcome of a write of any session, which may be another client's. */
   async outcomeOf(handle: WriteHandle, deadline: Deadline): Promise<RecordedOutcome> {
-    const key = { ...handle, lowWatermark: 0 }
+    const { session, sequenceNumber, fingerprint } = handle
+    const fingerprints = fingerprint === undefined ? undefined : [fingerprint]
+    const key = { session, sequenceNumber, lowWatermark: 0, fingerprints }
     return this.#observe(await this.#ask(() => key, deadline))
   }
 
@@ -100,13 +102,18 @@ export class OutcomeResolver {
    * the lookup.
    */
   unknown(sequenceNumber: SequenceNumber, code: UnknownCode, cause: unknown): OutcomeUnknownError {
-    const { session, number } = sequenceNumber
+    const { session, number, fingerprint } = sequenceNumber
     const cluster = this.#topology.clusterName
-    const handle = { session, sequenceNumber: number, ...(cluster && { cluster }) }
+    const handle = {
+      session,
+      sequenceNumber: number,
+      ...(fingerprint && { fingerprint }),
+      ...(cluster && { cluster }),
+    }
     sequenceNumber.keepOutcome()
     const why = cause instanceof Error ? `: ${cause.message}` : ''
     const message = `it is not known whether request ${number} of session ${session} was executed${why}`
-    const isForgotten = cause instanceof QuorumliteError && FORGOTTEN_CODES.has(cause.code)
+    const isForgotten = isSessionLost(cause)
     const ask = async (options?: OperationOptions): Promise<WriteOutcome> => {
       if (isForgotten) throw cause
       using deadline = new Deadline({ clock: this.#clock, ...options, parent: this.#lifetime })
@@ -151,12 +158,14 @@ export class OutcomeResolver {
   async #requestOnce(sequenceNumber: SequenceNumber): Promise<RecordedOutcome> {
     try {
       const outcome = await this.#ask(() => sequenceNumber.key(), this.#lifetime)
+      if (isNumberReused(outcome)) this.#sessions.abandon(sequenceNumber.session)
       sequenceNumber.release()
       return this.#observe(outcome)
     } catch (error) {
-      const { code } = error as QuorumliteError
-      if (code === 'SESSION_EXPIRED') this.#sessions.removeExpired(sequenceNumber.session)
-      if (FORGOTTEN_CODES.has(code)) sequenceNumber.release()
+      if (isSessionLost(error)) {
+        this.#sessions.abandon(sequenceNumber.session)
+        sequenceNumber.release()
+      }
       this.#outcomes.delete(sequenceNumber)
       throw error
     }
@@ -178,7 +187,7 @@ export class OutcomeResolver {
         deadline.throwIfEnded(error)
         // Only a deleted outcome is final. Any other error ends the copy of the write that was
         // still running, so the next attempt records an outcome.
-        if (FORGOTTEN_CODES.has((error as QuorumliteError).code)) throw error
+        if (isSessionLost(error)) throw error
         if ((error as QuorumliteError).code === 'NOT_EXECUTED') refusal = error as QuorumliteError
         this.#router.noteFailure(connection, error)
         await this.#router.pause(attempt, deadline, error)
@@ -205,8 +214,19 @@ const TIME_LIMIT_CODES: ReadonlySet<ErrorCode> = new Set(['TIMEOUT', 'NO_LEADER'
  */
 const GRACE_MS_MAX: Partial<Record<ErrorCode, number>> = { CLOSED: CLOSE_OUTCOMES_MS, NO_LEADER: 0 }
 
-/** These codes mean that the cluster has deleted the result of the write. */
-const FORGOTTEN_CODES: ReadonlySet<ErrorCode> = new Set(['SESSION_EXPIRED', 'NUMBER_TOO_OLD'])
+/**
+ * Whether the session has expired, or has moved past the sequence number because a copy of this
+ * process has used it. The refused attempt did not run, and any earlier result is deleted.
+ */
+export function isSessionLost(error: unknown): boolean {
+  if (!(error instanceof QuorumliteError)) return false
+  return error.code === 'SESSION_EXPIRED' || error.code === 'NUMBER_TOO_OLD'
+}
+
+/** Whether a different write has taken the sequence number, so that no attempt ran or can run. */
+export function isNumberReused({ result }: RecordedOutcome): boolean {
+  return result.kind === 'notExecuted' && result.isNumberReused === true
+}
 
 const TOO_SLOW_HINT =
   'It had no effect. Send it again, with a longer `timeoutMs` if it needs more time.'

@@ -33,8 +33,10 @@ export function toSendBatch(
 function toSend(write: EncodedWrites): SendWrite {
   if (write.statements.length > INLINE_BATCH_BYTES) return toSendUploaded(write)
   const operation = { kind: 'execute', value: write } as const
-  return (connection, request, until, onSent) =>
-    connection.requestOutcome({ kind: 'write', value: { request, operation } }, until, onSent)
+  return (connection, number, until, onSent) => {
+    const value = { request: number.keyToSend(connection, write), operation }
+    return connection.requestOutcome({ kind: 'write', value }, until, onSent)
+  }
 }
 
 /**
@@ -52,9 +54,10 @@ function toSendUploaded(write: EncodedWrites): SendWrite {
     )
   }
   const source = toRereadable(encoded)
-  return (connection, request, until, onSent) =>
+  return (connection, number, until, onSent) =>
     withUpload({ connection, purpose: 'writes', source, deadline: until }, (upload) => {
       const operation = { kind: 'executeUploaded' as const, value: { upload } }
+      const request = number.keyToSend(connection)
       const body = { kind: 'write' as const, value: { request, operation } }
       return connection.requestOutcome(body, until, onSent)
     })

@@ -17,7 +17,7 @@ export function toSendImport(
 ): SendWrite {
   const source = toRereadable(content)
   let uploads = 0
-  return (connection, request, deadline, onSent) => {
+  return (connection, number, deadline, onSent) => {
     let isCounted = false
     const advance = (progress: ImportProgress): void => {
       if (!isCounted) uploads++
@@ -43,6 +43,7 @@ export function toSendImport(
     const file = { database, onStored }
     return withUpload({ connection, purpose: 'writes', source, deadline, file }, (upload) => {
       const operation = { kind: 'import' as const, value: { database, upload, create, ifEmpty } }
+      const request = number.keyToSend(connection)
       const body = { kind: 'write' as const, value: { request, operation } }
       return connection.requestStream(body, deadline, read, { onSent })
     })

@@ -8,9 +8,23 @@ import {
   type Timeline,
 } from '@quorumlite/wire'
 import assert from 'node:assert'
+import type { NodeConnection } from '../connections/node-connection.ts'
 import type { Router } from '../connections/request-router.ts'
-import { RESERVED_WRITES, SESSION_DOUBT_RATIO, SESSION_TTL_MS, WRITES_MAX } from '../limits.ts'
+import {
+  RESERVED_WRITES,
+  SESSION_CHECK_MS,
+  SESSION_DOUBT_RATIO,
+  SESSION_TTL_MS,
+  WRITES_MAX,
+} from '../limits.ts'
 import { Deadline, withCause } from '../timing/deadline.ts'
+import { createFingerprint, type WriteContent } from './fingerprint.ts'
+
+/** A point in time on both clocks. The monotonic clock stops while the machine is suspended. */
+interface Instant {
+  readonly monotonicMs: number
+  readonly wallMs: number
+}
 
 /** A session that is open in the cluster. */
 class Session {
@@ -18,7 +32,7 @@ class Session {
   readonly timeline: Timeline
   readonly ttlMs: number
   /** When the last request was sent that has certainly renewed the session. */
-  renewedAtMs: number
+  renewedAt: Instant
   renewalTimer: Timer | undefined
   /**
    * Whether an error with an unknown outcome was thrown since the last write. The caller may ask
@@ -32,11 +46,11 @@ class Session {
    */
   readonly #incomplete = new Set<number>()
 
-  constructor(id: number, timeline: Timeline, ttlMs: number, renewedAtMs: number) {
+  constructor(id: number, timeline: Timeline, ttlMs: number, renewedAt: Instant) {
     this.id = id
     this.timeline = timeline
     this.ttlMs = ttlMs
-    this.renewedAtMs = renewedAtMs
+    this.renewedAt = renewedAt
   }
 
   /**
@@ -54,6 +68,11 @@ class Session {
 
   get isComplete(): boolean {
     return this.#incomplete.size === 0
+  }
+
+  /** Whether the session cannot have expired, judging by one of the two clocks. */
+  isAliveAt(clock: keyof Instant, nowMs: number): boolean {
+    return nowMs - this.renewedAt[clock] < this.ttlMs * SESSION_DOUBT_RATIO
   }
 
   acquire(): number {
@@ -75,10 +94,13 @@ export class SequenceNumber {
   readonly number: number
   readonly #session: Session
   readonly #onRelease: (isFirst: boolean) => void
+  readonly #clock: Clock
+  #fingerprints: [number] | undefined
 
-  constructor(session: Session, onRelease: (isFirst: boolean) => void) {
+  constructor(session: Session, clock: Clock, onRelease: (isFirst: boolean) => void) {
     this.number = session.acquire()
     this.#session = session
+    this.#clock = clock
     this.#onRelease = onRelease
   }
 
@@ -91,6 +113,17 @@ export class SequenceNumber {
     return this.#session.timeline
   }
 
+  /** Undefined until the first attempt. */
+  get fingerprint(): number | undefined {
+    return this.#fingerprints?.[0]
+  }
+
+  /** Returns the key for an attempt to send the write. The first attempt sets the fingerprint. */
+  keyToSend({ nonce }: NodeConnection, content?: WriteContent): RequestKey {
+    this.#fingerprints ??= [createFingerprint(nonce, this.#clock, content)]
+    return this.key()
+  }
+
   /**
    * Returns the key that a request carries. Call this for each attempt, because the low watermark
    * rises while a write is retried.
@@ -98,7 +131,8 @@ export class SequenceNumber {
   key(): RequestKey {
     // One caller of a shared commit may still ask for its outcome when another has released the number.
     const lowWatermark = Math.min(this.#session.lowWatermark, this.number)
-    return { session: this.#session.id, sequenceNumber: this.number, lowWatermark }
+    const fingerprints = this.#fingerprints
+    return { session: this.#session.id, sequenceNumber: this.number, lowWatermark, fingerprints }
   }
 
   /**
@@ -203,8 +237,11 @@ export class WriteSessions {
     if (!this.#findUsable()) (await this.acquire(deadline)).release()
   }
 
-  /** To be called when a node reports that this session has expired. */
-  removeExpired(id: number): void {
+  /**
+   * Stops using a session that has expired, or that a copy of this process has used. The session is
+   * not closed, because that copy may still be running.
+   */
+  abandon(id: number): void {
     for (const session of this.#sessions) {
       if (session.id !== id) continue
       this.#remove(session)
@@ -244,9 +281,10 @@ export class WriteSessions {
   /** The first session that has capacity and cannot have expired. */
   #findUsable(): Session | undefined {
     for (const session of this.#sessions) {
-      const { hasCapacity, renewedAtMs, ttlMs } = session
-      const isAlive = this.#clock.nowMs() - renewedAtMs < ttlMs * SESSION_DOUBT_RATIO
-      if (hasCapacity && isAlive) return session
+      const isAlive =
+        session.isAliveAt('monotonicMs', this.#clock.nowMs()) &&
+        session.isAliveAt('wallMs', this.#clock.wallMs())
+      if (session.hasCapacity && isAlive) return session
     }
     return undefined
   }
@@ -279,7 +317,7 @@ export class WriteSessions {
 
   #createNumber(session: Session, database: string): SequenceNumber {
     this.#unreleased.add(database, 1)
-    return new SequenceNumber(session, (isFirst) => {
+    return new SequenceNumber(session, this.#clock, (isFirst) => {
       if (isFirst) this.#unreleased.add(database, -1)
       if (this.#waiters.size > 0) this.#serveWaiters()
     })
@@ -292,6 +330,13 @@ export class WriteSessions {
   async #open(): Promise<void> {
     this.#isOpening = true
     try {
+      // A session that is old only by the wall clock is renewed if it still exists. Otherwise each
+      // suspend and each clock jump would add a session.
+      const nowMs = this.#clock.nowMs()
+      const doubtful = [...this.#sessions].find(
+        (session) => session.hasCapacity && session.isAliveAt('monotonicMs', nowMs),
+      )
+      if (doubtful) await this.#renew(doubtful, SESSION_CHECK_MS)
       while (this.#waiters.size > 0 && !this.#findUsable()) await this.#openOnce()
     } catch (error) {
       for (const waiters of this.#waiters.values())
@@ -308,7 +353,7 @@ export class WriteSessions {
     // A refusal is recorded with the address of the first caller that waits.
     const [[first] = []] = this.#waiters.values()
     using deadline = this.#deadline(this.#timeoutMs, first?.forwardedFor)
-    const sentAtMs = this.#clock.nowMs()
+    const sentAt = this.#now()
     try {
       const body = { kind: 'openSession' as const, value: { ttlMs: SESSION_TTL_MS } }
       const opened = await this.#router.withLeader(deadline, (connection) =>
@@ -317,7 +362,7 @@ export class WriteSessions {
           throw error
         }),
       )
-      const session = new Session(opened.session, this.#router.timeline, opened.ttlMs, sentAtMs)
+      const session = new Session(opened.session, this.#router.timeline, opened.ttlMs, sentAt)
       this.#sessions.add(session)
       this.#scheduleRenewal(session)
     } catch (error) {
@@ -336,16 +381,20 @@ export class WriteSessions {
 
   async #renew(session: Session, timeoutMs: number): Promise<void> {
     using deadline = this.#deadline(timeoutMs)
-    const sentAtMs = this.#clock.nowMs()
+    const sentAt = this.#now()
     try {
       const lowWatermarks = session.hasUnknownOutcome ? [] : [session.lowWatermark]
       const value = { sessions: [session.id], lowWatermarks }
       await this.#router.requestLeader({ kind: 'keepSessions', value }, 'done', deadline)
-      session.renewedAtMs = sentAtMs
+      session.renewedAt = sentAt
     } catch (error) {
       // After any other error the session stays in use until `#findUsable` excludes it.
-      if ((error as QuorumliteError).code === 'SESSION_EXPIRED') this.removeExpired(session.id)
+      if ((error as QuorumliteError).code === 'SESSION_EXPIRED') this.abandon(session.id)
     }
+  }
+
+  #now(): Instant {
+    return { monotonicMs: this.#clock.nowMs(), wallMs: this.#clock.wallMs() }
   }
 
   #deadline(timeoutMs: number, forwardedFor?: string): Deadline {

@@ -1,5 +1,5 @@
 import type { RawNode } from '@quorumlite/raft'
-import type { Clock } from '@quorumlite/runtime'
+import type { Clock, Random } from '@quorumlite/runtime'
 import type { PublishedIndex, ReplicaReader, SqlClient } from '@quorumlite/sql'
 import type { NodeMetrics, NodeStatus, QuorumliteError, StatusRequest } from '@quorumlite/wire'
 import type { NodeLimits } from '../api/resolve-limits.ts'
@@ -25,6 +25,7 @@ export const FOUNDING_TERM = 1
 export interface Replica {
   readonly nodeId: number
   readonly clock: Clock
+  readonly random: Random
   readonly limits: NodeLimits
   readonly raft: RawNode
   readonly state: StateMachine

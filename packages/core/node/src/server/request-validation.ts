@@ -37,11 +37,14 @@ export function requestCountOf({ id, body }: ClientRequest): number {
 }
 
 /**
- * Checks the session, sequence number and low watermark of a write.
+ * Checks the session, sequence number, low watermark and fingerprints of `count` writes.
  *
  * @throws QuorumliteError INVALID_ARGUMENT
  */
-export function checkRequestKey({ session, sequenceNumber, lowWatermark }: RequestKey): void {
+export function checkRequestKey(key: RequestKey, count: number = 1): void {
+  const { session, sequenceNumber, lowWatermark, fingerprints } = key
+  if (fingerprints && (fingerprints.length !== count || fingerprints.includes(0)))
+    throw invalid('each write needs exactly one non-zero fingerprint')
   if (session === 0 || sequenceNumber === 0)
     throw invalid('a write needs a session and a number from 1')
   // With such a watermark, the cluster would delete the result of this very request.

@@ -1,5 +1,4 @@
 import {
-  QuorumliteError,
   checkDatabaseName,
   decodeBatch,
   type ClientRequest,
@@ -10,7 +9,7 @@ import {
   limitExceeded,
 } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
-import type { Respond } from '../replica/writes/pending-writes.ts'
+import { type Respond, sessionExpired } from '../replica/writes/pending-writes.ts'
 import type { WriteOperation } from '../replica/writes/write-operation-types.ts'
 import type { TokenClock } from './access/token-clock.ts'
 import { checkedAccessChange } from './access/check-access-change.ts'
@@ -148,7 +147,7 @@ export class WriteHandler {
   }
 
   #submit(request: RequestKey, operation: WriteOperation, responder: Responder): void {
-    checkRequestKey(request)
+    checkRequestKey(request, operation.kind === 'execute' ? operation.writes.count : 1)
     this.#replica.writes.submit(request, operation, respondWith(this.#replica, responder))
   }
 
@@ -157,8 +156,8 @@ export class WriteHandler {
     const wanted = requestedTtlMs === 0 ? SESSION_TTL_MS_DEFAULT : requestedTtlMs
     const ttlMs = Math.min(SESSION_TTL_MS_MAX, Math.max(SESSION_TTL_MS_MIN, wanted))
     this.#sessions.open(this.#login.peer, this.#login.principal.id, ttlMs).then(
-      (session) => {
-        const position = reads.positionAt(session)
+      ({ session, index }) => {
+        const position = reads.positionAt(index)
         responder.send({ kind: 'sessionOpened', value: { session, ttlMs, position } })
       },
       (cause: unknown) => responder.fail(cause),
@@ -173,19 +172,25 @@ export class WriteHandler {
       const message = `${count} sessions in one request; at most ${limits.keptSessionsMax}`
       throw limitExceeded('INVALID_ARGUMENT', 'keptSessionsMax', message)
     }
-    const missing = writes.isOpen ? ids.find((id) => !state.sessions.has(id)) : undefined
-    if (missing !== undefined) {
-      throw new QuorumliteError('SESSION_EXPIRED', `there is no session ${missing} any more`)
+    const requireSessions = (): void => {
+      const session = ids.find((id) => !state.sessions.has(id))
+      if (session !== undefined) throw sessionExpired({ session })
     }
-    this.#propose({ kind: 'keepSessions', value }, responder)
+    if (writes.isOpen) requireSessions()
+    // Sessions expire only when an entry is applied, so this very entry may expire an overdue one.
+    this.#propose({ kind: 'keepSessions', value }, responder, requireSessions)
   }
 
-  #propose(body: EntryPayload['body'], responder: Responder): void {
+  /** `verify` runs when the entry is applied, and fails the request if it throws. */
+  #propose(body: EntryPayload['body'], responder: Responder, verify?: () => void): void {
     const { writes, reads } = this.#replica
-    writes.proposeInternal(body).then(
-      (index) => responder.send({ kind: 'done', value: { position: reads.positionAt(index) } }),
-      (cause: unknown) => responder.fail(cause),
-    )
+    writes
+      .proposeInternal(body)
+      .then((index) => {
+        verify?.()
+        responder.send({ kind: 'done', value: { position: reads.positionAt(index) } })
+      })
+      .catch((cause: unknown) => responder.fail(cause))
   }
 }
 

@@ -112,6 +112,11 @@ export interface HandshakeResult {
   readonly tokenId?: string
 }
 
+export interface InitiatedHandshake extends HandshakeResult {
+  /** The random bytes that the responder has drawn for this channel. */
+  readonly remoteNonce: Uint8Array
+}
+
 export interface HandshakeOptions {
   /** The peer id of this end. */
   readonly localPeer: string
@@ -148,13 +153,14 @@ export interface AcceptOptions extends HandshakeOptions {
 export async function initiateHandshake(
   channel: Channel,
   options: InitiateOptions,
-): Promise<HandshakeResult> {
+): Promise<InitiatedHandshake> {
   return exchange(channel, options, async (frames) => {
     const { credential, localPeer, side } = options
     const own = encodeHello(options)
     frames.send(own)
     const received = await frames.receive()
-    const version = negotiate(expectUnproven(received.frame, 'hello'))
+    const hello = expectUnproven(received.frame, 'hello')
+    const version = negotiate(hello)
     const transcript: Transcript = {
       protocol: channel.protocol,
       initiatorPeer: localPeer,
@@ -185,7 +191,7 @@ export async function initiateHandshake(
     frames.sendFrame({ kind: 'identity', value: side })
     expectFrame((await frames.receive()).frame, 'welcome')
     channel.markAuthenticated?.('token' in credential ? credential.token.id : undefined)
-    return result
+    return { ...result, remoteNonce: hello.nonce }
   })
 }
 

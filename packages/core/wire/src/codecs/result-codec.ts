@@ -23,6 +23,7 @@ export function decodeRecordedResult(bytes: Uint8Array): RecordedResult {
   const result = decodeMessage(pb.RecordedResult, bytes)
   const outcome = readOneOf(result.outcome, 'the outcome of a recorded result')
   if (outcome.kind === 'notExecuted') return { kind: outcome.kind }
+  if (outcome.kind === 'numberReused') return { kind: 'notExecuted', isNumberReused: true }
   if (outcome.kind === 'resultNotKept') return { kind: outcome.kind, limit: outcome.value }
   return outcome
 }
@@ -71,7 +72,8 @@ export function decodeResultList(bytes: Uint8Array, count: number): readonly Uin
 }
 
 function writeOutcome(result: RecordedResult): pb.RecordedResult['outcome'] {
-  if (result.kind === 'notExecuted') return { kind: result.kind, value: true }
+  if (result.kind === 'notExecuted')
+    return { kind: result.isNumberReused ? 'numberReused' : result.kind, value: true }
   if (result.kind === 'resultNotKept') return { kind: result.kind, value: result.limit }
   return result
 }

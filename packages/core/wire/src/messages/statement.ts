@@ -52,7 +52,8 @@ export interface EncodedWrites {
 export type RecordedResult =
   | { readonly kind: 'ok'; readonly value: pb.BatchResult }
   | { readonly kind: 'failure'; readonly value: pb.Failure }
-  | { readonly kind: 'notExecuted' }
+  /** With `isNumberReused`, the reason is that a different write has taken the sequence number. */
+  | { readonly kind: 'notExecuted'; readonly isNumberReused?: true }
   /**
    * The write was committed, but its result was not stored. `limit` names the limit that prevented
    * it.

@@ -2,6 +2,7 @@ import {
   decodeResultList,
   SequentialIdMap,
   Tally,
+  type RequestKey,
   type RequestOutcome,
   type KeepSessions,
   type SessionState,
@@ -15,6 +16,8 @@ export interface CompletedRequest {
   readonly index: number
   /** An encoded RecordedResult. */
   readonly result: Uint8Array
+  /** Undefined if the client sent none, and for results from before cluster version 6. */
+  readonly fingerprint?: number | undefined
 }
 
 /**
@@ -27,10 +30,12 @@ export class CoalescedResult {
   readonly index: number
   /** An encoded ResultList. */
   readonly result: Uint8Array
+  readonly fingerprints: RequestKey['fingerprints']
   #results: readonly Uint8Array[] | undefined
 
-  constructor(first: number, count: number, index: number, result: Uint8Array) {
-    this.first = first
+  constructor({ request, count, result }: RequestOutcome, index: number) {
+    this.first = request.sequenceNumber
+    this.fingerprints = request.fingerprints
     this.count = count
     this.index = index
     this.result = result
@@ -46,6 +51,7 @@ export class CoalescedResult {
       sequenceNumber: number,
       index: this.index,
       result: this.#results[number - this.first]!,
+      fingerprint: this.fingerprints?.[number - this.first],
     }
   }
 }
@@ -131,10 +137,10 @@ export class SessionTable {
     return this.#sessions.get(id)?.owner
   }
 
-  /** Opens a session. Its `id` is the index of the entry that opens it. */
+  /** Opens a session. If the entry has no id, its `index` is the id. */
   open(
-    id: number,
-    { ttlMs, peer, owner = 0, replacesUnused }: OpenSession,
+    index: number,
+    { id = index, ttlMs, peer, owner = 0, replacesUnused }: OpenSession,
     logClockMs: number,
   ): void {
     const [replaced] = replacesUnused ? this.#unused : []
@@ -206,15 +212,20 @@ export class SessionTable {
    * Records the result of requests that had none, and deletes the earlier results that their low
    * watermark acknowledges.
    */
-  complete({ request, result, count }: RequestOutcome, index: number, logClockMs: number): void {
+  complete(outcome: RequestOutcome, index: number, logClockMs: number): void {
+    const { request, result, count } = outcome
     const { sequenceNumber } = request
     const session = this.#sessions.get(request.session)
     // An entry that answers several requests may have raised the watermark above one of them.
     if (!session || sequenceNumber + Math.max(count, 1) <= session.lowWatermark) return
     session.lastActiveMs = logClockMs
     if (session.lowWatermark === 1) this.#unused.delete(session.id)
-    if (count === 0) this.#store(session, sequenceNumber, { sequenceNumber, index, result })
-    else this.#completeCoalesced(session, new CoalescedResult(sequenceNumber, count, index, result))
+    if (count === 0) {
+      const fingerprint = request.fingerprints?.[0]
+      this.#store(session, sequenceNumber, { sequenceNumber, index, result, fingerprint })
+    } else {
+      this.#completeCoalesced(session, new CoalescedResult(outcome, index))
+    }
     this.#raiseWatermark(session, request.lowWatermark)
   }
 

@@ -21,6 +21,7 @@ import {
   type AdoptDraft,
   type BeginDraft,
   readCommitHeader,
+  REQUEST_IDENTITY_VERSION,
   type RequestOutcome,
   type AccessChange,
   type ChangeAccess,
@@ -496,7 +497,12 @@ export class StateMachine {
 
   #record({ index }: Entry, { request, result, count }: RequestOutcome): void {
     if (request.session === 0) return
-    this.sessions.complete({ request, result: result.slice(), count }, index, this.logClockMs)
+    // Release 0.6 drops fingerprints, and all members must have the same state.
+    const key =
+      this.clusterVersion < REQUEST_IDENTITY_VERSION
+        ? { ...request, fingerprints: undefined }
+        : request
+    this.sessions.complete({ request: key, result: result.slice(), count }, index, this.logClockMs)
   }
 }
 

@@ -180,7 +180,7 @@ async function connectPeers({
 
 function createReplica(parts: Parts): Replica {
   const { options, teardown, core } = parts
-  const { nodeId, clock, limits, timing, metrics, onEvent } = parts.context
+  const { nodeId, clock, random, limits, timing, metrics, onEvent } = parts.context
   const { raft, state, sql, published, checkpointer } = core
   const { databases, diskSpace, proposals, writes, readIndexes, reader, messages } = parts.requests
   const { stalls, leases } = parts.requests
@@ -238,6 +238,7 @@ function createReplica(parts: Parts): Replica {
   return {
     nodeId,
     clock,
+    random,
     limits,
     metrics,
     raft,

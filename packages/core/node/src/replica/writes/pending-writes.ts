@@ -5,6 +5,8 @@ import {
   splitWrites,
   Tally,
   decodeResultList,
+  encodeRecordedResult,
+  keyAt,
   type RequestOutcome,
   type RequestKey,
 } from '@quorumlite/wire'
@@ -93,6 +95,8 @@ export class PendingWrite {
  */
 const IDLE_SESSIONS_MAX = 1_000
 
+const NUMBER_REUSED = encodeRecordedResult({ kind: 'notExecuted', isNumberReused: true })
+
 /**
  * Tracks the requests in progress on this leader, by session and sequence number, and responds to
  * their senders.
@@ -155,6 +159,20 @@ export class PendingWrites {
   }
 
   /**
+   * Returns a retryable error if a different write with this sequence number is in progress. Which
+   * of the two gets the number is known only when the log has recorded an outcome.
+   */
+  conflictRefusal(request: RequestKey): QuorumliteError | undefined {
+    const { session, sequenceNumber, fingerprints } = request
+    const other = this.find(request)?.request
+    if (!other || !fingerprints) return undefined
+    if (other.fingerprints?.[sequenceNumber - other.sequenceNumber] === fingerprints[0])
+      return undefined
+    const message = `a different request with number ${sequenceNumber} of session ${session} is in progress`
+    return new QuorumliteError('TOO_MANY_REQUESTS', message)
+  }
+
+  /**
    * Has `respond` receive the outcome of the write in progress with this sequence number, too.
    * Returns false if there is no such write.
    */
@@ -167,12 +185,16 @@ export class PendingWrites {
     return true
   }
 
-  /** Responds with the recorded result. Returns false if the log has none. */
-  respondFromLog({ session, sequenceNumber }: RequestKey, respond: Respond): boolean {
+  /**
+   * Responds with the recorded result, or with "not executed" if that result belongs to a different
+   * write. Returns false if the log has no result for the sequence number.
+   */
+  respondFromLog({ session, sequenceNumber, fingerprints }: RequestKey, respond: Respond): boolean {
     const record = this.#state.sessions.lookup(session, sequenceNumber)
     if (record.kind !== 'completed') return false
-    const { index, result } = record.request
-    respond({ kind: 'recorded', index, result })
+    const { index, result, fingerprint } = record.request
+    const isReused = areDifferent(fingerprint, fingerprints?.[0])
+    respond({ kind: 'recorded', index, result: isReused ? NUMBER_REUSED : result })
     return true
   }
 
@@ -182,7 +204,10 @@ export class PendingWrites {
     const { session, sequenceNumber } = request
     const coalesced =
       count > 1 ? this.#state.sessions.findCoalesced(session, sequenceNumber) : undefined
-    if (count > 1 && coalesced?.count !== count) {
+    const isReused = coalesced?.fingerprints?.some((stored, i) =>
+      areDifferent(stored, request.fingerprints?.[i]),
+    )
+    if (count > 1 && (coalesced?.count !== count || isReused)) {
       for (const single of this.split(write)) this.complete(single)
       return
     }
@@ -191,10 +216,7 @@ export class PendingWrites {
       if (coalesced && position === undefined) {
         respond({ kind: 'recorded', index: coalesced.index, result: coalesced.result })
       } else {
-        this.#respondToOne(
-          { ...request, sequenceNumber: sequenceNumber + (position ?? 0) },
-          respond,
-        )
+        this.#respondToOne(position === undefined ? request : keyAt(request, position), respond)
       }
     }
   }
@@ -245,7 +267,7 @@ export class PendingWrites {
     this.#remove(write)
     return splitWrites(operation.writes).map((writes, position) => {
       const single = new PendingWrite(
-        { ...request, sequenceNumber: request.sequenceNumber + position },
+        keyAt(request, position),
         { ...operation, writes },
         waiters.flatMap((waiter) => waiterOfOne(waiter, position)),
       )
@@ -284,12 +306,16 @@ export class PendingWrites {
   #respondToOne(request: RequestKey, respond: Respond): void {
     if (this.respondFromLog(request, respond)) return
     // The result was recorded but is already deleted, because the session has ended or the client
-    // has acknowledged the result.
-    respond({
-      kind: 'failure',
-      error: obsoleteRequest(this.#state, request) ?? sessionExpired(request),
-    })
+    // has acknowledged the result. SESSION_EXPIRED or NUMBER_TOO_OLD would tell the client that
+    // this attempt did not run, and it would send the write again in a new session.
+    const message = `the result of request ${request.sequenceNumber} of session ${request.session} was deleted before it could be sent`
+    respond({ kind: 'failure', error: new QuorumliteError('UNAVAILABLE', message) })
   }
+}
+
+/** A missing fingerprint matches any other, because clients of release 0.6 send none. */
+function areDifferent(a: number | undefined, b: number | undefined): boolean {
+  return a !== undefined && b !== undefined && a !== b
 }
 
 function sizeOf(operation: WriteOperation): number {
@@ -301,7 +327,7 @@ function waiterOfOne({ respond, position }: Waiter, of: number): Waiter[] {
   return position === of ? [{ respond }] : []
 }
 
-export function sessionExpired({ session }: RequestKey): QuorumliteError {
+export function sessionExpired({ session }: Pick<RequestKey, 'session'>): QuorumliteError {
   return new QuorumliteError('SESSION_EXPIRED', `there is no session ${session} any more`)
 }
 

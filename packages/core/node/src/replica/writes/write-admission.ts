@@ -75,15 +75,14 @@ export class WriteAdmission {
     const obsolete = obsoleteRequest(this.#state, request)
     if (obsolete) return obsolete
     const { session, sequenceNumber } = request
-    const lowWatermark = this.#state.sessions.lowWatermark(session)
+    // The watermark in the log is arbitrarily far behind the client's if the disk was rolled back.
+    const lowWatermark = Math.max(this.#state.sessions.lowWatermark(session), request.lowWatermark)
     const { resultCount } = this.#state.sessions
-    const unacknowledged = sequenceNumber - Math.max(lowWatermark, request.lowWatermark)
+    const unacknowledged = sequenceNumber - lowWatermark
     if (resultCount >= this.#limits.storedResultsMax && unacknowledged >= REDUCED_WINDOW) {
       const message = `the cluster stores ${resultCount} results that clients have not acknowledged`
       return limitExceeded('TOO_MANY_REQUESTS', 'storedResultsMax', message)
     }
-    // The watermark in the log lags behind the client's own by the requests in flight. So twice the
-    // client's limit of outstanding requests is allowed.
     if (sequenceNumber < lowWatermark + 2 * this.#limits.outstandingRequestsMax) return undefined
     return limitExceeded(
       'TOO_MANY_REQUESTS',

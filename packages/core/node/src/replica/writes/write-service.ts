@@ -1,6 +1,7 @@
 import assert from 'node:assert'
 import type { RawNode } from '@quorumlite/raft'
 import {
+  keyAt,
   QuorumliteError,
   splitWrites,
   type ChangePlacement,
@@ -145,6 +146,8 @@ export class WriteService {
       return false
     }
     if (this.term === 0 && raft.role !== 'leader') return refuse(this.#notLeader())
+    const conflict = pending.conflictRefusal(request)
+    if (conflict) return refuse(conflict)
     if (pending.join(request, respond)) {
       if (operation.kind === 'outcome') this.#withdrawIfBlocked(request)
       return false
@@ -337,7 +340,7 @@ export class WriteService {
       return true
     }
     for (const [position, writes] of splitWrites(operation.writes).entries()) {
-      const single = { ...request, sequenceNumber: request.sequenceNumber + position }
+      const single = keyAt(request, position)
       this.submit(single, { ...operation, writes }, (outcome) => respond(outcome, position))
     }
     return true

@@ -1,3 +1,5 @@
+import { createHash } from 'node:crypto'
+import { REQUEST_IDENTITY_VERSION } from '@quorumlite/wire'
 import type { Replica } from '../../replica/replica.ts'
 import { Quota } from './quota.ts'
 
@@ -26,12 +28,16 @@ export class SessionOpener {
   }
 
   /**
-   * Opens a session, and resolves with its id. If the session table is full, the new session
-   * replaces one that has never written.
+   * Opens a session, and resolves with its id and the index of its entry. If the session table is
+   * full, the new session replaces one that has never written.
    *
    * @throws QuorumliteError TOO_MANY_REQUESTS, NOT_LEADER, NO_LEADER
    */
-  async open(peer: string, owner: number, ttlMs: number): Promise<number> {
+  async open(
+    peer: string,
+    owner: number,
+    ttlMs: number,
+  ): Promise<{ session: number; index: number }> {
     const { state, limits, writes } = this.#replica
     const user = { peer, principal: owner }
     // Only the leader checks the limits. Any other node has to answer NOT_LEADER, because its
@@ -44,13 +50,30 @@ export class SessionOpener {
     const replacesUnused = state.sessions.count + this.#opening.total >= limits.sessionsMax
     this.#opening.add(user)
     try {
-      const value = { ttlMs, peer, replacesUnused, ...(owner > 0 && { owner }) }
+      const id = state.clusterVersion >= REQUEST_IDENTITY_VERSION ? this.#createId(peer) : undefined
+      const value = { id, ttlMs, peer, replacesUnused, ...(owner > 0 && { owner }) }
       // This waits only until the entry is applied, not published. Publishing waits for a long
       // statement, and this client may need the session to revoke the token of that statement.
-      return await writes.proposeInternal({ kind: 'openSession', value }, 'applied')
+      const index = await writes.proposeInternal({ kind: 'openSession', value }, 'applied')
+      return { session: id ?? index, index }
     } finally {
       this.#opening.release(user)
     }
+  }
+
+  /**
+   * Returns a random id from 2^52 up, above any log index. An index would be issued again after the
+   * disk is rolled back. The peer and the time are hashed in, because a snapshot of the node's
+   * memory also rolls back its random generator.
+   */
+  #createId(peer: string): number {
+    const { random, clock, state } = this.#replica
+    const digest = createHash('sha256')
+      .update(random.bytes(16))
+      .update(`${peer} ${clock.wallMs()} ${clock.nowMs()}`)
+      .digest()
+    const id = 2 ** 52 + Number(digest.readBigUInt64LE() >> 12n)
+    return state.sessions.has(id) ? this.#createId(peer) : id
   }
 
   /**
