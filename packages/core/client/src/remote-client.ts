@@ -341,6 +341,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
         openCommitStream(feed, { ...options, pages: false }) as CommitStream<CommitNotice>,
       commits: (options) => openCommitStream(feed, options) as CommitStream,
       pages: (options) => openPageStream(feed, options),
+      isRolledBack: (position) => this.#options.positions.isRolledBack(position),
     }
   }
 
@@ -423,6 +424,8 @@ export interface BackgroundReads {
   notices(options: Omit<CommitStreamOptions, 'pages'>): CommitStream<CommitNotice>
   commits(options: Omit<CommitStreamOptions, 'pages'>): CommitStream
   pages(options: PageStreamOptions): PageStream
+  /** Whether the client received this position before its node was rolled back. */
+  isRolledBack(position: LogPosition): boolean
 }
 
 export function toDatabaseInfo(

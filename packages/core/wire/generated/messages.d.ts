@@ -1622,9 +1622,23 @@ export interface Identity {
    * other ids. Absent for a client.
    */
   readonly runId?: string | undefined
+  /** Sent to clients by the only member of a cluster. */
+  readonly singleNodeLog?: SingleNodeLog | undefined
 }
 
 export declare const Identity: MessageCodec<Identity>
+
+/**
+ * The only member of a cluster has every committed entry. If a client has seen a later one, the
+ * node was rolled back.
+ */
+export interface SingleNodeLog {
+  /** The last index of the log when this run of the node began. */
+  readonly startupIndex: number
+  readonly lastIndex: number
+}
+
+export declare const SingleNodeLog: MessageCodec<SingleNodeLog>
 
 /** The end of the log from which a recovery has begun a new timeline. */
 export interface TimelineFork {

@@ -10695,6 +10695,8 @@ export const Identity = {
         TimelineFork.encode(m.forks[i], w.uint32(810).fork(), q + 1).ldelim()
     }
     if (m.runId != null && m.runId !== '') w.uint32(818).string(m.runId)
+    if (m.singleNodeLog != null)
+      SingleNodeLog.encode(m.singleNodeLog, w.uint32(1202).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -10760,6 +10762,82 @@ export const Identity = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.runId = v
           else delete m.runId
+          continue
+        }
+        case 150: {
+          if (u !== 2) break
+          m.singleNodeLog = SingleNodeLog.decode(r, r.size(), undefined, q + 1, m.singleNodeLog)
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const SingleNodeLog = {
+  create: () => ({ startupIndex: 0, lastIndex: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.startupIndex != null &&
+      (typeof m.startupIndex === 'object'
+        ? m.startupIndex.low || m.startupIndex.high
+        : m.startupIndex !== 0)
+    )
+      w.uint32(8).uint64(m.startupIndex)
+    if (
+      m.lastIndex != null &&
+      (typeof m.lastIndex === 'object' ? m.lastIndex.low || m.lastIndex.high : m.lastIndex !== 0)
+    )
+      w.uint32(16).uint64(m.lastIndex)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || SingleNodeLog.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.startupIndex = v
+          else m.startupIndex = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lastIndex = v
+          else m.lastIndex = 0
           continue
         }
       }

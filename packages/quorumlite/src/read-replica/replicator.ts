@@ -140,7 +140,7 @@ export class Replicator implements Follower {
   }
 
   assertReadable(): void {
-    if (!this.#copy.isLoaded) throw this.#lifetime.reason?.copy() ?? this.#reloading()
+    if (!this.#isUsable) throw this.#lifetime.reason?.copy() ?? this.#reloading()
     if (this.lagMs > this.#maxStalenessMs) throw this.#stale()
     if (!this.#copy.exists) throw notFound(this.name)
   }
@@ -160,7 +160,8 @@ export class Replicator implements Follower {
     if (position.index === 0) return this.#until(() => true, options)
     // Either the given position or the replica's may be from before a recovery. The nodes know
     // which, and reject an outdated position.
-    if (!isSameTimeline(position, this.position)) await client.waitFor(position, options)
+    if (!isSameTimeline(position, this.position) || this.#shared.reads.isRolledBack(position))
+      await client.waitFor(position, options)
     let wasOnTimeline = false
     await this.#until(() => {
       const isOnTimeline = isSameTimeline(position, this.position)
@@ -310,8 +311,12 @@ export class Replicator implements Follower {
 
   #onProbe(probe: Probe): void {
     if (this.#ahead.length === AHEAD_MAX) this.#ahead.pop()
-    // Probes of an earlier timeline are dropped, because their positions will never be reached.
-    this.#ahead = this.#ahead.filter(({ position }) => isSameTimeline(position, probe.position))
+    // Probes of an earlier timeline, or from before a rollback, are dropped, because their positions
+    // will never be reached.
+    this.#ahead = this.#ahead.filter(
+      ({ position }) =>
+        isSameTimeline(position, probe.position) && !this.#shared.reads.isRolledBack(position),
+    )
     this.#ahead.push(probe)
     if (this.#has(this.#ahead[0]!.position)) this.advance(this.position)
   }
@@ -330,7 +335,7 @@ export class Replicator implements Follower {
   /** Waits until `isReached` holds, and reads do not throw STALE or UNAVAILABLE. */
   async #until(isReached: () => boolean, options: OperationOptions): Promise<void> {
     const isDone = (): boolean =>
-      isReached() && this.#copy.isLoaded && this.lagMs <= this.#maxStalenessMs
+      isReached() && this.#isUsable && this.lagMs <= this.#maxStalenessMs
     if (isDone()) return
     const { clock, timeoutMs: byDefault } = this.#origin
     const { timeoutMs = byDefault, signal } = options
@@ -345,6 +350,11 @@ export class Replicator implements Follower {
     } finally {
       this.#waiters.delete(check)
     }
+  }
+
+  /** After a rollback, the copy has commits that the node lacks, and is about to be discarded. */
+  get #isUsable(): boolean {
+    return this.#copy.isLoaded && !this.#shared.reads.isRolledBack(this.position)
   }
 
   get #cause(): unknown {

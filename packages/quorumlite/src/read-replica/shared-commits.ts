@@ -76,10 +76,11 @@ export class SharedCommits {
     while (this.#members.size > 0) {
       const { position: newest } = [...this.#members].at(-1)!.follower
       for (const member of this.#members) {
-        if (isSameTimeline(member.follower.position, newest)) continue
+        const { position } = member.follower
+        if (isSameTimeline(position, newest) && !this.#reads.isRolledBack(position)) continue
         this.#remove(member, new QuorumliteError('TIMELINE_CHANGED', 'the cluster was recovered'))
       }
-      await this.#serve([...this.#members])
+      if (this.#members.size > 0) await this.#serve([...this.#members])
     }
     this.#stream = undefined
     this.#isRunning = false

@@ -92,6 +92,16 @@ export class ClusterTopology {
     if (this.#clusterId.length === 0) this.#clusterId = clusterId.slice()
   }
 
+  /**
+   * Called on a new connection to the only member of a cluster. Its reports are current even if
+   * their term or index is lower than before, as after a rollback of its disk.
+   */
+  onSingleNode(): void {
+    if (this.#members.size > 1) return
+    this.#term = 0
+    this.#membersIndex = 0
+  }
+
   learnStatus(status: NodeStatus): void {
     // The term of a candidate does not count: if it crashes before the term is on disk, the next
     // leader's term may be lower.

@@ -317,11 +317,18 @@ export class ConnectionPool {
     route: 'direct' | 'relayed',
     replaces?: (current: NodeConnection) => boolean,
   ): Promise<NodeConnection> {
-    const { clock } = this.#options
+    const { clock, positions } = this.#options
+    const seen = positions.latest
     const connections = route === 'direct' ? this.#connections : this.#relayed
     const { remote, version: protocol, remoteNonce } = await this.#handshake(channel, address)
     const { nodeId } = remote
     this.#followTimeline(channel, remote)
+    // A client on the machine of its node is rolled back with it, and can read without a handshake.
+    if (this.inProcessNodeId === undefined && positions.detectRollback(remote, seen)) {
+      const reason = new QuorumliteError('UNAVAILABLE', 'the node was rolled back')
+      for (const connection of this.#channels.keys()) connection.abort(reason)
+    }
+    if (remote.singleNodeLog) this.#options.topology.onSingleNode()
     if (this.#closing.signal.aborted) {
       channel.abort(closed())
       throw closed()
@@ -343,6 +350,7 @@ export class ConnectionPool {
       protocol,
       nonce: Buffer.from(remoteNonce).readInt32LE(),
       clock,
+      positions,
       onSilent,
       onMembers: (status) => topology.learnStatus(status),
       meter,

@@ -29,6 +29,7 @@ import {
 } from '../limits.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { SilenceTimer } from '../timing/silence-timer.ts'
+import type { PositionTracker } from './position-tracker.ts'
 import { ResultParts } from './result-parts.ts'
 import { UploadSlots } from './upload-slots.ts'
 import { type OutgoingRequest, WriteCoalescer } from './write-coalescer.ts'
@@ -57,6 +58,7 @@ export interface NodeConnectionOptions {
   /** A random value that the node has drawn for this connection. */
   readonly nonce: number
   readonly clock: Clock
+  readonly positions: PositionTracker
   /** Called when the node is late with its answer to a probe. */
   readonly onSilent: (connection: NodeConnection) => void
   /** Called with a status that the node sends unasked, because the members have changed. */
@@ -109,6 +111,7 @@ export class NodeConnection {
   readonly uploads: UploadSlots = new UploadSlots()
   readonly #channel: Channel
   readonly #clock: Clock
+  readonly #positions: PositionTracker
   readonly #onMembers: NodeConnectionOptions['onMembers']
   readonly #pending = new SequentialIdMap<PendingRequest>()
   readonly #closedListeners: (() => void)[] = []
@@ -142,6 +145,7 @@ export class NodeConnection {
     const { channel, nodeId, address, protocol, clock, onSilent, meter } = options
     this.#channel = channel
     this.#clock = clock
+    this.#positions = options.positions
     this.#onMembers = options.onMembers
     this.nodeId = nodeId
     this.address = address
@@ -261,6 +265,7 @@ export class NodeConnection {
       deadline.throwIfEnded()
       if (this.#closeError) throw this.#closeError
       requireKnownRequest(body, this.protocol, this.nodeId)
+      this.#positions.checkRequest(body)
       const id = this.#nextId++
       this.#enqueue({ id, timeoutMs, body, forwardedFor: deadline.forwardedFor })
       const isLimited = LIMITED_KINDS.has(body.kind)

@@ -3,6 +3,7 @@ import {
   isSameTimeline,
   QuorumliteError,
   timelineOf,
+  type ClientRequestBody,
   type LogPosition,
   type Timeline,
   type TimelineFork,
@@ -18,6 +19,13 @@ export class PositionTracker {
    * with it.
    */
   #timelineError: QuorumliteError | undefined
+  /**
+   * Identifies the positions from before a rollback. A restored node keeps the id of its timeline,
+   * but the positions that `observe` returns share one array for that id until `#latest` is reset.
+   */
+  readonly #rolledBack = new WeakSet<LogPosition['timelineId']>()
+  /** The node of the last handshake, for as long as all handshakes were with the same node. */
+  #onlyNode: HandshakeSide | 'none' | 'several' = 'none'
 
   get latest(): LogPosition | undefined {
     return this.#latest
@@ -30,9 +38,49 @@ export class PositionTracker {
     const seen = timelineOf({ clusterId, timelineId: latest.timelineId })
     const fork = forks.find(({ timeline }) => timeline === seen)
     if (fork && isContained(latest.index, this.#term, fork)) return
-    this.#latest = undefined
     const end = fork ? `a log that ends at index ${fork.index}` : 'another log'
-    const message = `the cluster was recovered from ${end}, and this client has seen index ${latest.index}: acknowledged writes may be missing`
+    this.#reportLoss(`the cluster was recovered from ${end}`, latest)
+  }
+
+  /**
+   * Called after each handshake. Returns true if a single-node cluster has lost entries that this
+   * client has seen, which is then reported like a recovery.
+   *
+   * @param seen the value of `latest` before the handshake began
+   */
+  detectRollback(node: HandshakeSide, seen: LogPosition | undefined): boolean {
+    const previous = this.#onlyNode
+    const isSameNode = typeof previous === 'object' && previous.nodeId === node.nodeId
+    this.#onlyNode = isSameNode || previous === 'none' ? node : 'several'
+    const log = node.singleNodeLog
+    if (!isSameNode || !log || !seen || this.isRolledBack(seen)) return false
+    const timeline = timelineOf({ clusterId: node.clusterId, timelineId: seen.timelineId })
+    // Other clients may have written since a restart, so only the log on startup is comparable.
+    const end = node.runId === previous.runId ? log.lastIndex : log.startupIndex
+    if (timeline !== node.timeline || seen.index <= end) return false
+    this.#rolledBack.add(seen.timelineId)
+    this.#reportLoss(`the node was rolled back to log index ${end}`, seen)
+    return true
+  }
+
+  /** Whether this client received the position before a rollback, so that its index means nothing. */
+  isRolledBack({ timelineId }: LogPosition): boolean {
+    return this.#rolledBack.has(timelineId)
+  }
+
+  /** @throws QuorumliteError TIMELINE_CHANGED if a request depends on a position before a rollback */
+  checkRequest(body: ClientRequestBody): void {
+    const position = requiredPosition(body)
+    if (!position || !this.isRolledBack(position)) return
+    throw new QuorumliteError(
+      'TIMELINE_CHANGED',
+      'the position is from before the node was rolled back',
+    )
+  }
+
+  #reportLoss(what: string, seen: LogPosition): void {
+    this.#latest = undefined
+    const message = `${what}, and this client has seen index ${seen.index}: acknowledged writes may be missing`
     this.#timelineError = new QuorumliteError('TIMELINE_CHANGED', message, {
       hint: 'This call was not executed, and later calls work. Check which of the last writes are missing.',
     })
@@ -89,4 +137,20 @@ export class PositionTracker {
  */
 function isContained(index: number, term: number, fork: TimelineFork): boolean {
   return index <= fork.commitIndex || (index <= fork.index && term <= fork.term)
+}
+
+function requiredPosition({ kind, value }: ClientRequestBody): LogPosition | undefined {
+  switch (kind) {
+    case 'query':
+    case 'begin':
+    case 'export':
+    case 'pages':
+      return value.minimum
+    case 'commits':
+      return value.after
+    case 'waitFor':
+      return value.position
+    default:
+      return undefined
+  }
 }

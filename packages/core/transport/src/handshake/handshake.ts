@@ -69,6 +69,8 @@ export interface HandshakeSide {
    * not know them.
    */
   readonly forks?: readonly TimelineFork[] | undefined
+  /** Where the log ended on startup, and where it ends now. Sent by the only member of a cluster. */
+  readonly singleNodeLog?: { readonly startupIndex: number; readonly lastIndex: number } | undefined
 }
 
 /** A secret, and the role of its holders, which the caller interprets. */

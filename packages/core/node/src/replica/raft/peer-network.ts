@@ -334,13 +334,17 @@ export class PeerNetwork {
    * Runs the handshake of an incoming stream. The other end has to prove the cluster secret or, if
    * `findToken` is given, a token. If it fails to, the stream is closed and the promise rejects.
    */
-  async admit(channel: Channel, findToken?: FindToken): Promise<HandshakeResult> {
+  async admit(
+    channel: Channel,
+    findToken?: FindToken,
+    singleNodeLog?: HandshakeSide['singleNodeLog'],
+  ): Promise<HandshakeResult> {
     const { transport, self, key, clock, random } = this.#options
     return acceptHandshake(channel, {
       clock,
       random,
       localPeer: transport.peerId,
-      side: self,
+      side: { ...self, singleNodeLog },
       findToken,
       // A caller that checks tokens reports failures itself, with their reason.
       onWrongProof: findToken ? undefined : this.#options.onWrongProof,

@@ -29,6 +29,8 @@ const DECOY: TokenVerifier = {
  */
 export class Authenticator {
   readonly #replica: Replica
+  /** The last index of the log before this node served any client. */
+  readonly #startupIndex: number
   readonly #network: PeerNetwork
   readonly #logins: LoginRegistry
   readonly #audit: AuditLog
@@ -42,6 +44,7 @@ export class Authenticator {
     connections: Quota,
   ) {
     this.#replica = replica
+    this.#startupIndex = replica.raft.lastIndex
     this.#network = network
     this.#logins = logins
     this.#audit = audit
@@ -72,7 +75,10 @@ export class Authenticator {
       return result
     }
     try {
-      const { tokenId } = await this.#network.admit(channel, findToken)
+      const { raft, members } = this.#replica
+      const log = { startupIndex: this.#startupIndex, lastIndex: raft.lastIndex }
+      const singleNodeLog = members.all().length === 1 ? log : undefined
+      const { tokenId } = await this.#network.admit(channel, findToken, singleNodeLog)
       const login = this.#logIn(channel, tokenId)
       if (login && forwardedFor)
         login.forwarded = { address: forwardedFor, atMs: this.#replica.clock.wallMs() }
