@@ -98,3 +98,61 @@ test('a mutation that was answered but not confirmed before a restore is sent ag
     await service.until(() => ann.status.pending === 0)
     expect(await ann.rejections()).toEqual([])
   }))
+
+test.for([
+  ['online', 'scratch'],
+  ['offline', 'scratch'],
+  ['offline', 'a template'],
+])('a queue is kept from a recreated database (device %s, created from %s)', ([state, source]) =>
+  run(async (context) => {
+    const { client, db } = context
+    await using service = await SyncService.start(context, THEATRE)
+    const template = `${db.name}-template`
+    await client.createDatabase(template)
+    await client.database(template).execute(THEATRE.schema)
+    service.rights.set('editor', { database: template })
+    await service.device('editor')
+    const recreate = async (): Promise<void> => {
+      await client.dropDatabase(db.name)
+      if (source === 'a template') return client.copyDatabase(template, db.name)
+      await client.createDatabase(db.name)
+      await db.execute(THEATRE.schema)
+    }
+    await recreate()
+    let ann = await service.device('ann')
+    const restore = await backUp(context)
+    ann.setOnline(state === 'online')
+    await recreate()
+    await ann.mutate.book({ seat: 1 })
+    const bob = await service.device('bob')
+    expect(await (await bob.mutate.book({ seat: 2 })).settled).toEqual({ status: 'applied' })
+    ann = await ann.restart()
+    ann.setOnline(true)
+    await service.until(() => ann.received.length > 6)
+    expect([...(await db.query(SEATS))]).toEqual([{ seat: 2, owner: 'bob' }])
+    expect(ann.status).toMatchObject({ pending: 1, error: { code: 'WRONG_DATABASE' } })
+    expect(await ann.query(SEATS)).toEqual([{ seat: 1, owner: 'ann' }])
+
+    await restore()
+    await service.until(
+      () => ann.status.pending === 0 && bob.status.error?.code === 'WRONG_DATABASE',
+    )
+    await bob.clear()
+    expect(await service.untilEqual(bob, SEATS)).toEqual([{ seat: 1, owner: 'ann' }])
+  }),
+)
+
+test('an operator can let a recreated database accept the devices of its predecessor', () =>
+  run(async (context) => {
+    const { client, db } = context
+    await using service = await SyncService.start(context, THEATRE)
+    const ann = await service.device('ann')
+    await client.dropDatabase(db.name)
+    await client.createDatabase(db.name)
+    await db.execute(THEATRE.schema)
+    const { settled } = await ann.mutate.book({ seat: 1 })
+    await service.until(() => ann.status.error?.code === 'WRONG_DATABASE')
+    const values = /tenant (\w+), id (\w+)/.exec(ann.status.error!.message)!.slice(1)
+    await db.execute('insert into sync_database (tenant, id) values (?, ?)', values)
+    expect(await settled).toEqual({ status: 'applied' })
+  }))

@@ -110,6 +110,11 @@ export function originOf(database: Database): DatabaseOrigin {
   }
 }
 
+/** As `RemoteClient.lineageOf`. */
+export function lineageOf(database: Database, options: OperationOptions): Promise<string[]> {
+  return asRemote(originOf(database).client).lineageOf(database.name, options)
+}
+
 /**
  * Checks that a function was given a database.
  *

@@ -16,6 +16,7 @@ export {
   beginsConcurrent,
   checkDatabase,
   type DatabaseOrigin,
+  lineageOf,
   listForJob,
   forwarding,
   nodeRequestsOf,

@@ -11,6 +11,8 @@ import {
   type Member,
   type NodeMetrics,
   type NodeStatus,
+  identityOf,
+  isServing,
   PAGE_BYTES,
   type LogPosition,
   QuorumliteError,
@@ -187,6 +189,26 @@ export class RemoteClient extends RemoteDatabase implements Client {
     const list = await this.#options.router.requestLeader(body, 'databases', deadline)
     this.context.reads.observe(list.position)
     return list.databases.map((database) => toDatabaseInfo(database, list))
+  }
+
+  /**
+   * Resolves with the identity of a database and, if it is a copy, the identity of its original. An
+   * identity survives moves and restores of the cluster, and differs for a recreated database.
+   *
+   * @throws QuorumliteError UNAVAILABLE if the database has just been dropped or moved
+   */
+  async lineageOf(name: string, options: OperationOptions): Promise<string[]> {
+    using deadline = this.createDeadline(options)
+    const owner = await this.context.routing?.clientOf(name, deadline)
+    const { router, topology } = (owner instanceof RemoteClient ? owner : this).#options
+    const body: ClientRequestBody = { kind: 'listDatabases', value: { copies: 'all', name } }
+    const { databases } = await router.requestLeader(body, 'databases', deadline)
+    const database = databases.find(isServing)
+    if (!database)
+      throw new QuorumliteError('UNAVAILABLE', `database '${name}' was dropped or has moved`)
+    const lineage =
+      database.family === database.id ? [database] : [database, { id: database.family }]
+    return lineage.map((each) => identityOf(topology.clusterId, each))
   }
 
   /**

@@ -31,6 +31,7 @@ export interface QueueState {
   /** The user and the database of the first sync, to which the device belongs until it is cleared. */
   readonly user?: string
   readonly database?: string
+  readonly databaseId?: string
   readonly canWrite?: boolean
   /** The file that has the current copy. */
   readonly copy?: 'data-0' | 'data-1'

@@ -155,14 +155,14 @@ export class ServerLink {
   /** Yields the text of a successful response as it arrives. */
   async *#request(
     path: string,
-    { device, user, database }: QueueState,
+    { device, user, database, databaseId }: QueueState,
     parameters: Parameters,
     body: string | undefined,
     outer: AbortSignal,
   ): AsyncGenerator<string, void> {
     const { url, name, headers, fetch: send = fetch } = this.#options
     const query = new URLSearchParams({ protocol: PROTOCOL, name, device })
-    for (const [key, value] of Object.entries({ user, database, ...parameters }))
+    for (const [key, value] of Object.entries({ user, database, databaseId, ...parameters }))
       if (value !== undefined) query.set(key, value)
     const request = new AbortController()
     const within = <T>(work: T | Promise<T>, sentChars = 0): Promise<T> =>

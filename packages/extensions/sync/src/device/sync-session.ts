@@ -163,10 +163,17 @@ export class SyncSession {
     this.#context.emit('status')
   }
 
-  async #welcome({ queue }: DeviceStore, { user, database, canWrite }: Welcome): Promise<void> {
+  async #welcome({ queue }: DeviceStore, welcome: Welcome): Promise<void> {
+    const { user, database, databaseId, canWrite } = welcome
     const { state } = queue
-    if (state.user !== user || state.database !== database || state.canWrite !== canWrite)
-      await queue.update({ user, database, canWrite })
+    const isNewId = databaseId !== undefined && state.databaseId === undefined
+    if (
+      isNewId ||
+      state.user !== user ||
+      state.database !== database ||
+      state.canWrite !== canWrite
+    )
+      await queue.update({ user, database, canWrite, ...(isNewId && { databaseId }) })
     if (!this.isOnline) this.pushAgain()
     this.isOnline = true
     this.pullError = undefined

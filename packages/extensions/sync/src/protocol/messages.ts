@@ -48,8 +48,10 @@ export type PullEvent = Welcome | Batch | { readonly error: SyncProblem }
 /** The first event of a pull. */
 export interface Welcome {
   readonly user: string
-  /** Identifies the database without naming it. */
+  /** A digest of the name of the database, or of its tenant. */
   readonly database: string
+  /** Distinguishes databases that have had the same name. A handler of release 0.6 sends none. */
+  readonly databaseId?: string
   readonly canWrite: boolean
 }
 

@@ -1,6 +1,5 @@
 // The HTTP handler that a service mounts for its devices.
 
-import { createHash } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { getRequestListener, type HttpBindings } from '@hono/node-server'
 import type { Client, Database } from '@quorumlite/client'
@@ -9,6 +8,7 @@ import { Budget, onAbort, type Timer } from '@quorumlite/runtime'
 import { foldName, QuorumliteError } from '@quorumlite/wire'
 import { SyncError, type SyncProblem } from '../api/sync-error.ts'
 import type { PushResponse, Welcome } from '../protocol/messages.ts'
+import { checkDatabaseId, digestOf } from './database-ids.ts'
 import { DeviceStream } from './device-stream.ts'
 import { Exchange, ReaderSlots } from './exchange.ts'
 import { handlePush, parsePush } from './handle-push.ts'
@@ -22,7 +22,6 @@ import {
 } from './http-messages.ts'
 import { checkHandlerOptions, type SyncHandlerOptions } from './options.ts'
 import { SharedFeed } from './shared-feed.ts'
-import type { DeviceIdentity } from './sync-tables.ts'
 
 /** Answers the requests of devices. It keeps no state of its own, so any number can serve one cluster. */
 export interface SyncHandler extends AsyncDisposable {
@@ -68,9 +67,9 @@ const PASSING_CODES = /^(ABORTED|CLOSED|CURSOR_|OUTCOME_UNKNOWN|TRANSACTION_LOST
  * Creates the handler through which devices sync with the databases of `client`, which may also be
  * `ql.client` or the client of a fleet.
  *
- * At the first request for a database, it creates the tables `sync_device` and `sync_rejected`
- * there, and turns the change feed on if it is off. That needs the role `admin`, and all later
- * requests the role `write`.
+ * At the first request for a database, it creates the tables `sync_database`, `sync_device` and
+ * `sync_rejected` there, and turns the change feed on if it is off. That needs the role `admin`, and
+ * all later requests the role `write`.
  *
  * @throws OptionError for an unknown option or a wrong value
  * @example
@@ -147,7 +146,7 @@ class Handler {
       if (!welcome.canWrite) throw new SyncError('PERMISSION_DENIED', 'this user may only read')
       using _ = exchange
       const body = await readBody(request, exchange)
-      return await this.#push(exchange, db, { user: welcome.user, device: parsed.device }, body)
+      return await this.#push(exchange, db, parsed, welcome, body)
     } catch (error) {
       exchange?.ended.abort()
       const response = respondError(this.#describe(error))
@@ -192,7 +191,8 @@ class Handler {
   async #push(
     exchange: Exchange,
     db: Database,
-    { user, device }: DeviceIdentity,
+    { device, databaseId }: DeviceRequest,
+    { user, database }: Welcome,
     body: string,
   ): Promise<Response> {
     const push = parsePush(body)
@@ -204,6 +204,7 @@ class Handler {
       mutations: this.#options.mutations,
       tables: this.#tables,
       onError: this.#onError,
+      checkDatabase: () => checkDatabaseId(db, database, databaseId),
       pace: exchange.pace,
       mayGoOn: () => clock.nowMs() < endMs && !exchange.ended.signal.aborted,
     }
@@ -257,10 +258,6 @@ class Handler {
 
 function stopping(): SyncError {
   return new SyncError('UNAVAILABLE', 'the server is stopping')
-}
-
-function digestOf(text: string): string {
-  return createHash('sha256').update(text).digest('hex')
 }
 
 /** A lone surrogate would be stored as U+FFFD, so two users could share their devices. */

@@ -8,6 +8,7 @@ import { AbortScope, type Clock, onAbort, sleep } from '@quorumlite/runtime'
 import { type ErrorCode, QuorumliteError } from '@quorumlite/wire'
 import { SyncError, type SyncProblem } from '../api/sync-error.ts'
 import { type Batch, POLL_MS, PULL_MS, type Welcome } from '../protocol/messages.ts'
+import { checkDatabaseId, readDatabaseIds } from './database-ids.ts'
 import { type EncodedBatch, keyOf } from './encode-batch.ts'
 import type { Exchange, ReaderSlots } from './exchange.ts'
 import type { DeviceRequest } from './http-messages.ts'
@@ -27,7 +28,10 @@ const SNAPSHOT_ROWS = 2048
 /** A cursor of the feed. `_` begins the progress of a snapshot, and `~` marks an incomplete state. */
 const CURSOR = /^([\da-f]+-[\w-]+)(~?)$/
 
-export interface StreamOptions extends Pick<DeviceRequest, 'device' | 'after' | 'until'> {
+export interface StreamOptions extends Pick<
+  DeviceRequest,
+  'device' | 'databaseId' | 'after' | 'until'
+> {
   readonly welcome: Welcome
   /** Begins the cursors of devices, so that they end when the synced tables change. */
   readonly prefix: string
@@ -48,6 +52,7 @@ export class DeviceStream {
   readonly #over: AbortScope
   /** The cursor of the feed after the last batch. Undefined if a snapshot is needed. */
   #cursor: string | undefined
+  #databaseId: string | undefined
   #isConsistent: boolean
   /** Whether the device holds a part of a commit, which it applies when it gets a cursor. */
   #owesCursor: boolean
@@ -60,6 +65,7 @@ export class DeviceStream {
     this.#feed = feed
     this.#exchange = exchange
     this.#options = options
+    this.#databaseId = options.databaseId
     this.#identity = { user: welcome.user, device }
     this.#clock = originOf(feed.db).clock
     this.#startMs = this.#clock.nowMs()
@@ -72,8 +78,8 @@ export class DeviceStream {
 
   /** Yields the welcome, batches, and finally a batch with `end` or an error. */
   async *read(describe: (error: unknown) => SyncProblem): AsyncGenerator<Event, void> {
-    const welcome = [[JSON.stringify(this.#options.welcome)]]
     try {
+      const welcome = [[JSON.stringify(await this.#welcome())]]
       for await (const event of this.#batches()) {
         // A device takes the welcome as the sign that it is online, so that waits for the feed.
         yield* welcome.splice(0)
@@ -87,6 +93,13 @@ export class DeviceStream {
       this.#over.abort()
       yield [JSON.stringify({ error: describe(error) })]
     }
+  }
+
+  async #welcome(): Promise<Welcome> {
+    const { welcome } = this.#options
+    const { signal } = this.#over
+    this.#databaseId ??= (await readDatabaseIds(this.#feed.db, welcome.database, { signal }))[0]!
+    return { ...welcome, databaseId: this.#databaseId }
   }
 
   async *#batches(): AsyncGenerator<Event, void> {
@@ -110,7 +123,7 @@ export class DeviceStream {
   async *#readAlone(): AsyncGenerator<Event, void> {
     const feed = this.#feed
     const { holding, pace } = this.#exchange
-    const { readers } = this.#options
+    const { readers, welcome } = this.#options
     using slot = new AbortScope(this.#over.signal)
     const { signal } = slot
     await readers.take(feed.holding, holding, signal)
@@ -124,7 +137,11 @@ export class DeviceStream {
     }
     void watch()
     try {
-      if (this.#cursor === undefined) await feed.prepare()
+      // A valid cursor proves that this is the same database, so only a snapshot needs the check.
+      if (this.#cursor === undefined) {
+        await feed.prepare()
+        await checkDatabaseId(feed.db, welcome.database, this.#databaseId, { signal })
+      }
       for await (const batch of changes(feed.db, {
         ...READER_OPTIONS,
         after: this.#cursor ?? 'snapshot',

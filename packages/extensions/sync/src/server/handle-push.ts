@@ -26,6 +26,8 @@ export interface PushContext {
   /** The synced tables, in lower case. */
   readonly tables: ReadonlySet<string>
   readonly onError: (error: unknown) => void
+  /** Rejects if the database is not the one to which the device belongs. */
+  readonly checkDatabase: () => Promise<void>
   readonly pace: Pace
   /** Whether the push may begin a further mutation. */
   readonly mayGoOn: () => boolean
@@ -87,6 +89,7 @@ export function parsePush(text: string): PushRequest {
  * handled one. After an error, the device repeats the push.
  *
  * @throws SyncError UPGRADE_REQUIRED for an unknown name, MUTATION_FAILED if a mutation has thrown
+ * @throws SyncError WRONG_DATABASE if the database was dropped and recreated
  * @throws QuorumliteError if the cluster fails
  */
 export async function handlePush(context: PushContext, request: PushRequest): Promise<number> {
@@ -97,8 +100,12 @@ export async function handlePush(context: PushContext, request: PushRequest): Pr
     await prepareDatabase(db, tables)
     return undefined
   })
+  // A mutation runs only where the device has a row, so the database is checked after that row is
+  // read or written. If the database is recreated later, the row is gone.
+  await context.checkDatabase()
   if (last === undefined || last < confirmed) {
     await admitDevice(db, identity, confirmed)
+    await context.checkDatabase()
     last = (await readLast(db, identity)) ?? 0
   }
   for (const mutation of mutations) {

@@ -13,6 +13,7 @@ export interface DeviceRequest {
   /** The user and the database to which the device belongs, if it has synced before. */
   readonly user: string | undefined
   readonly database: string | undefined
+  readonly databaseId: string | undefined
   readonly after: string | undefined
   readonly until: PullEnd | undefined
 }
@@ -66,6 +67,9 @@ export function parseRequest({ url, method, headers }: Request): DeviceRequest {
   // A page of another site can send cookies with this type only if CORS allows it.
   if (kind === 'push' && !/^application\/json\s*(;|$)/i.test(headers.get('content-type') ?? ''))
     throw new SyncError('MALFORMED', 'a push needs the type application/json')
+  const databaseId = get('databaseId')
+  if (databaseId !== undefined && !/^[\da-f]{32}$/.test(databaseId))
+    throw new SyncError('MALFORMED', '`databaseId` must have 32 hexadecimal digits')
   const until = get('until') as PullEnd | undefined
   return {
     kind,
@@ -74,6 +78,7 @@ export function parseRequest({ url, method, headers }: Request): DeviceRequest {
     until,
     user: get('user'),
     database: get('database'),
+    databaseId,
     after: get('after'),
   }
 }

@@ -46,7 +46,7 @@ export interface SyncHandlerOptions {
 }
 
 /** The tables of the handler, and the one of a device. */
-const RESERVED_TABLES = new Set(['sync_device', 'sync_rejected', 'sync_state'])
+const RESERVED_TABLES = new Set(['sync_database', 'sync_device', 'sync_rejected', 'sync_state'])
 
 const RULE = rule.object<SyncHandlerOptions>({
   mutations: rule.anyObject,
