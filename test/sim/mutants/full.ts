@@ -230,8 +230,8 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   ],
   'the driver retries a write with a new sequence number': [
     'client/src/writes/write-sessions.ts',
-    'return { session: this.#session.id, sequenceNumber: this.number, lowWatermark }',
-    'return { session: this.#session.id, sequenceNumber: this.#session.acquire(), lowWatermark: lowWatermark * 0 }',
+    'return { session: this.#session.id, sequenceNumber: this.number, lowWatermark, fingerprints }',
+    'return { session: this.#session.id, sequenceNumber: this.#session.acquire(), lowWatermark: lowWatermark * 0, fingerprints }',
   ],
   'a checkpoint pairs its state with pages of a later log position': [
     CHECKPOINTER,

@@ -20,6 +20,7 @@ import { RARE } from './rare.ts'
 import { RECOVERY_MUTANTS } from './recovery.ts'
 import { ROLLBACK_MUTANTS } from './rollback.ts'
 import { RUN_COMMAND_MUTANTS } from './run-command.ts'
+import { SESSION_MUTANTS } from './sessions.ts'
 import { SUCCESSION_MUTANTS } from './succession.ts'
 import { SYNC_MUTANTS } from './sync.ts'
 import { MutantWorkspace, type Verdict } from './workspace.ts'
@@ -43,6 +44,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FLEET_MUTANTS,
   ...SUCCESSION_MUTANTS,
   ...SYNC_MUTANTS,
+  ...SESSION_MUTANTS,
   ...RUN_COMMAND_MUTANTS,
 ]
 

@@ -12,6 +12,7 @@ import {
 } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { NodeConnection } from '../../../../packages/core/client/src/connections/node-connection.ts'
+import { PositionTracker } from '../../../../packages/core/client/src/connections/position-tracker.ts'
 import { Deadline } from '../../../../packages/core/client/src/timing/deadline.ts'
 import { findMismatch } from '../../../../packages/core/client/src/transactions/replay.ts'
 import type { NodeTransaction } from '../../../../packages/core/client/src/transactions/transaction-sites.ts'
@@ -62,6 +63,8 @@ test('a log runs again in its order on a congested connection', async () => {
     address: 'leader',
     protocol: PROTOCOL_VERSION,
     clock,
+    nonce: 0,
+    positions: new PositionTracker(),
     onSilent: () => undefined,
   })
   const node = { connection, begun: { transaction: 1 } } as NodeTransaction
