@@ -11,6 +11,9 @@ export interface WriteContent {
   readonly statements: Uint8Array
 }
 
+/** Up to this size, a loop is faster than a call of the native CRC. */
+const SHORT_BYTES_MAX = 128
+
 const TIMES = new Float64Array(2)
 const TIME_WORDS = new Int32Array(TIMES.buffer)
 
@@ -28,13 +31,21 @@ export function createFingerprint(
   TIMES[0] = clock.nowMs()
   TIMES[1] = clock.wallMs()
   let hash = connectionNonce
-  for (const word of TIME_WORDS) hash = mix(hash, word)
+  for (let i = 0; i < TIME_WORDS.length; i++) hash = mix(hash, TIME_WORDS[i]!)
   if (content) {
     const { database, statements } = content
     for (let i = 0; i < database.length; i++) hash = mix(hash, database.charCodeAt(i))
-    hash = mix(hash, crc32(statements))
+    hash = mix(hash, checksumOf(statements))
   }
   return hash >>> 1 || 1
+}
+
+function checksumOf(bytes: Uint8Array): number {
+  if (bytes.length > SHORT_BYTES_MAX) return crc32(bytes)
+  // FNV-1a
+  let hash = 0x811c9dc5 | 0
+  for (let i = 0; i < bytes.length; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193)
+  return hash
 }
 
 /** Adds a word to a hash, with the finalizer of MurmurHash3. */
