@@ -325,6 +325,8 @@ export class ConnectionPool {
     this.#followTimeline(channel, remote)
     // A client on the machine of its node is rolled back with it, and can read without a handshake.
     if (this.inProcessNodeId === undefined && positions.detectRollback(remote, seen)) {
+      // A fleet fences and reports such a cluster itself, and may have the lost writes elsewhere.
+      if (this.#options.topology.fleet) positions.takeTimelineError()
       const reason = new QuorumliteError('UNAVAILABLE', 'the node was rolled back')
       for (const connection of this.#channels.keys()) connection.abort(reason)
     }
