@@ -15,7 +15,7 @@ export interface SignsOfLife {
   readonly timeoutMs: number
   /**
    * Whether one of them may run without heartbeats, so that only the rounds of its archiver show it.
-   * That is so with release 0.5, and with an archiver in a process of its own.
+   * That is the case if the archiver runs in a separate process.
    */
   readonly lacksHeartbeats: boolean
 }
@@ -42,9 +42,10 @@ export async function readSignsOfLife(
     fingerprint: JSON.stringify([nodes, ends, folders]),
     unclosed: [...clusters].filter((id) => !hasClosed(nodesOf(id))),
     timeoutMs: nodes.reduce((most, { beat }) => Math.max(most, beat?.timeoutMs ?? 0), 0),
-    lacksHeartbeats:
-      nodes.some(({ beat }) => !beat) ||
-      histories.some((it) => it.state === 'archived' && nodesOf(it.layout.clusterId).length === 0),
+    lacksHeartbeats: histories.some(
+      ({ state, layout }) =>
+        state === 'archived' && !nodesOf(layout.clusterId).some(({ beat }) => beat),
+    ),
   }
 }
 
