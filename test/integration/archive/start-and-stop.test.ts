@@ -2,82 +2,18 @@
 
 import * as fs from 'node:fs'
 import { join } from 'node:path'
-import {
-  connect,
-  freeAddresses,
-  type NodeEvent,
-  open,
-  type OpenOptions,
-  type Quorumlite,
-  generateSecret,
-} from 'quorumlite'
+import { connect, freeAddresses, open, type OpenOptions, type Quorumlite } from 'quorumlite'
 import { openArchive } from 'quorumlite/archive'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { FakeS3 } from '../../support/fake-s3.ts'
-import { serveS3 } from '../../support/serve-s3.ts'
 import { temporaryDirectory } from './archived-cluster.ts'
-
-type ArchiveOptions = NonNullable<OpenOptions['archive']>
-
-const secret = generateSecret()
-/** A busy machine must not make a stop report an incomplete archive. */
-const PATIENT = { closeTimeout: '2m' }
-
-class Service {
-  readonly directory = temporaryDirectory()
-  readonly dataDir = join(this.directory, 'node')
-  readonly events: NodeEvent[] = []
-  archive: ArchiveOptions = { url: join(this.directory, 'archive'), ...PATIENT }
-
-  start(
-    archive: Partial<ArchiveOptions> = {},
-    more: Partial<OpenOptions> = {},
-  ): Promise<Quorumlite> {
-    return open({
-      dataDir: this.dataDir,
-      secret,
-      bootstrap: !more.peers,
-      client: { timeoutMs: 120_000, waitForMajority: true },
-      archive: { ...this.archive, ...archive },
-      onEvent: (event) => this.events.push(event),
-      ...more,
-    })
-  }
-
-  async useS3(): Promise<FakeS3> {
-    const s3 = new FakeS3()
-    this.archive = { url: await serveS3(s3.fetch), credentials: s3.options.credentials, ...PATIENT }
-    return s3
-  }
-
-  /** As a cron job does. */
-  async runJob(value: number, archive: Partial<ArchiveOptions> = {}): Promise<void> {
-    const ql = await this.start(archive)
-    await insert(ql, value)
-    expect(await ql.close()).toEqual({})
-  }
-
-  loseDisk(): void {
-    fs.rmSync(this.dataDir, { recursive: true })
-  }
-
-  async restored(timeline?: string): Promise<unknown[]> {
-    const { url, credentials } = this.archive
-    using past = await (await openArchive(url, { credentials })).open('main', { timeline })
-    return past.query('select a from t order by a').map(({ a }) => a)
-  }
-}
-
-async function insert({ db }: Quorumlite, value: number): Promise<void> {
-  await db.execute(`create table if not exists t (a); insert into t values (${value})`)
-}
-
-async function valuesOf({ db }: Quorumlite): Promise<unknown[]> {
-  return (await db.query('select a from t order by a')).map(({ a }) => a)
-}
-
-const problemsOf = async ({ cluster }: Quorumlite): Promise<string> =>
-  (await cluster.status()).problems.join('\n')
+import {
+  type ArchiveOptions,
+  insert,
+  problemsOf,
+  secret,
+  Service,
+  valuesOf,
+} from './archived-service.ts'
 
 describe('after the loss of its disk, a node', () => {
   test('refuses to found an empty cluster, and its directory takes a restore', async () => {
@@ -106,6 +42,30 @@ describe('after the loss of its disk, a node', () => {
     await service.runJob(2, { ifExists: 'start-anew' })
     const archive = await openArchive(service.archive.url, { credentials: s3.options.credentials })
     await expect(archive.verify()).rejects.toMatchObject({ code: 'ARCHIVE_DAMAGED' })
+  })
+
+  test('reports that the final segments of a cleanly closed cluster are missing', async () => {
+    const service = new Service()
+    const s3 = await service.useS3()
+    await service.runJob(1)
+    const earlier = new Set(s3.objects.keys())
+    await service.runJob(2)
+    service.loseDisk()
+    for (const key of s3.keys(/\/(log|catalog)\//)) if (!earlier.has(key)) s3.objects.delete(key)
+    const archive = await openArchive(service.archive.url, { credentials: s3.options.credentials })
+    const damage = {
+      code: 'ARCHIVE_DAMAGED',
+      message: expect.stringMatching(/\.seg is missing.*nearest state/),
+    }
+    await expect(archive.verify()).rejects.toMatchObject(damage)
+    await expect(service.restored()).rejects.toMatchObject(damage)
+    await expect(archive.restoreCluster({ dataDir: service.dataDir })).rejects.toMatchObject(damage)
+    await service.runJob(3, { ifExists: 'restore' })
+    expect(service.events).toContainEqual({
+      kind: 'archiveRestored',
+      message: expect.stringMatching(/final segments of \S+ are missing/),
+    })
+    expect(await service.restored()).toEqual([1, 3])
   })
 
   test('restores by itself each time, also after a crash in the restore, and waits for the store', async () => {

@@ -173,7 +173,10 @@ export class FoundingCheck {
     const { url, keepTokens, member } = this.#archive
     const { dataDir, signal } = this.#options
     const source = await openArchive(url, storeOptionsOf(this.#archive))
-    const options = { dataDir, scratchDirectory, keepTokens, signal, onProgress }
+    // As after a crash, the service comes back with what the store has, and reports the loss.
+    const truncation = await steps.findTruncation()
+    const point = truncation && { timeline: truncation.timeline, at: { index: truncation.index } }
+    const options = { dataDir, scratchDirectory, keepTokens, signal, onProgress, ...point }
     const restored = await restoreCluster(
       (read) => source.readCluster(read),
       options,
@@ -185,6 +188,8 @@ export class FoundingCheck {
     const ended = keepTokens ? 0 : restored.tokens.length
     const sentences = [
       `all nodes were empty, so the cluster was restored from its archive, as of ${describeMoment(restored)}`,
+      truncation &&
+        `The final segments of ${truncation.timeline} are missing from the store: it reached #${truncation.shutdownIndex} when the cluster shut down, so acknowledged writes after #${truncation.index} may be lost. Look for the segments in another copy of the bucket, and check its lifecycle and replication rules`,
       !hasClosed &&
         'Not all earlier nodes have recorded a close, so writes after that time may be missing',
       ended > 0 && `Its tokens (${ended}) have ended: create new ones`,

@@ -2,6 +2,7 @@
 // archives while the node leads.
 
 import {
+  type ArchiveEnd,
   checkArchive,
   type DrainPlan,
   Heartbeat,
@@ -76,14 +77,16 @@ export async function runLeaderArchiver(
     const checked = checkStore(client, heartbeat, options, ended.signal)
     // Nothing may be written below the URL of a fleet without the keys of its home.
     const problem = archive.member && (await checked)
+    let end: ArchiveEnd | undefined
     if (await awaitConfirmation(client, options)) {
       if (problem)
         throw new QuorumliteError('ARCHIVE_INCOMPLETE', `nothing was archived: ${problem}`)
-      await archiveWhileLeading(client, options)
+      end = await archiveWhileLeading(client, options)
     }
     await checked
     const { drainMs, isHandedOver } = stopOf(signal)
-    if (drainMs > 0 && !isHandedOver) await heartbeat.close(client.members.map((it) => it.nodeId))
+    const members = client.members.map((it) => it.nodeId)
+    if (drainMs > 0 && !isHandedOver) await heartbeat.close(members, end)
   })
 }
 
@@ -150,12 +153,13 @@ async function awaitConfirmation(
 
 /**
  * Runs an archiver whenever this node is the leader, so no separate lease is needed. Two archivers
- * overlap briefly after a change of leader, which the archive allows.
+ * overlap briefly after a change of leader, which the archive allows. Resolves with the end of the
+ * archive after the final drain.
  */
 async function archiveWhileLeading(
   client: Client,
   { node, archive, signal }: LeaderArchiverOptions,
-): Promise<void> {
+): Promise<ArchiveEnd | undefined> {
   const { nodeId } = node.info
   const sharedWith = async (): Promise<string[]> => {
     const all = await Promise.all(
@@ -175,9 +179,11 @@ async function archiveWhileLeading(
   } = archive
   const options = { ...settings, sharedWith, startAnew: ifExists === 'start-anew' }
   let isLast = false
+  let end: ArchiveEnd | undefined
   const planDrain = (): DrainPlan => {
     isLast = signal.aborted
-    return isLast ? lastDrain(client, nodeId, stopOf(signal)) : { drainMs: HANDOVER_MS }
+    if (!isLast) return { drainMs: HANDOVER_MS }
+    return { ...lastDrain(client, nodeId, stopOf(signal)), onComplete: (found) => (end = found) }
   }
   const archiveDuring = async (term: AbortSignal): Promise<void> => {
     try {
@@ -197,6 +203,7 @@ async function archiveWhileLeading(
   await whileLeading(isLeading, signal, archiveDuring)
   // A follower also runs an archiver once when it stops, because the leader may be stopping as well.
   if (!isLast) await archiveDuring(signal)
+  return end
 }
 
 /**

@@ -86,6 +86,7 @@ export async function locate(
 ): Promise<{ readonly reader: TimelineReader; readonly target: Target }> {
   const lineage = await Lineage.read(store)
   const { reader, target } = await chooseTimeline(store, lineage, options, nowMs)
+  await reader.loadShutdownIndex()
   if (!options.timeline) await checkSuccessors(reader, target, lineage)
   if (target.timeMs === undefined) return { reader, target }
   const clockSteps = (await lastStateOf(reader).catch(unlessDamaged))?.clockSteps ?? []

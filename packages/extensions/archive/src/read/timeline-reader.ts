@@ -13,6 +13,7 @@ import {
   type Segment,
 } from '../objects/segment.ts'
 import { readBytes, type ObjectStore } from '../stores/object-store.ts'
+import { readShutdownIndex } from '../succession/heartbeat.ts'
 import { collect, mapAhead } from '../waiting.ts'
 
 /** Reads the objects of one timeline for one call, and remembers which are damaged. */
@@ -25,6 +26,7 @@ export class TimelineReader {
   readonly catalogs: CatalogName[]
   readonly damage: Map<string, ArchiveError> = new Map()
   readonly #idleMarks: Moment[]
+  #shutdownIndex = 0
   #listedAll: Promise<void> | undefined
   readonly #segments = new Map<number, Promise<Segment>>()
   readonly #copies = new Map<Segment, ObjectStore>()
@@ -67,11 +69,17 @@ export class TimelineReader {
   }
 
   /**
-   * The highest index of a listed catalog or idle mark. The segments must reach it, because
-   * catalogs and marks are written after their segments, and were listed before them.
+   * The highest index of a listed catalog, an idle mark or a recorded shutdown. The segments must
+   * reach it, because all three are written after their segments, and were read before them.
    */
   get knownIndex(): number {
-    return Math.max(this.catalogs.at(-1)!.index, this.#idleMarks.at(-1)?.index ?? 0)
+    const idleIndex = this.#idleMarks.at(-1)?.index ?? 0
+    return Math.max(this.catalogs.at(-1)!.index, idleIndex, this.#shutdownIndex)
+  }
+
+  /** Includes graceful shutdowns in `knownIndex`, so that missing final segments count as damage. */
+  async loadShutdownIndex(): Promise<void> {
+    this.#shutdownIndex = await readShutdownIndex(this.layout)
   }
 
   /**

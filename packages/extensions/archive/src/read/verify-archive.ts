@@ -90,6 +90,7 @@ class Verification {
   }
 
   async run(): Promise<void> {
+    await this.#reader.loadShutdownIndex()
     await this.#reader.listAll()
     await this.#readCatalogs()
     await this.#reader.checkMarks()

@@ -22,7 +22,8 @@ import { openStore } from '../stores/open-store.ts'
 import { pause } from '../waiting.ts'
 import { checkStore } from '../write/check-store.ts'
 import { holdsClaim, type LatestClaim, readLatestClaim, takeClaim } from './claim.ts'
-import { BEATS_PER_TIMEOUT, type Heartbeat } from './heartbeat.ts'
+import { BEATS_PER_TIMEOUT, type Heartbeat, readShutdownIndex } from './heartbeat.ts'
+import { readExtent } from './history-extent.ts'
 import { linkTo, readHistory, writeLink } from './history-marks.ts'
 import { Lineage } from './lineage.ts'
 import { isTakenForEnded, linkToUnfinished } from './link-history.ts'
@@ -37,6 +38,15 @@ export type RestoreStep =
       /** False if the former cluster has only fallen silent, so its last writes may be lost. */
       readonly hasClosed: boolean
     }
+
+/** A timeline whose final segments are missing from the store. */
+export interface Truncation {
+  readonly timeline: string
+  /** The index at which the remaining segments end. */
+  readonly index: number
+  /** The index at which they ended when the cluster shut down. */
+  readonly shutdownIndex: number
+}
 
 /** The result of one look at the store. */
 interface Observation {
@@ -101,6 +111,18 @@ export class AutomaticRestore {
     this.#claim = await takeClaim(this.#store, seen.claim, this.#options, this.#scope.signal)
     if (this.#claim) this.#seen = seen
     return this.#claim !== undefined
+  }
+
+  /** Checks whether the history to restore has lost its final segments. Requires a claim. */
+  async findTruncation(): Promise<Truncation | undefined> {
+    assert(this.#seen && this.#claim)
+    const [latest, rival] = this.#seen.lineage.latest
+    // The restore itself reports a fork, and a history without catalogs.
+    if (!latest || rival) return undefined
+    const shutdownIndex = await readShutdownIndex(latest.layout)
+    const { first, endIndex: index } = await readExtent(latest.layout)
+    if (!first || index >= shutdownIndex) return undefined
+    return { timeline: latest.layout.id, index, shutdownIndex }
   }
 
   /**

@@ -9,9 +9,10 @@ import type { StoreOptions, WriterOptions } from '../api/options.ts'
 import { type ArchiveSettings, silenceTimeoutMsOf } from '../check-options.ts'
 import { COUNT, type Fields, list, text } from '../objects/field-schemas.ts'
 import { decodeDocument, encodeDocument } from '../objects/json-document.ts'
-import { NODES_FOLDER } from '../objects/object-layout.ts'
+import { type Layout, NODES_FOLDER, TIMELINE_ID } from '../objects/object-layout.ts'
 import { type ObjectStore, readBytes } from '../stores/object-store.ts'
 import { openStore } from '../stores/open-store.ts'
+import { collect, mapAhead } from '../waiting.ts'
 
 export type HeartbeatOptions = StoreOptions &
   WriterOptions &
@@ -26,6 +27,14 @@ export interface Beat {
   readonly timeoutMs: number
   /** Set when the writer has stopped in order, to the ids of the members that its cluster had. */
   readonly closedAmong?: readonly number[] | undefined
+  /** Where the archive ended at that graceful shutdown. Absent up to release 0.6. */
+  readonly end?: ArchiveEnd | undefined
+}
+
+/** The last restorable log index of a timeline, as read back from the store. */
+export interface ArchiveEnd {
+  readonly timeline: string
+  readonly index: number
 }
 
 export interface NodeName {
@@ -46,6 +55,7 @@ const BEAT = v.object({
   count: COUNT,
   timeoutMs: COUNT,
   closedAmong: v.optional(list(COUNT, 1_000)),
+  end: v.optional(v.object({ timeline: text(TIMELINE_ID), index: COUNT })),
 } satisfies Fields<Beat>)
 
 /** Writes one heartbeat. Disposing it stops the beats, and leaves the object as a crash would. */
@@ -62,6 +72,7 @@ export class Heartbeat implements Disposable {
   #store: ObjectStore | undefined
   #count = 0
   #closedAmong: Beat['closedAmong']
+  #end: ArchiveEnd | undefined
   #closing: Promise<void> | undefined
   #hasFailedToClose = false
   /** The beats that are being written. The last beat waits for them, so that none overtakes it. */
@@ -115,7 +126,8 @@ export class Heartbeat implements Disposable {
   }
 
   /** Tries to record that the process has stopped in order. It never rejects. */
-  close(members: readonly number[] = []): Promise<void> {
+  close(members: readonly number[] = [], end?: ArchiveEnd): Promise<void> {
+    this.#end ??= end
     this.#closedAmong ??= members
     return (this.#closing ??= this.#writeLast())
   }
@@ -155,6 +167,7 @@ export class Heartbeat implements Disposable {
       count: this.#closedAmong ? this.#count : this.#count++,
       timeoutMs: Math.ceil(this.#timeoutMs),
       closedAmong: this.#closedAmong,
+      end: this.#end,
     }
     return encodeDocument(key, beat)
   }
@@ -171,6 +184,18 @@ export async function readBeat(store: ObjectStore, name: string): Promise<Beat |
   if (!beat || beat.closedAmong) return beat
   const last = await read(closedKey)
   return last?.writer === beat.writer ? last : beat
+}
+
+/**
+ * Returns the highest index that a node found in this timeline during its graceful shutdown, or 0.
+ * No other object refers to the segments after the last catalog, so only this reveals their loss.
+ */
+export async function readShutdownIndex({ store, id, clusterId }: Layout): Promise<number> {
+  const nodes = (await listNodes(store)).filter((node) => node.clusterId === clusterId)
+  const beats = await collect(
+    mapAhead(nodes, store.concurrency, (node) => readBeat(store, heartbeatNameOf(node))),
+  )
+  return Math.max(0, ...beats.map((beat) => (beat?.end?.timeline === id ? beat.end.index : 0)))
 }
 
 export function heartbeatKeysOf(name: string): [key: string, closedKey: string] {

@@ -11,6 +11,7 @@ import type { ArchiveCatalog, CatalogEntry } from '../objects/catalog.ts'
 import type { Layout } from '../objects/object-layout.ts'
 import { checkFilesExist } from '../read/check-catalog.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
+import type { ArchiveEnd } from '../succession/heartbeat.ts'
 import { collect, mapAhead, pause, type Condition } from '../waiting.ts'
 import type { LogWriter } from './segment-log-writer.ts'
 import { findShortfall } from './missing-changes.ts'
@@ -32,6 +33,8 @@ export interface DrainPlan {
    * commits do not need, since a round cannot end without a leader.
    */
   readonly mayLoseLeader?: boolean
+  /** Called once the store is known to have all commits. */
+  readonly onComplete?: (end: ArchiveEnd) => void
 }
 
 /** The archiver that is being drained. */
@@ -90,7 +93,7 @@ class Drain {
     this.#archiver = archiver
   }
 
-  async run({ source, mayLoseLeader }: DrainPlan): Promise<void> {
+  async run({ source, mayLoseLeader, onComplete }: DrainPlan): Promise<void> {
     const { client, store, signal, changes, writers, error } = this.#archiver
     // The commits that the log writer has received are uploaded even if the cluster no longer
     // answers.
@@ -111,9 +114,12 @@ class Drain {
       try {
         const layout = writers()?.layout ?? (await chooseFolder(store, { present }, new Set()))
         const known = writers()?.rounds.catalog?.index ?? 0
-        const { lack, needsRound, catalog } = await findShortfall(layout, present, known)
+        const { lack, needsRound, catalog, endIndex } = await findShortfall(layout, present, known)
         this.#readError = undefined
-        if (lack === undefined && (await this.#hasFiles(layout, catalog!))) break
+        if (lack === undefined && (await this.#hasFiles(layout, catalog!))) {
+          onComplete?.({ timeline: layout.id, index: endIndex! })
+          break
+        }
         if (lack !== undefined) this.#lack = lack
         if (needsRound) writers()?.rounds.request()
       } catch (cause) {

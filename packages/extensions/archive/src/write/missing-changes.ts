@@ -20,6 +20,8 @@ export interface Shortfall {
   readonly needsRound?: boolean
   /** The last catalog in the store. */
   readonly catalog?: ArchiveCatalog
+  /** The last restorable index. Set if nothing is missing. */
+  readonly endIndex?: number
 }
 
 /** The databases of a cluster at one log position. */
@@ -77,7 +79,7 @@ export async function findShortfall(
   const { databasePagesMax, policy, principals, tokens } = catalog
   const archived = { databasePagesMax, policy, principals, tokens }
   if (catalog.index >= index || isSameJson(archived, settingsOf(present)))
-    return { lack: undefined, catalog }
+    return { lack: undefined, catalog, endIndex: moment.index }
   const lack = `lacks the changes of principals, tokens and settings after ${describeMoment(catalog)}`
   return { lack, needsRound: true }
 }
