@@ -175,3 +175,19 @@ test('a copy from a time whose objects are packed begins a branch, which is pack
   await restart(copy)
   await expectBoth(twins, [lost, await backUpAndPack(copy)])
 })
+
+test('a copy begins a branch even if both histories end in the same term without writes', async () => {
+  const twins = await startTwins()
+  const [original, copy] = twins
+  await restart(original)
+  await original.write('main')
+  await original.backup()
+  await restart(original)
+  const { index, timeline } = await original.backup()
+  copyObjects(original, copy)
+  await copy.wait(LATER_MS)
+  await restart(copy)
+  await copy.write('main', "insert into t (v) values ('other')")
+  await restart(copy)
+  expect(await copy.backup({ quick: true })).toMatchObject({ index, timeline: `${timeline}-2` })
+})

@@ -15,6 +15,7 @@ export {
 export { LOG_LEVELS, type LogFields, type Logger, type LogLevel } from './api/logger-types.ts'
 export type {
   BeforeFounding,
+  BeforeRestart,
   FoundingContext,
   FoundingDecision,
   LocalAccess,
@@ -26,6 +27,8 @@ export type {
   NodeHealth,
   NodeInfo,
   ReadMetrics,
+  RestartContext,
+  RestartDecision,
 } from './api/node.ts'
 export {
   DEFAULT_TIMING,

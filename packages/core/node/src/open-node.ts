@@ -6,7 +6,14 @@ import type { Engine, WebAssemblyMemory } from '@quorumlite/sqlite'
 import { QuorumliteError, toPrometheusText } from '@quorumlite/wire'
 import { isKeyFile, loadSecrets } from '@quorumlite/transport'
 import type { NodeEvent, NodeEventListener } from './api/events.ts'
-import type { BeforeFounding, MonitoredNode, Node, NodeHealth, ReadMetrics } from './api/node.ts'
+import type {
+  DiskState,
+  MonitoredNode,
+  Node,
+  NodeHealth,
+  ReadMetrics,
+  StartupHooks,
+} from './api/node.ts'
 import {
   resolveNodeOptions,
   SEED_SCRATCH_DIRECTORY,
@@ -44,7 +51,7 @@ const BLOCKED = {
  */
 export async function openNode(
   options: NodeOptions,
-  beforeFounding?: BeforeFounding,
+  hooks: StartupHooks = {},
   isTakeover = false,
 ): Promise<MonitoredNode> {
   const checked = resolveNodeOptions(options, hostname(), availableParallelism(), machineBytes())
@@ -80,7 +87,7 @@ export async function openNode(
     if (isUrgent && !options.logger && !options.onEvent)
       process.emitWarning(`quorumlite: ${event.message}`)
   }
-  const node = await startNode(options, resolved, monitor, log, emit, beforeFounding).catch(
+  const node = await startNode(options, resolved, monitor, log, emit, hooks).catch(
     async (cause: Error) => {
       onFailure(cause)
       await server?.close()
@@ -152,7 +159,7 @@ async function startNode(
   monitor: HealthMonitor,
   log: NodeLog,
   onEvent: NodeEventListener,
-  beforeFounding: BeforeFounding | undefined,
+  { beforeFounding, beforeRestart }: StartupHooks,
 ): Promise<Node> {
   const { signal } = options
   const onHealth = (health: NodeHealth): void => {
@@ -174,11 +181,20 @@ async function startNode(
     fillDirectory = decision.fill
     throw new QuorumliteError('ABORTED', 'the directory is filled first')
   }
-  const listeners = { signal, onHealth, onEvent, askToFound }
+  const askToRestart = async (disk: DiskState): Promise<void> => {
+    const canStartEmpty = resolved.bootstrap || resolved.peers.length > 0
+    const decision = await beforeRestart?.({ disk, canStartEmpty, onWaiting, emit: onEvent })
+    if (decision?.kind !== 'replace') return
+    fillDirectory = decision.replace
+    throw new QuorumliteError('ABORTED', 'the data is replaced first')
+  }
+  const listeners = { signal, onHealth, onEvent, askToFound, askToRestart }
+  // In a takeover, the previous owner has already served this data.
+  const hasRestartHook = beforeRestart !== undefined && !resolved.isTakeover
   const start = (): Promise<Node> =>
     options.threads === 'inline'
-      ? openInlineNode(resolved, undefined, listeners)
-      : openWorkerNode(resolved, listeners)
+      ? openInlineNode({ ...resolved, hasRestartHook }, undefined, listeners)
+      : openWorkerNode({ ...resolved, hasRestartHook }, listeners)
   try {
     return await start()
   } catch (error) {
@@ -198,7 +214,7 @@ async function startNode(
   }
   // The health server continues meanwhile, so that a supervisor does not take the node for dead.
   await fillDirectory()
-  return startNode(options, resolved, monitor, log, onEvent, beforeFounding)
+  return startNode(options, resolved, monitor, log, onEvent, { beforeFounding })
 }
 
 // The modules of replica, storage and SQL are only needed in the workers. The functions below load

@@ -30,6 +30,9 @@ export interface ArchiveSettings extends Pick<
    * - `'start-anew'`: they found an empty cluster, which is archived beside the other one. Set it
    *   for one start only. That also ends the error ARCHIVE_IN_USE in the status of a running
    *   cluster.
+   *
+   * It also applies to a single node whose disk is older than the archive. `'refuse'` fails startup,
+   * `'restore'` quarantines the local data and restores the archive, and `'start-anew'` keeps the disk.
    */
   readonly ifExists?: 'refuse' | 'restore' | 'start-anew' | undefined
   /**

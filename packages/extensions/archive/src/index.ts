@@ -20,5 +20,6 @@ export { AutomaticRestore, type RestoreStep } from './succession/automatic-resto
 export { type ArchiveEnd, Heartbeat, heartbeatNameOf } from './succession/heartbeat.ts'
 export { runArchiver, type ArchiverRole } from './write/archiver.ts'
 export { backup } from './write/backup.ts'
+export { findNewerHistory, isDiskArchived } from './write/compare-disk.ts'
 export type { DrainPlan } from './write/drain-on-stop.ts'
 export { checkArchive, findHistories } from './write/check-store.ts'

@@ -11,6 +11,7 @@ import {
 } from '@quorumlite/archive'
 import { type Client, type ConnectOptions } from '@quorumlite/client'
 import { fleetStateOf, nodeRequestsOf } from '@quorumlite/client/internal'
+import type { NodeEvent } from '@quorumlite/node'
 import {
   AbortScope,
   backoffMs,
@@ -40,6 +41,7 @@ export interface ArchiverTask {
 interface LeaderArchiverOptions extends ArchiverTask {
   readonly node: LocalNode
   readonly signal: AbortSignal
+  readonly emit: (event: NodeEvent) => void
 }
 
 const RETRY_MS = 5_000
@@ -60,9 +62,9 @@ const PREDECESSOR_MS = HANDOVER_MS + 3_000
  */
 export async function runLeaderArchiver(
   task: ArchiverTask,
-  { node, signal }: ServiceContext<never>,
+  { node, signal, report }: ServiceContext<NodeEvent>,
 ): Promise<void> {
-  const options = { ...task, node: await node, signal }
+  const options = { ...task, node: await node, signal, emit: report }
   // Connecting is aborted only after the time for the drain, because a job that opens a node and
   // closes it at once asks for the stop before this client has connected.
   using ended = new AbortScope()
@@ -158,7 +160,7 @@ async function awaitConfirmation(
  */
 async function archiveWhileLeading(
   client: Client,
-  { node, archive, signal }: LeaderArchiverOptions,
+  { node, archive, signal, emit }: LeaderArchiverOptions,
 ): Promise<ArchiveEnd | undefined> {
   const { nodeId } = node.info
   const sharedWith = async (): Promise<string[]> => {
@@ -183,7 +185,15 @@ async function archiveWhileLeading(
   const planDrain = (): DrainPlan => {
     isLast = signal.aborted
     if (!isLast) return { drainMs: HANDOVER_MS }
-    return { ...lastDrain(client, nodeId, stopOf(signal)), onComplete: (found) => (end = found) }
+    return {
+      ...lastDrain(client, nodeId, stopOf(signal)),
+      reportsAnyFork: true,
+      onComplete: (found) => (end = found),
+    }
+  }
+  const onReplaced = (timeline: string): void => {
+    const message = `timeline ${timeline} has writes that this cluster lacks, and was superseded because of ifExists: 'start-anew'. It stays in the archive. Remove the option before the next restart`
+    emit({ kind: 'archiveRestored', message })
   }
   const archiveDuring = async (term: AbortSignal): Promise<void> => {
     try {
@@ -191,7 +201,7 @@ async function archiveWhileLeading(
       // writes only after it has led long enough for its predecessor to have stopped.
       const awaitsPredecessor = archive.singleArchiver === true && client.members.length > 1
       if (awaitsPredecessor) await sleep(systemClock, PREDECESSOR_MS, term)
-      const role = { planDrain, onlyChecks: awaitsPredecessor && term.aborted }
+      const role = { planDrain, onReplaced, onlyChecks: awaitsPredecessor && term.aborted }
       await runReportingArchiver(client, { ...options, signal: term }, nodeId, role)
     } catch (error) {
       // The URL is wrong, which `checkStore` has reported. A restart would not help, so this waits

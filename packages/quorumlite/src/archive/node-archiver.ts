@@ -2,13 +2,20 @@
 
 import assert from 'node:assert'
 import { checkArchiveOptions } from '@quorumlite/archive'
-import type { BeforeFounding, MonitoredNode, NodeOptions } from '@quorumlite/node'
+import type {
+  BeforeFounding,
+  BeforeRestart,
+  MonitoredNode,
+  NodeEvent,
+  NodeOptions,
+} from '@quorumlite/node'
 import { parseDuration, QuorumliteError } from '@quorumlite/wire'
 import { keepRunning, runService } from '../process/run-service.ts'
 import { secretOf, type ServiceStop } from '../process/service.ts'
 import type { NodeArchiveOptions } from './archive-options.ts'
 import { FoundingCheck, type StartOptions } from './founding-check.ts'
 import type { ArchiverTask } from './leader-archiver.ts'
+import { checkRestart } from './restart-check.ts'
 
 const CLOSE_TIMEOUT = '10s'
 /** Besides its time for the drain, the thread gets this much to end a handover and close its client. */
@@ -23,6 +30,7 @@ interface Attached {
 /** Runs the archiver beside a node, and restarts it whenever it fails. */
 export class NodeArchiver {
   readonly beforeFounding: BeforeFounding = (context) => this.#founding.decide(context)
+  readonly beforeRestart: BeforeRestart
   readonly #founding: FoundingCheck
   readonly #task: ArchiverTask
   readonly #stopping = new AbortController()
@@ -38,6 +46,7 @@ export class NodeArchiver {
     const { url, member: _member, ...settings } = archive
     checkArchiveOptions({ ...settings, url: typeof url === 'string' ? '.' : url })
     this.#founding = new FoundingCheck(archive, options)
+    this.beforeRestart = (context) => checkRestart(archive, options, context)
     this.#task = { archive, secret: secretOf(options) }
   }
 
@@ -50,7 +59,11 @@ export class NodeArchiver {
   attach(node: MonitoredNode): void {
     assert(!this.#attached, 'an archiver serves one node')
     const { signal } = this.#stopping
-    const context = { node: Promise.resolve(node), signal, report: () => undefined }
+    const context = {
+      node: Promise.resolve(node),
+      signal,
+      report: (event: NodeEvent) => node.emit(event),
+    }
     const options = { ...context, isInline: !node.acceptConnections, exitMs: EXIT_MS }
     const onFailure = (cause: Error): void => {
       const message = `the archiver has failed, and starts again: ${cause.message}`

@@ -79,11 +79,7 @@ async function startAsOwner(
   // A restore founds no empty cluster, so `joinOnly` allows it. The archiver's hook then keeps the
   // node from founding one.
   const mayRestore = archive?.ifExists === 'restore' && own.joinOnly === true && own.peers?.length
-  const opening = openNode(
-    mayRestore ? { ...own, joinOnly: false } : own,
-    archiver?.beforeFounding,
-    isTakeover,
-  )
+  const opening = openNode(mayRestore ? { ...own, joinOnly: false } : own, archiver, isTakeover)
   const node = await opening.catch(async (cause: unknown) => {
     await Promise.all([gateway?.close(0), archiver?.abort()])
     throw cause

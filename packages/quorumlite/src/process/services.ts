@@ -1,5 +1,6 @@
 // The list of the services, by the names under which their threads find them.
 
+import type { NodeEvent } from '@quorumlite/node'
 import type { ArchiverTask } from '../archive/leader-archiver.ts'
 import type { AgentTask } from '../fleet/leader-agent.ts'
 import type { GatewayReport, GatewayTask } from '../gateway/run-gateway.ts'
@@ -15,7 +16,7 @@ export interface ServiceTasks {
 /** What each service tells the host thread while it runs. */
 export interface ServiceReports {
   readonly gateway: GatewayReport
-  readonly archiver: never
+  readonly archiver: NodeEvent
   /** The description of a problem. */
   readonly agent: string
 }

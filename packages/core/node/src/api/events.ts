@@ -281,7 +281,8 @@ export interface RoleChangedEvent extends RoleChange {
 /**
  * The archive cannot be written (`archiveFailed`), or can be written again (`archiveRecovered`);
  * the node serves requests in both cases. `archiveRestored` means that this node has restored the
- * cluster from the archive, because all data directories were empty. See docs/guides/archive.md.
+ * cluster from the archive, because all data directories were empty, or has found its disk to be
+ * older than the archive and acted as `ifExists` says. See docs/guides/archive.md.
  */
 export interface ArchiveEvent {
   readonly kind: 'archiveFailed' | 'archiveRecovered' | 'archiveRestored'

@@ -3,8 +3,10 @@ import type { Connection } from '@quorumlite/sqlite'
 import type { BudgetedRows, ConnectionOwner, FunctionModule } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import type {
+  DatabaseState,
   LocalCall,
   LocalTransactions,
+  LogHistory,
   SlowPath,
   Member,
   NodeMetrics,
@@ -259,3 +261,35 @@ export type FoundingDecision =
  * are about to found a cluster. If it rejects, the start fails.
  */
 export type BeforeFounding = (context: FoundingContext) => Promise<FoundingDecision>
+
+/** The state at the end of the log in a data directory. */
+export interface DiskState extends LogHistory {
+  readonly clusterId: Uint8Array
+  readonly timelineId: Uint8Array
+  readonly databases: readonly DatabaseState[]
+  readonly nextDatabaseId: number
+  /** Whether a restore or a recovery wrote this state, and no node has served it yet. */
+  readonly awaitsFirstStart: boolean
+}
+
+export interface RestartContext extends Pick<FoundingContext, 'onWaiting' | 'emit'> {
+  readonly disk: DiskState
+  /** Whether the node's options would also let it start with an empty directory. */
+  readonly canStartEmpty: boolean
+}
+
+export type RestartDecision =
+  | { readonly kind: 'start' }
+  /** The node releases its directory, calls `replace`, and starts again without this hook. */
+  | { readonly kind: 'replace'; readonly replace: () => Promise<void> }
+
+/**
+ * A hook that is called when the only member of a cluster starts with existing data, before it
+ * listens or appends to its log. If it rejects, startup fails.
+ */
+export type BeforeRestart = (context: RestartContext) => Promise<RestartDecision>
+
+export interface StartupHooks {
+  readonly beforeFounding?: BeforeFounding | undefined
+  readonly beforeRestart?: BeforeRestart | undefined
+}

@@ -177,6 +177,8 @@ export interface ResolvedNodeOptions extends ResolvedAddressOptions {
   readonly metrics: boolean
   /** Whether a guest starts this node, because the process that ran it has ended. */
   readonly isTakeover: boolean
+  /** Whether the host has a `BeforeRestart` hook, for which the node has to read its log first. */
+  readonly hasRestartHook: boolean
   /**
    * Whether the writer runs the next write before the previous commit is published. Only tests set
    * this to false.
@@ -278,6 +280,7 @@ export function resolveNodeOptions(
     ),
     metrics,
     isTakeover: false,
+    hasRestartHook: false,
     pipeline: true,
   }
 }

@@ -127,6 +127,7 @@ function startServer(
     {
       signal,
       askToFound: (isFounder) => host.call('askToFound', isFounder),
+      askToRestart: (disk) => host.call('askToRestart', disk),
       onFailure: (cause) => reportFailure(host, cause),
       onHealth: (health) => host.notify('onHealth', health),
       onApplied: (state) => timeline.update(state.timelineId),

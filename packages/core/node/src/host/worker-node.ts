@@ -224,6 +224,7 @@ class WorkerNode implements Node {
     return {
       openBlocks: (location) => this.#openBlocks(location),
       askToFound: async (isFounder) => listeners.askToFound?.(isFounder),
+      askToRestart: async (disk) => listeners.askToRestart?.(disk),
       onReady: (info) => {
         this.#info = info
         this.#heartbeat.watch(timing.electionTimeoutMs)

@@ -3,7 +3,7 @@ import { directoryScratchDisk, type SqlCommand, type SqlReport } from '@quorumli
 import type { Channel, Transport } from '@quorumlite/transport'
 import { toLocalAuditEvent } from '../api/audit-event.ts'
 import { type NodeEventListener, EVENT_LEVELS } from '../api/events.ts'
-import type { NodeHealth, NodeInfo } from '../api/node.ts'
+import type { DiskState, NodeHealth, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { AddressTracker } from '../formation/address-tracker.ts'
@@ -41,6 +41,7 @@ import {
 import { prepareKeys } from './prepare-keys.ts'
 import { systemPlatform, type Platform, type PlatformResources } from './platform.ts'
 import { SetAsideCopies } from './set-aside-copies.ts'
+import { readSingleNodeState } from './single-node-state.ts'
 
 export interface NodeServerEvents {
   /** Called at most once, when the node has failed and answers no more requests. */
@@ -53,6 +54,8 @@ export interface NodeServerEvents {
   readonly onHealth?: (health: NodeHealth) => void
   /** Lets the host refuse or delay the founding of a cluster: see `FormationOptions`. */
   readonly askToFound?: ((isFounder: boolean) => Promise<string | undefined>) | undefined
+  /** Lets the host refuse the data of a single node: see `BeforeRestart`. */
+  readonly askToRestart?: ((disk: DiskState) => Promise<void>) | undefined
   /** Aborts the start while the node waits for other nodes. */
   readonly signal?: AbortSignal | undefined
 }
@@ -103,6 +106,8 @@ export class NodeServer {
       assertReadableState(storage)
       await adoptTimeline(storage)
       assertCanStart(options, storage)
+      const disk = options.hasRestartHook && readSingleNodeState(storage)
+      if (disk) await events.askToRestart?.(disk)
       const key = await prepareKeys(options, platform, storage, events)
       const listen = withRecordedPort(options.listen, storage)
       transport = await platform.openTransport({ ...options, listen }).catch((cause: unknown) => {
@@ -149,8 +154,10 @@ export class NodeServer {
     const onWaiting = (reason: string): void =>
       onHealth({ live: true, ready: false, leader: false, reason })
     const askToFound = async (isFounder: boolean): Promise<string | undefined> => {
-      if (!options.bootstrap) await platform.assertMayFound?.(options)
-      return events.askToFound?.(isFounder)
+      // The host goes first, because quarantined data rules out an empty cluster but not a restore.
+      const reason = await events.askToFound?.(isFounder)
+      if (!reason && !options.bootstrap) await platform.assertMayFound?.(options)
+      return reason
     }
     const formation = {
       caller,

@@ -37,7 +37,11 @@ export async function readExtent(layout: Layout): Promise<Extent> {
  * each recovery raises the index by `TIMELINE_GAP`. Two restores of the same history therefore have
  * similar indexes, and neither can pass for the successor of the other.
  */
-export function canDescendFrom(layout: Layout, index: number, earlier: Extent): boolean {
+export function canDescendFrom(
+  layout: Layout,
+  index: number,
+  earlier: Pick<Extent, 'layout' | 'endIndex'>,
+): boolean {
   if (layout.family !== earlier.layout.family || areBranches(layout, earlier.layout)) return false
   return index - earlier.endIndex >= TIMELINE_GAP / 2
 }

@@ -84,6 +84,8 @@ export interface ArchiverRole {
    * written the last commits.
    */
   readonly onlyChecks?: boolean
+  /** Called when `startAnew` has superseded a timeline with writes that this cluster lacks. */
+  readonly onReplaced?: (timeline: string) => void
 }
 
 /**
@@ -197,7 +199,11 @@ class Archiver {
     const log = new LogWriter(context)
     const rounds = new Rounds(context, log)
     const verifier = new Verifier(context, rounds)
-    const histories = new HistoryWatch(context, this.#options.startAnew ?? false)
+    const histories = new HistoryWatch(
+      context,
+      this.#options.startAnew ?? false,
+      this.#role.onReplaced,
+    )
     this.#timeline = { layout, log, rounds, histories }
     await this.#attempt('histories', signal, () => histories.check())
     return [
@@ -375,7 +381,8 @@ class Archiver {
       await Promise.allSettled([this.#timeline?.histories.check(), this.#pruning])
     }
     await drain({ client, store, clock, signal, changes, writers, error, finish }, plan)
-    const fork = this.#timeline?.histories.fork
+    const histories = this.#timeline?.histories
+    const fork = plan.reportsAnyFork ? histories?.problem : histories?.fork
     if (!fork || plan.drainMs === 0) return
     const message = `the last commits are archived, but no restore takes them by itself: ${fork.message}`
     throw new QuorumliteError('ARCHIVE_INCOMPLETE', message, { cause: fork, hint: fork.hint })

@@ -33,6 +33,11 @@ export interface DrainPlan {
    * commits do not need, since a round cannot end without a leader.
    */
   readonly mayLoseLeader?: boolean
+  /**
+   * If set, stopping fails for every unresolved fork, not only if the cluster has outlived its
+   * successor. A short job may exit before the fork has appeared in its status or log.
+   */
+  readonly reportsAnyFork?: boolean
   /** Called once the store is known to have all commits. */
   readonly onComplete?: (end: ArchiveEnd) => void
 }

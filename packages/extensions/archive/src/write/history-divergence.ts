@@ -32,6 +32,9 @@ export interface Probe {
   readonly again?: (() => Promise<Catalog>) | undefined
 }
 
+/** The search for the last term with a write goes back over at most this many terms without one. */
+const IDLE_TERMS_MAX = 16
+
 /** The folder that is being written has turned out to have another history. */
 export class HistoryDiverged extends QuorumliteError {
   constructor({ id }: Layout) {
@@ -79,16 +82,29 @@ function mayReach(present: Catalog, point: HistoryPoint): boolean {
   return (isTermUnseen && (termMs === 0 || timeMs <= termMs)) || isInHistory(present, point)
 }
 
-/** Returns the states of the last intact catalog and of the end of the last intact segment. */
-async function lastPointsOf(layout: Layout): Promise<HistoryPoint[]> {
+/**
+ * Returns the states of the last intact catalog and of the end of the last intact segment. A term
+ * without writes has no time, so an older disk can begin an identical one. If the archive ends in
+ * such a term, the result also has the last state whose term has a time.
+ */
+export async function lastPointsOf(layout: Layout): Promise<HistoryPoint[]> {
   const { catalogs } = await layout.listCatalogs()
   const catalog = await findLastIntact(catalogs, (name) => readCatalog(layout, name))
   const names = await collect(layout.listSegments(catalog?.segment ?? 0))
-  const segment = await findLastIntact(names, (after) =>
-    readSegment(layout.objects, layout.segment(after)),
-  )
-  const end = segment && { ...segment.through, termStart: segment.termStart }
-  return [catalog, end].filter((point) => point !== undefined)
+  const end = await findLastIntact(names, (after) => readSegmentEnd(layout, after))
+  const points = [catalog, end].filter((point) => point !== undefined)
+  if (points.at(-1)?.termStart?.timeMs !== 0) return points
+  const recent = await collect(layout.listSegments(catalogs.at(-IDLE_TERMS_MAX)?.index ?? 0))
+  for (const after of recent.slice(-IDLE_TERMS_MAX).toReversed()) {
+    const point = await readSegmentEnd(layout, after).catch(unlessDamaged)
+    if (point?.termStart?.timeMs) return [...points, point]
+  }
+  return points
+}
+
+async function readSegmentEnd(layout: Layout, after: number): Promise<HistoryPoint> {
+  const { through, termStart } = await readSegment(layout.objects, layout.segment(after))
+  return { ...through, termStart }
 }
 
 async function findLastIntact<Name, Content>(

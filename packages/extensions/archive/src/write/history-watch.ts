@@ -17,6 +17,7 @@ const HISTORIES_PER_CHECK = 4
  */
 export class HistoryWatch {
   readonly #context: TimelineContext
+  readonly #onReplaced: ((timeline: string) => void) | undefined
   #mayAccept: boolean
   #folders = ''
   #checksToSkip = 0
@@ -25,7 +26,12 @@ export class HistoryWatch {
   #hasPredecessors = false
 
   /** With `startAnew`, the first check accepts the other histories instead of reporting them. */
-  constructor(context: TimelineContext, startAnew: boolean) {
+  constructor(
+    context: TimelineContext,
+    startAnew: boolean,
+    onReplaced?: (timeline: string) => void,
+  ) {
+    this.#onReplaced = onReplaced
     this.#context = context
     this.#mayAccept = startAnew
   }
@@ -33,6 +39,11 @@ export class HistoryWatch {
   /** The problem of a cluster that has continued although another one had succeeded it. */
   get fork(): QuorumliteError | undefined {
     return this.#hasResumed ? this.#problem : undefined
+  }
+
+  /** The problem that the last check found, whatever its cause. */
+  get problem(): QuorumliteError | undefined {
+    return this.#problem
   }
 
   get hasPredecessors(): boolean {
@@ -69,6 +80,7 @@ export class HistoryWatch {
       if (!isRelated && (await isAccepted(layout, other.layout))) continue
       if (!this.#mayAccept) return inUse(layout, other.layout)
       await (isRelated ? replace(layout, other) : accept(layout, other.layout))
+      if (isRelated) this.#onReplaced?.(other.layout.id)
     }
     this.#mayAccept = false
     return undefined

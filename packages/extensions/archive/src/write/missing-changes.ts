@@ -1,7 +1,7 @@
 // Compares what can be restored from the store with the state of the cluster.
 
 import { isDeepStrictEqual } from 'node:util'
-import type { Catalog } from '@quorumlite/client'
+import type { Catalog, StoredDatabase } from '@quorumlite/client'
 import { ArchiveError } from '../api/archive-error.ts'
 import { describeMoment } from '../api/parse-time.ts'
 import type { Moment } from '../api/results.ts'
@@ -25,7 +25,13 @@ export interface Shortfall {
 }
 
 /** The databases of a cluster at one log position. */
-export type DatabaseStates = Pick<Catalog, 'databases' | 'nextDatabaseId'>
+export interface DatabaseStates {
+  readonly databases: readonly ComparedDatabase[]
+  readonly nextDatabaseId: number
+}
+
+type ComparedDatabase = Pick<StoredDatabase, 'id' | 'name' | 'sequence' | 'checksum' | 'pagesMax'> &
+  Partial<Pick<StoredDatabase, 'draftOf'>>
 
 const NAMES_SHOWN_MAX = 10
 
@@ -35,7 +41,7 @@ const NAMES_SHOWN_MAX = 10
  */
 export async function hasChanged(
   layout: Layout,
-  end: Moment,
+  end: Pick<Moment, 'index'>,
   later: DatabaseStates,
 ): Promise<boolean> {
   try {

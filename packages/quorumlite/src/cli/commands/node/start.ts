@@ -232,7 +232,7 @@ QUORUMLITE_JOIN_TOKEN_FILE. The command line has priority.`)
     .option('--archive-verify-every <DURATION>', VERIFY_EVERY_HELP, durationOrNever)
     .option(
       '--archive-if-exists <ACTION>',
-      'if all nodes are empty, and the archive has an earlier cluster: refuse (default), restore, or start-anew',
+      'if all nodes are empty but the archive is not, or the disk of a single node is older than the archive: refuse (default), restore, or start-anew',
       oneOf(['refuse', 'restore', 'start-anew'] as const),
     )
     .option(
