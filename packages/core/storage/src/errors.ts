@@ -5,7 +5,11 @@ import { QuorumliteError } from '@quorumlite/wire'
 
 const REJOIN =
   'Acknowledged data was lost on this disk, so the node must not continue with it: move the data directory away, ' +
-  'and let the node rejoin from a peer under a new id.'
+  'and let the node rejoin from a peer under a new id. If no other node has the data, restore a backup.'
+const REJOIN_OR_SALVAGE =
+  'Acknowledged writes may be missing from this disk. If the rest of the cluster is healthy, move the data directory ' +
+  'away and let the node rejoin from a peer. For a single node, restore a backup, or copy the directory and run ' +
+  "'quorumlite recover --salvage --data DIR' to keep the writes up to the damage."
 
 /**
  * Builds a STORAGE_DAMAGED error. `what` names the row, record or file, and `why` says what is
@@ -16,6 +20,11 @@ export function corrupted(what: string, why: string, cause?: unknown): Quorumlit
     hint: REJOIN,
     ...(cause === undefined ? {} : { cause }),
   })
+}
+
+/** Returns the same error, with the advice for a storage whose checkpoint can be salvaged. */
+export function withSalvageHint({ code, message }: QuorumliteError): QuorumliteError {
+  return new QuorumliteError(code, message, { hint: REJOIN_OR_SALVAGE })
 }
 
 export function locked(location: string, cause: unknown): QuorumliteError {

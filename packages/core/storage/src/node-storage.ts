@@ -71,6 +71,7 @@ export class LevelNodeStorage implements NodeStorage {
    * starts from this value, so that it does not undo an earlier write that is still in progress.
    */
   #latestOwner: DirectoryOwner
+  #recordedJournalEnd: number
   #closing: Promise<void> | undefined
 
   private constructor(
@@ -85,7 +86,7 @@ export class LevelNodeStorage implements NodeStorage {
       closeBlocks,
       lock,
     }: OpenedParts,
-    { owner, journal: recovered, replica }: RecoveredStorage,
+    { owner, journal: recovered, recordedJournalEnd, replica }: RecoveredStorage,
     { segmentBytes, logCacheBytes }: RecoveryOptions,
   ) {
     const { storageId } = owner
@@ -120,6 +121,7 @@ export class LevelNodeStorage implements NodeStorage {
     this.#lock = lock
     this.#owner = owner
     this.#latestOwner = owner
+    this.#recordedJournalEnd = recordedJournalEnd
     this.replica = new LevelReplicaStorage(this.#shared, replica)
   }
 
@@ -206,6 +208,18 @@ export class LevelNodeStorage implements NodeStorage {
     return this.#shared.blocks.readSync(block)
   }
 
+  get journalDamage(): Error | undefined {
+    return this.#shared.journal.damage
+  }
+
+  get isJournalEndRecorded(): boolean {
+    return this.#recordedJournalEnd === this.#shared.journal.lastRecord
+  }
+
+  recordJournalEnd(): Promise<void> {
+    return this.#writeDirectory()
+  }
+
   settled(): Promise<void> {
     return this.#shared.tasks.settled()
   }
@@ -261,16 +275,19 @@ export class LevelNodeStorage implements NodeStorage {
   #writeDirectory(putOthers?: (batch: NumberedBatch) => void): Promise<void> {
     const owner = this.#latestOwner
     const { sequencer, journal } = this.#shared
+    let lastRecord = 0
     return sequencer.write({
       priority: 'urgent',
       owner: DIRECTORY_OWNER,
       fill: (batch) => {
-        const row = { ...owner, journal: { ...journal.range, lastRecord: journal.lastRecord } }
+        lastRecord = journal.lastRecord
+        const row = { ...owner, journal: { ...journal.range, lastRecord } }
         batch.put(directoryKey(), encodeDirectory(row, batch.number))
         putOthers?.(batch)
       },
       applied: () => {
         this.#owner = owner
+        this.#recordedJournalEnd = lastRecord
       },
     })
   }

@@ -58,6 +58,7 @@ export async function openStorage(options: StorageOptions): Promise<NodeStorage>
       logCacheBytes: options.logCacheBytes ?? LOG_CACHE_BYTES,
       segmentBytes: options.segmentBytes ?? SEGMENT_BYTES,
       random: options.random ?? SYSTEM_RANDOM,
+      salvage: options.salvage,
     })
   } catch (error) {
     // An error of close() would hide the cause.

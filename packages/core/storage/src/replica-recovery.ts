@@ -66,7 +66,7 @@ export async function recoverReplica(
   return { superblock, checkpoint, log, staging }
 }
 
-async function readCheckpoint(
+export async function readCheckpoint(
   level: StorageLevel,
   { checkpointWrite }: Superblock,
 ): Promise<CheckpointRow | undefined> {

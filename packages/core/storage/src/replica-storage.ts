@@ -313,7 +313,14 @@ export class LevelReplicaStorage implements ReplicaStorage {
       if (replacesLog) this.#appending = false
     }
     this.#collectDropped(before)
-    if (replacesLog) await this.#trimJournal()
+    if (!keepsLog && this.#shared.journal.damage) await this.#replaceJournal()
+    else if (replacesLog) await this.#trimJournal()
+  }
+
+  #replaceJournal(): Promise<void> {
+    const { logGeneration: generation, hardState, lastIndex } = this.#writer.superblock
+    const record = { generation, hardState, firstIndex: lastIndex + 1, entries: [] }
+    return this.#shared.journal.replace(record)
   }
 
   /**

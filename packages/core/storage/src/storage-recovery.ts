@@ -1,11 +1,19 @@
 // Reads all durable state when a node starts. LevelDB and the journal record each other's last
 // write, so that a write that either of them lost is detected.
 
-import { corrupted } from './errors.ts'
-import { type RecoveredReplica, readSuperblock, recoverReplica } from './replica-recovery.ts'
+import { QuorumliteError } from '@quorumlite/wire'
+
+import { corrupted, withSalvageHint } from './errors.ts'
+import {
+  type RecoveredReplica,
+  readCheckpoint,
+  readSuperblock,
+  recoverReplica,
+} from './replica-recovery.ts'
 import type { JournalFiles } from './journal/journal-file-types.ts'
 import { type RecoveredJournal, recoverJournal } from './journal/journal-recovery.ts'
 import { LogReplay } from './log/log-replay.ts'
+import { type RecordedLog, salvageLog } from './log/log-salvage.ts'
 import {
   describeKey,
   directoryKey,
@@ -29,6 +37,7 @@ export interface RecoveryOptions {
   readonly logCacheBytes: number
   readonly segmentBytes: number
   readonly fanOut: number
+  readonly salvage?: boolean | undefined
   readonly random: { bytes(count: number): Uint8Array }
 }
 
@@ -39,6 +48,8 @@ export type DirectoryOwner = Omit<DirectoryRow, 'journal'>
 
 export interface RecoveredStorage {
   readonly lastWrite: number
+  /** The last journal record according to the directory row. */
+  readonly recordedJournalEnd: number
   readonly owner: DirectoryOwner
   readonly journal: RecoveredJournal
   readonly replica: RecoveredReplica
@@ -56,19 +67,55 @@ export async function recoverStorage(
   const { lastWrite, lastWriteOf } = await readWriteNumbers(level)
   const directoryBytes = await getRow(level, directoryKey())
   const superblock = await readSuperblock(level)
-  const replay = new LogReplay(superblock ?? EMPTY_SUPERBLOCK)
   if (lastWrite === 0 && directoryBytes === undefined && !superblock) {
     const created = await createStorage(files, options)
+    const replay = new LogReplay(EMPTY_SUPERBLOCK)
     return { ...created, replica: await recoverReplica(level, replay, options.logCacheBytes) }
   }
   if (directoryBytes === undefined) throw corrupted(describeKey(directoryKey()), 'it is missing')
   const { journal: known, writeNumber, ...owner } = decodeDirectory(directoryBytes)
+  const recorded = {
+    storageId: owner.storageId,
+    range: known,
+    lastRecord: Math.max(known.lastRecord, superblock?.journalRecord ?? 0),
+    superblock: superblock ?? EMPTY_SUPERBLOCK,
+  }
+  const { journal, replay } = await recoverLog(files, recorded, lastWrite, options).catch(
+    async (error: unknown) => {
+      if (!(error instanceof QuorumliteError) || error.code !== 'STORAGE_DAMAGED') throw error
+      const row = await readCheckpoint(level, recorded.superblock)
+      if (!row) throw error
+      if (!options.salvage) throw withSalvageHint(error)
+      const salvaged = await salvageLog(files, recorded, row.checkpoint)
+      return { replay: salvaged.replay, journal: { ...salvaged.journal, damage: error } }
+    },
+  )
+  const checkOwner = (key: Uint8Array, id: number, written: number): void =>
+    checkLastWrite(describeKey(key), written, lastWriteOf.get(id), lastWrite)
+  checkOwner(directoryKey(), DIRECTORY_OWNER, writeNumber)
+  if (superblock) checkOwner(superblockKey(), REPLICA_ID, superblock.writeNumber)
+  else if (lastWriteOf.has(REPLICA_ID)) {
+    const why = `it is missing, but write ${lastWriteOf.get(REPLICA_ID)} wrote it`
+    throw corrupted(describeKey(superblockKey()), why)
+  }
+  const replica = await recoverReplica(level, replay, options.logCacheBytes)
+  return { lastWrite, recordedJournalEnd: known.lastRecord, owner, journal, replica }
+}
+
+/** Reads the journal, and checks that neither the journal nor LevelDB is older than the other. */
+async function recoverLog(
+  files: JournalFiles,
+  { storageId, range, lastRecord, superblock }: RecordedLog,
+  lastWrite: number,
+  { segmentBytes }: RecoveryOptions,
+): Promise<{ readonly journal: RecoveredJournal; readonly replay: LogReplay }> {
+  const replay = new LogReplay(superblock)
   let lastLevelWrite = 0
   const journal = await recoverJournal(
     files,
-    owner.storageId,
-    known,
-    options.segmentBytes,
+    storageId,
+    range,
+    segmentBytes,
     (record, location) => {
       replay.add(record, location)
       lastLevelWrite = record.levelWrite
@@ -80,20 +127,11 @@ export async function recoverStorage(
       'it is missing, but the journal has records after it',
     )
   }
-  const knownRecord = Math.max(known.lastRecord, superblock?.journalRecord ?? 0)
-  if (knownRecord > journal.lastRecord) {
-    throw corrupted(`record ${knownRecord} of the journal`, 'it is missing, but it was synced')
+  if (lastRecord > journal.lastRecord) {
+    const why = `it is missing, but it was synced (the journal is truncated after record ${journal.lastRecord})`
+    throw corrupted(`record ${lastRecord} of the journal`, why)
   }
-  const checkOwner = (key: Uint8Array, id: number, written: number): void =>
-    checkLastWrite(describeKey(key), written, lastWriteOf.get(id), lastWrite)
-  checkOwner(directoryKey(), DIRECTORY_OWNER, writeNumber)
-  if (superblock) checkOwner(superblockKey(), REPLICA_ID, superblock.writeNumber)
-  else if (lastWriteOf.has(REPLICA_ID)) {
-    const why = `it is missing, but write ${lastWriteOf.get(REPLICA_ID)} wrote it`
-    throw corrupted(describeKey(superblockKey()), why)
-  }
-  const replica = await recoverReplica(level, replay, options.logCacheBytes)
-  return { lastWrite, owner, journal, replica }
+  return { journal, replay }
 }
 
 async function createStorage(
@@ -111,7 +149,12 @@ async function createStorage(
   const sizes = new Map([[1, 0]])
   const journal = { range: { first: 1, last: 1 }, lastRecord: 0, segmentInUse: 1, end: 0, sizes }
   const owner = { storageId, identity: undefined, fanOut }
-  return { lastWrite: 0, owner, journal: { ...journal, lastPage: new Uint8Array(0) } }
+  return {
+    lastWrite: 0,
+    recordedJournalEnd: 0,
+    owner,
+    journal: { ...journal, lastPage: new Uint8Array(0) },
+  }
 }
 
 /** Reads the ring of write numbers. They are consecutive, unless LevelDB lost a write. */

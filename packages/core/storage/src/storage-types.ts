@@ -35,6 +35,11 @@ interface OpenOptions {
   readonly fanOut?: number | undefined
   /** Generates the storage id of a new directory. Default: the system's randomness. */
   readonly random?: { bytes(count: number): Uint8Array }
+  /**
+   * Opens the storage even if its journal is damaged. The log then ends before the damage. The
+   * storage stays damaged, and accepts no appends, until a snapshot has replaced the log.
+   */
+  readonly salvage?: boolean | undefined
 }
 
 export interface DirectoryOptions extends OpenOptions {
@@ -225,6 +230,15 @@ export interface NodeStorage extends AsyncDisposable {
   readonly disk: DiskQueue
   /** Counts of the writes since the storage was opened. */
   readonly counters: StorageCounters
+  /** The damage that the `salvage` option has tolerated, if any. */
+  readonly journalDamage: Error | undefined
+  /** False if there are appends that `recordJournalEnd` has yet to record. */
+  readonly isJournalEndRecorded: boolean
+  /**
+   * Stores the number of the last durable journal record in LevelDB, with one synced write. From
+   * then on, a shorter journal is reported as damaged instead of being mistaken for a torn write.
+   */
+  recordJournalEnd(): Promise<void>
   /** Resolves when the background deletions that were started are done. */
   settled(): Promise<void>
   /** Waits for the write in progress, then closes. Idempotent. */

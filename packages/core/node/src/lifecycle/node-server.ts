@@ -17,6 +17,7 @@ import { adoptTimeline, awaitsFirstStart } from '../formation/timeline-state.ts'
 import { announceKeys } from '../keys/key-announcement.ts'
 import { reloadSecrets } from '../keys/secret-reload.ts'
 import { MetricRegistry } from '../monitoring/metric-registry.ts'
+import { monitorStorage } from '../monitoring/storage-monitor.ts'
 import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { removed } from '../replica/membership/decommission.ts'
 import { PeerNetwork } from '../replica/raft/peer-network.ts'
@@ -136,6 +137,8 @@ export class NodeServer {
   ): Promise<NodeServer> {
     const { options, platform, clock, storage, transport, key, metrics } = resources
     const { random, readFreeBytes } = platform
+    const readFreeBytesQueued =
+      readFreeBytes && (() => storage.disk.run('read', () => readFreeBytes(options)))
     const { size, joinOnly } = options
     const { signal } = events
     const { onEvent, onHealth } = measureReports(metrics, events)
@@ -245,8 +248,7 @@ export class NodeServer {
         openReader: platform.openReader,
         readLeases: options.readLeases,
         sharedLease: platform.sharedLease ?? new SharedLease(),
-        readFreeBytes:
-          readFreeBytes && (() => storage.disk.run('read', () => readFreeBytes(options))),
+        readFreeBytes: readFreeBytesQueued,
         listSetAside: () => setAside.listKept(),
         readProcessMemory: platform.readProcessMemory,
         scrubPosition: {
@@ -322,6 +324,8 @@ export class NodeServer {
       // A failure of the replica cancels the timeouts of the survey. `replica.start` throws its cause.
       await Promise.race([tracker.start(), closed])
       void reloadSecrets(key, storage.disk, clock, onEvent)
+      const checksDiskSpace = options.limits.diskReserveBytes > 0
+      void monitorStorage(storage, clock, checksDiskSpace ? readFreeBytesQueued : undefined)
       await replica.start()
       resources.tokenUses.start(replica.state)
       const guests = await platform.listenLocally?.(

@@ -20,6 +20,11 @@ export interface RecoverOptions extends TimelineOptions {
    * to only inspect them.
    */
   readonly confirm: (plan: RecoveryPlan) => boolean | Promise<boolean>
+  /**
+   * Also accepts directories whose journal is truncated or corrupt, and uses their checkpoint and
+   * their log up to the damage. Later writes are lost, and the damaged journal is deleted.
+   */
+  readonly salvage?: boolean | undefined
 }
 
 export interface RecoverResult extends RecoveryPlan {
@@ -41,7 +46,7 @@ export async function recover(
   const storages = new Map<string, NodeStorage>()
   try {
     for (const dataDir of new Set(dataDirs.map((each) => resolve(each)))) {
-      const storage = await openExisting(dataDir).catch(rethrowFor(dataDir))
+      const storage = await openExisting(dataDir, options.salvage).catch(rethrowFor(dataDir))
       if (storage) storages.set(dataDir, storage)
     }
     const plan = planRecovery([...storages].flatMap((each) => describeSurvivor(...each) ?? []))
@@ -95,12 +100,12 @@ export async function setExpiredDataAside(dataDir: string): Promise<string> {
  * Opens the storage in `dataDir`. Returns undefined if its data was set aside before. Throws for
  * any other directory without a storage, because that is probably a wrong path.
  */
-async function openExisting(dataDir: string): Promise<NodeStorage | undefined> {
+async function openExisting(dataDir: string, salvage = false): Promise<NodeStorage | undefined> {
   const names = await readdir(dataDir).catch((cause: Error) => {
     throw new QuorumliteError('INVALID_ARGUMENT', `cannot read ${dataDir}: ${cause.message}`)
   })
   if (names.includes(STORAGE_DIRECTORY))
-    return openStorage({ location: join(dataDir, STORAGE_DIRECTORY) })
+    return openStorage({ location: join(dataDir, STORAGE_DIRECTORY), salvage })
   if (names.some((name) => name.startsWith(SET_ASIDE_PREFIX))) return undefined
   throw new QuorumliteError('INVALID_ARGUMENT', `${dataDir} is not the data directory of a node`)
 }
@@ -136,7 +141,7 @@ function rethrowFor(dataDir: string): (cause: unknown) => never {
     if (!isDamage(cause)) throw cause
     throw new QuorumliteError(cause.code, `${dataDir}: ${cause.message}`, {
       cause,
-      hint: 'Nothing was changed. Recover without this directory, or restore a backup.',
+      hint: 'Nothing was changed. Recover without this directory, or restore a backup. If only the journal is damaged, --salvage keeps the writes up to the damage.',
     })
   }
 }

@@ -44,6 +44,8 @@ export interface Survivor {
   readonly tokens: readonly TokenDescription[]
   /** Why the node no longer serves: it was removed, or has stopped for another timeline. */
   readonly end?: string
+  /** With `salvage`: what is wrong with the journal. Any writes after `index` are lost. */
+  readonly damage?: string
 }
 
 export interface RecoveryPlan {
@@ -101,6 +103,7 @@ export function describeSurvivor(dataDir: string, storage: NodeStorage): Survivo
     voters: state.confState.voters.map((id) => ({ nodeId: id, name: nameOf(id) })),
     tokens: state.access.list().tokens.filter((token) => !isJoinToken(token)),
     ...(end && { end: end.message }),
+    ...(storage.journalDamage && { damage: storage.journalDamage.message }),
   }
 }
 
@@ -126,7 +129,7 @@ export function planRecovery(found: readonly Survivor[]): RecoveryPlan {
     present.every((survivor) => survivor.nodeId !== nodeId),
   )
   const startable = best.voters.filter(({ nodeId }) =>
-    present.some((survivor) => survivor.nodeId === nodeId && !survivor.end),
+    present.some((survivor) => survivor.nodeId === nodeId && !survivor.end && !survivor.damage),
   )
   const hasMajority = startable.length * 2 > best.voters.length
   return { survivors: [best, ...others], absentVoters, hasMajority }

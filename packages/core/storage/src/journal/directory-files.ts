@@ -44,7 +44,11 @@ class DirectoryFiles implements JournalFiles {
   }
 
   async list(): Promise<{ number: number; size: number }[]> {
-    const numbers = (await readdir(this.#location))
+    const names = await readdir(this.#location).catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return []
+      throw error
+    })
+    const numbers = names
       .map((name) => Number(/^(\d+)\.journal$/.exec(name)?.[1] ?? Number.NaN))
       .filter((number) => !Number.isNaN(number))
       .sort((a, b) => a - b)

@@ -28,6 +28,8 @@ export interface RecoveredJournal {
   readonly lastPage: Uint8Array
   /** The size in bytes of each existing file, by segment number. */
   readonly sizes: ReadonlyMap<number, number>
+  /** Set if the journal was opened only to salvage its records. */
+  readonly damage?: Error
 }
 
 /** Calls `visit` for every record in order. Throws STORAGE_DAMAGED. */

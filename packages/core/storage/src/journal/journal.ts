@@ -67,6 +67,7 @@ export class Journal {
   #firstReusable = 0
   /** This segment takes no further record, because a purge has ended it. */
   #endedSegment: number | undefined
+  #damage: Error | undefined
   #closed = false
   #records = 0
 
@@ -88,6 +89,7 @@ export class Journal {
     this.#segmentBytes = options.segmentBytes
     this.#saveRange = options.saveRange
     this.#recovered = recovered
+    this.#damage = recovered.damage
     this.#range = recovered.range
     this.#lastRecord = recovered.lastRecord
     this.#lastSegment = recovered.segmentInUse
@@ -99,6 +101,11 @@ export class Journal {
 
   get range(): JournalRange {
     return this.#range
+  }
+
+  /** What is wrong with a salvaged journal. It accepts no appends until `replace` is called. */
+  get damage(): Error | undefined {
+    return this.#damage
   }
 
   /** Number of the last durable record; 0 if there never was one. */
@@ -165,6 +172,7 @@ export class Journal {
   #assertWritable(): void {
     const { failed } = this.#sequencer
     if (failed !== undefined) throw failed
+    if (this.#damage) throw this.#damage
   }
 
   /**
@@ -260,6 +268,25 @@ export class Journal {
       if (this.#reader?.segment === number) this.#closeReader()
       this.#release(number, reusableMax)
     }
+    await this.#removeObsoleteFiles()
+  }
+
+  /**
+   * Replaces a damaged journal, whose entries are no longer needed, with a new segment that contains
+   * one record. The switch is atomic: it takes effect with the next write of the directory row.
+   */
+  async replace(fields: Omit<RecordFields, 'number' | 'levelWrite'>): Promise<void> {
+    const old = (await this.#disk.run('read', () => this.#files.list())).map(({ number }) => number)
+    const segment = Math.max(this.#range.last, ...old) + 1
+    await this.#disk.run('write', () => this.#files.create(segment, 0))
+    this.#writer = new SegmentWriter(segment, this.#files.open(segment), 0, new Uint8Array(0))
+    this.#damage = undefined
+    await this.append(fields)
+    this.#range = { first: segment, last: segment }
+    await this.#saveRange()
+    this.#closeReader()
+    this.#reusableFiles.length = 0
+    for (const number of old) this.#release(number, 0)
     await this.#removeObsoleteFiles()
   }
 

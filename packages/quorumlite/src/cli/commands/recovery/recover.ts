@@ -8,11 +8,18 @@ import { toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 import { describeTokens, KEEP_TOKENS_HELP } from './describe-tokens.ts'
 
-type Flags = { inspect?: true; keepTokens?: true; withoutFleet?: true; yes?: true; json?: true }
+type Flags = {
+  inspect?: true
+  salvage?: true
+  keepTokens?: true
+  withoutFleet?: true
+  yes?: true
+  json?: true
+}
 
 export const define: DefineCommand = (command, io) => {
   command
-    .usage('--data DIR... [--inspect | --rejoin] [--keep-tokens] [--yes]')
+    .usage('--data DIR... [--inspect | --rejoin] [--salvage] [--keep-tokens] [--yes]')
     .description(`Continues a cluster whose majority is lost for good. Stop all surviving nodes
 first. Shows the last log position of each directory and what may be missing, asks, and begins a
 new timeline from the best log. The data of the other directories is set aside. Then start all
@@ -26,6 +33,12 @@ highest term, and among those the highest index. Run --rejoin on the others.`)
     .option(
       '--rejoin',
       'moves the data to DIR/set-aside-N, so that the node joins the recovered cluster at its next start',
+    )
+    .addOption(
+      new Option(
+        '--salvage',
+        'accepts a truncated or corrupt journal, and keeps the writes up to the damage',
+      ).conflicts('rejoin'),
     )
     .addOption(new Option('--keep-tokens', KEEP_TOKENS_HELP).conflicts('rejoin'))
     .addOption(
@@ -45,10 +58,11 @@ highest term, and among those the highest index. Run --rejoin on the others.`)
 
 async function recoverBest(dataDirs: string[], options: Flags, io: CommandIo): Promise<void> {
   const show = options.json ? io.err : io.out
-  const { keepTokens = false, withoutFleet } = options
+  const { keepTokens = false, withoutFleet, salvage } = options
   const result = await recover(dataDirs, {
     keepTokens,
     withoutFleet,
+    salvage,
     confirm: async (plan) => {
       show(describePlan(plan))
       for (const line of describeTokens(plan.survivors[0].tokens, keepTokens)) show(line)
@@ -99,6 +113,8 @@ function describePlan({ survivors, absentVoters, hasMajority }: RecoveryPlan): s
   if (survivors.length > 1) lines.push(`${dataDir} has the best log.`)
   for (const each of survivors) {
     if (each.end) lines.push(`${each.dataDir} has stopped for good: ${each.end}.`)
+    if (each.damage)
+      lines.push(`${each.dataDir} has LOST any writes after index ${each.index}: ${each.damage}.`)
     if (each.isUnused)
       lines.push(
         `${each.dataDir} has no write since its recovery. Term and index are from before that.`,
