@@ -82,8 +82,9 @@ async function placeMarker(location: string): Promise<() => void> {
   // Without space for the marker, or without a watch, the other guards remain.
   const write = (): void => {
     watcher?.close()
+    // An existing marker is left alone, because writing it would trigger the watcher endlessly.
+    attempt(() => writeFileSync(marker, '', { flag: 'wx' }))
     attempt(() => {
-      writeFileSync(marker, '')
       watcher = watch(marker, { persistent: false }, write).on('error', () => undefined)
     })
   }
