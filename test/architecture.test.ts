@@ -177,6 +177,13 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
     'packages/core/storage/src/journal/directory-files.ts': ['node:fs', 'node:fs/promises'],
     'packages/core/storage/src/leveldb/leveldb-directory.ts': ['node:fs', 'node:fs/promises'],
     'packages/core/storage/src/directory-lock.ts': ['node:fs', 'node:fs/promises', 'systemClock'],
+    'packages/core/storage/src/file-checks/file-reader.ts': ['node:fs/promises'],
+    'packages/core/storage/src/file-checks/identity-check.ts': [
+      'node:fs',
+      'node:fs/promises',
+      'randomBytes',
+    ],
+    'packages/core/storage/src/file-checks/leveldb-check.ts': ['node:fs'],
     'packages/core/storage/src/journal/write-thread.ts': ['node:fs'],
     'packages/core/storage/src/storage-inspection.ts': ['node:fs/promises'],
     'packages/core/storage/src/open-storage.ts': ['node:fs/promises', 'randomBytes'],
@@ -195,6 +202,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
     'packages/core/node/src/server/access/login-identity.ts': ['node:net'],
     'packages/core/node/src/open-node.ts': ['node:os', 'systemClock'],
     'packages/core/node/src/monitoring/health-server.ts': ['node:http'],
+    'packages/core/node/src/lifecycle/lost-storage.ts': ['node:fs/promises'],
     'packages/core/node/src/lifecycle/platform.ts': [
       'node:fs/promises',
       'node:perf_hooks',

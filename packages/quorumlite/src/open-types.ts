@@ -132,7 +132,8 @@ export interface Quorumlite extends AsyncDisposable {
    * process.
    *
    * @throws QuorumliteError INVALID_ARGUMENT; with `leave`, after the node has stopped, if it may
-   * still be a member
+   * still be a member; STORAGE_LOST, after everything is closed, if the data directory was deleted,
+   * moved or replaced while it was open
    * @example
    * process.once('SIGTERM', () => void ql.close())
    * @example

@@ -56,6 +56,7 @@ export {
   withFunctions,
 } from './open-node.ts'
 export { inlineCompression, type Compression } from './replica/snapshot/compression.ts'
+export { assertStorageExists, isStorageLost, storageLost } from './lifecycle/lost-storage.ts'
 export type { Platform } from './lifecycle/platform.ts'
 export type {
   DirectoryVerification,

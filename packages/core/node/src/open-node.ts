@@ -24,6 +24,7 @@ import { resolveStopOptions, type StopOptions } from './api/stop-options.ts'
 import type { InlineNode, InlinePlatform } from './host/inline-node.ts'
 import { assertPermitted } from './host/process-restrictions.ts'
 import { openWorkerNode } from './host/worker-node.ts'
+import { storageLost } from './lifecycle/lost-storage.ts'
 import type { NodeServerEvents } from './lifecycle/node-server.ts'
 import type { DirectoryVerification, VerifyOptions } from './lifecycle/verify-directory.ts'
 import { HealthMonitor } from './monitoring/health-monitor.ts'
@@ -112,7 +113,8 @@ export async function openNode(
       await node.drain(stopOptions)
     } finally {
       monitor.end(new QuorumliteError('CLOSED', 'the node was stopped'))
-      await Promise.all([stopNode(), server?.close()])
+      const serverClosed = server?.close()
+      await stopNode().finally(() => serverClosed)
       log.onStopped()
     }
   }
@@ -170,6 +172,8 @@ async function startNode(
     onHealth({ live: true, ready: false, leader: false, reason })
   let fillDirectory: (() => Promise<void>) | undefined
   const askToFound = async (isFounder: boolean): Promise<string | undefined> => {
+    // A guest has seen this node with data, which must have been deleted during the takeover.
+    if (resolved.isTakeover) throw storageLost(resolved.dataDir)
     const scratchDirectory = join(resolved.dataDir, SEED_SCRATCH_DIRECTORY)
     const decision = await beforeFounding?.({
       isFounder,

@@ -27,6 +27,11 @@ export function withSalvageHint({ code, message }: QuorumliteError): QuorumliteE
   return new QuorumliteError(code, message, { hint: REJOIN_OR_SALVAGE })
 }
 
+export function lost(why: string): QuorumliteError {
+  const message = `the node's data was deleted, moved or replaced while it was running: ${why}`
+  return new QuorumliteError('STORAGE_LOST', message)
+}
+
 export function locked(location: string, cause: unknown): QuorumliteError {
   return new QuorumliteError('STORAGE_LOCKED', `the data directory ${location} is in use`, {
     cause,
@@ -54,6 +59,8 @@ export function writeFailed(cause: unknown): QuorumliteError {
   if (isDiskFull(cause)) {
     return new QuorumliteError('DISK_FULL', `the disk is full: ${messageOf(cause)}`, { cause })
   }
+  // A busy node can run into a deleted directory before the periodic check does.
+  if (/no such file or directory/i.test(messageOf(cause))) return lost(messageOf(cause))
   return new QuorumliteError('NODE_FAILED', `a write failed: ${messageOf(cause)}`, {
     cause,
     retryable: false,

@@ -7,6 +7,7 @@ import { BlockStore, GarbageCollector } from '@quorumlite/pages'
 import { BackgroundTasks } from './background-tasks.ts'
 import { DiskQueue, probeThreadPool } from './disk-queue.ts'
 import { readFailed } from './errors.ts'
+import { FileChecks, type StoragePaths } from './file-checks/file-checks.ts'
 import { type SharedStorage, LevelReplicaStorage } from './replica-storage.ts'
 import type { JournalFiles } from './journal/journal-file-types.ts'
 import { Journal } from './journal/journal.ts'
@@ -35,6 +36,7 @@ export interface BlockLocation {
 
 /** The directories of a storage on disk. */
 export interface StorageDirectories {
+  readonly paths: StoragePaths
   list(part: 'rows' | 'blocks'): Promise<string[]>
   syncAll(): Promise<void>
 }
@@ -55,7 +57,7 @@ interface OpenedParts extends Pick<SharedStorage, 'level' | 'sequencer' | 'block
   readonly files: JournalFiles
   readonly blockRows: RowStore
   readonly directories: StorageDirectories | undefined
-  readonly closeBlocks: () => Promise<void>
+  readonly closeBlocks: (isLost: boolean) => Promise<void>
   readonly lock: Disposable | undefined
 }
 
@@ -63,7 +65,8 @@ export class LevelNodeStorage implements NodeStorage {
   readonly disk: DiskQueue
   readonly replica: LevelReplicaStorage
   readonly #shared: SharedStorage
-  readonly #closeBlocks: () => Promise<void>
+  readonly #closeBlocks: OpenedParts['closeBlocks']
+  readonly #fileChecks: FileChecks | undefined
   readonly #lock: Disposable | undefined
   #owner: DirectoryOwner
   /**
@@ -123,6 +126,7 @@ export class LevelNodeStorage implements NodeStorage {
     this.#latestOwner = owner
     this.#recordedJournalEnd = recordedJournalEnd
     this.replica = new LevelReplicaStorage(this.#shared, replica)
+    this.#fileChecks = directories && new FileChecks(directories.paths, disk, journal, storageId)
   }
 
   /**
@@ -137,6 +141,7 @@ export class LevelNodeStorage implements NodeStorage {
     const level = queuedRowStore(parts.level, disk)
     const sequencer = new WriteSequencer(level, lastWrite)
     const blockLevel = await parts.blocks.open(lastWrite > 0)
+    let storage: LevelNodeStorage | undefined
     try {
       const rows = [replica.checkpoint, replica.staging]
       const blockRows = toBlockLevel(queuedRowStore(blockLevel, disk), sequencer)
@@ -145,10 +150,11 @@ export class LevelNodeStorage implements NodeStorage {
         nextBlock: Math.max(1, ...rows.map((row) => row?.nextBlock ?? 0)),
         onWriteFailed: (cause) => sequencer.fail(cause),
       })
-      const closeBlocks = async (): Promise<void> => {
+      const closeBlocks = async (isLost: boolean): Promise<void> => {
         await blocks.close()
         await blockLevel.close()
-        await parts.blocks.onClosed()
+        // After a loss, the path may lead to the files of another storage.
+        if (!isLost) await parts.blocks.onClosed()
       }
       const opened = {
         disk,
@@ -161,10 +167,11 @@ export class LevelNodeStorage implements NodeStorage {
         closeBlocks,
         lock,
       }
-      const storage = new LevelNodeStorage(opened, recovered, options)
+      storage = new LevelNodeStorage(opened, recovered, options)
       if (lastWrite === 0) await storage.#writeDirectory()
       return storage
     } catch (error) {
+      if (storage) await storage.#fileChecks?.close()
       // An error of close() would hide the cause.
       await blockLevel.close().catch(() => {})
       throw error
@@ -224,6 +231,12 @@ export class LevelNodeStorage implements NodeStorage {
     return this.#shared.tasks.settled()
   }
 
+  async checkFiles(): Promise<void> {
+    if (this.#closing) return
+    const lost = await this.#fileChecks?.run()
+    if (lost) this.#shared.sequencer.fail(lost)
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing
@@ -235,7 +248,7 @@ export class LevelNodeStorage implements NodeStorage {
 
   async #close(): Promise<void> {
     using _lock = this.#lock
-    const { level, sequencer, journal, tasks } = this.#shared
+    const { sequencer, journal, tasks } = this.#shared
     await tasks.stop()
     await journal.close()
     try {
@@ -249,8 +262,15 @@ export class LevelNodeStorage implements NodeStorage {
     } finally {
       await sequencer.close()
       // The lock of the directory is held until the blocks are closed.
-      await this.#closeBlocks().finally(() => level.close())
+      await this.#closeFiles()
     }
+  }
+
+  /** Checks the files after the last write, so that success means that a restart will find it. */
+  async #closeFiles(): Promise<void> {
+    const lost = await this.#fileChecks?.close()
+    await this.#closeBlocks(lost !== undefined).finally(() => this.#shared.level.close())
+    if (lost) throw lost
   }
 
   /**

@@ -156,6 +156,7 @@ async function openDirectory({
   const blocks = blockDirectory(blocksLocation(location), beforeBlocksOpen)
   const locations = { rows: location, blocks: blocksLocation(location), journal }
   const directories: StorageDirectories = {
+    paths: { ...locations, marker: join(locations.blocks, OPEN_MARKER) },
     list: (part) => readdir(locations[part]),
     syncAll: async () => {
       for (const each of Object.values(locations)) await syncDirectory(each)

@@ -241,7 +241,16 @@ export interface NodeStorage extends AsyncDisposable {
   recordJournalEnd(): Promise<void>
   /** Resolves when the background deletions that were started are done. */
   settled(): Promise<void>
-  /** Waits for the write in progress, then closes. Idempotent. */
+  /**
+   * Checks that the files of the storage are still in place. If they were deleted, moved or
+   * replaced, the storage fails with STORAGE_LOST. Never rejects.
+   */
+  checkFiles(): Promise<void>
+  /**
+   * Waits for the write in progress, checks the files, then closes. Idempotent.
+   *
+   * @throws QuorumliteError STORAGE_LOST, after it has closed
+   */
   close(): Promise<void>
 }
 

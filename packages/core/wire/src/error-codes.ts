@@ -317,7 +317,11 @@ export const ERROR_CODES = {
   },
   STORAGE_DAMAGED: {
     retryable: false,
-    hint: 'Move the data directory away and let the node join again from its peers.',
+    hint: 'Move the data directory away and let the node join again from its peers. If no other node has the data, restore a backup.',
+  },
+  STORAGE_LOST: {
+    retryable: false,
+    hint: 'If the data directory was moved or unmounted, put it back and restart. Otherwise restart the node empty if the rest of the cluster is healthy, or restore a backup if no other node has the data. Always stop a node before deleting or restoring its directory.',
   },
   FORMAT_VERSION: {
     retryable: false,

@@ -44,6 +44,8 @@ export interface OwnerState {
   /** Absent until the node has started. */
   readonly info?: NodeInfo | undefined
   readonly httpUrl?: string | undefined
+  /** Set in the last state if the node has stopped with STORAGE_LOST. Release 0.6 ignores it. */
+  readonly hasLostStorage?: true
 }
 
 const PURPOSE = 'owner'
@@ -104,6 +106,12 @@ export class Ownership {
   /** Whether a guest is connected now that would take the node over. */
   get isWanted(): boolean {
     return [...this.#guests.keys()].some((guest) => this.#successors.has(guest))
+  }
+
+  /** Tells the guests not to take over whatever is in the directory now. Call it before `release`. */
+  announceLostStorage(): void {
+    const state: OwnerState = { ...this.#fixed, ...this.describe(), hasLostStorage: true }
+    for (const guest of this.#guests.keys()) guest.write(`${JSON.stringify(state)}\n`)
   }
 
   /** Lets another process run the node. To be called when the node has released its storage. */

@@ -5,12 +5,15 @@
 import assert from 'node:assert'
 import type { Client } from '@quorumlite/client'
 import {
+  assertStorageExists,
   HealthMonitor,
+  isStorageLost,
   type LocalAccess,
   type NodeHealth,
   type NodeInfo,
   NodeLog,
   type StopOptions,
+  storageLost,
 } from '@quorumlite/node'
 import { AbortScope, sleep, systemClock, withResolvers } from '@quorumlite/runtime'
 import { type Channel, dialLocally } from '@quorumlite/transport'
@@ -52,6 +55,8 @@ export class MachineNode implements LocalNode {
   /** What the node has last said about itself, in this process or in its owner. */
   #started: NodeDescription | undefined
   #isStarting = false
+  /** Set if this process, as a guest, has learned that the data directory was lost. */
+  #storageLoss: Error | undefined
   /** The options that the last owner had, and that this process lacks. */
   #missingServices: readonly string[] = []
   #local = noLocalAccess(guestRefusal)
@@ -75,6 +80,7 @@ export class MachineNode implements LocalNode {
   static async open(options: OpenOptions, fleet: FleetNode | undefined): Promise<MachineNode> {
     const node = new MachineNode(options)
     node.#seek = node.#seekOwnership(fleet).catch((cause: Error) => {
+      if (isStorageLost(cause)) node.#storageLoss = cause
       node.monitor.end(cause)
       node.#opened.reject(cause)
       if (!node.#seeking.signal.aborted) node.#failure.resolve(cause)
@@ -154,6 +160,8 @@ export class MachineNode implements LocalNode {
       })
     }
     await close({ drainMs: options.drainMs })
+    if (this.#storageLoss) throw this.#storageLoss
+    await assertStorageExists(this.#options.dataDir)
     if (!options.leave) return {}
     throw new QuorumliteError(
       'INVALID_ARGUMENT',
@@ -184,6 +192,9 @@ export class MachineNode implements LocalNode {
     const { signal } = this.#seeking
     while (!signal.aborted) {
       try {
+        // A takeover would create the directory again, and start an empty node in it.
+        if (!guest && this.#isOpen) await assertStorageExists(dataDir)
+        if (signal.aborted) break
         if (!guest && (await this.#startNode())) return
       } catch (error) {
         const { code, details, message } = error as QuorumliteError
@@ -257,6 +268,7 @@ export class MachineNode implements LocalNode {
 
   #onOwnerState(state: OwnerState | 'silent', fleet: FleetNode | undefined): void {
     if (state === 'silent') return this.#report('the process that runs the node does not answer')
+    if (state.hasLostStorage && this.#isOpen) throw storageLost(this.#options.dataDir)
     const { pid, info, httpUrl, health, services } = state
     if (!this.#isOpen) assertSameNode({ ...this.#options, ...fleet?.layout.node }, state)
     if (info) this.#started = { info, httpUrl }

@@ -3,6 +3,7 @@
 
 import type { Client } from '@quorumlite/client'
 import {
+  isStorageLost,
   type MonitoredNode,
   NODE_RULES,
   openNode,
@@ -153,15 +154,27 @@ export class NodeProcess {
       isHandedOver: ownership?.isWanted,
     })
     await this.#services.transactionThread?.close()
-    await this.node.stop(options).finally(() => ownership?.release())
+    await this.#stopNode(options)
     return archiveError ? { archiveError } : {}
   }
 
   /** Ends a node that has failed, or whose start has. It does not wait for the archive. */
   async abort(): Promise<void> {
-    const { writers, archiver, ownership } = this.#services
+    const { writers, archiver } = this.#services
     await Promise.all([archiver?.abort(), ...writers.map((it) => it.close(0))])
     await this.#services.transactionThread?.close()
-    await this.node.stop().finally(() => ownership?.release())
+    await this.#stopNode()
+  }
+
+  async #stopNode(options?: StopOptions): Promise<void> {
+    const { ownership } = this.#services
+    try {
+      await this.node.stop(options)
+    } catch (error) {
+      if (isStorageLost(error)) ownership?.announceLostStorage()
+      throw error
+    } finally {
+      ownership?.release()
+    }
   }
 }

@@ -335,5 +335,6 @@ const NODE_STATE_CODES: ReadonlySet<ErrorCode> = new Set([
   'REMOVED',
   'DISK_FULL',
   'STORAGE_DAMAGED',
+  'STORAGE_LOST',
   'FORMAT_VERSION',
 ])

@@ -344,6 +344,7 @@ const UNCERTAIN_CODES: ReadonlySet<ErrorCode> = new Set([
   'ENGINE_FAILED',
   'DISK_FULL',
   'STORAGE_DAMAGED',
+  'STORAGE_LOST',
   'FORMAT_VERSION',
 ])
 

@@ -77,6 +77,8 @@ export interface Node extends AsyncDisposable {
   /**
    * Closes all streams, finishes the disk writes in progress, and releases the data directory. It
    * does not wait for a disk that hangs. Calling it again has no further effect.
+   *
+   * @throws QuorumliteError STORAGE_LOST, after the node has stopped
    */
   stop(): Promise<void>
 }
@@ -86,7 +88,7 @@ export interface MonitoredNode extends Node {
   /**
    * Drains the node, then stops it. Later calls wait for the first one.
    *
-   * @throws the error of `drain`, after the node has stopped
+   * @throws the error of `drain` or STORAGE_LOST, after the node has stopped
    */
   stop(options?: StopOptions): Promise<void>
   /** Passes an event of the host thread to the logger and to `onEvent`. */

@@ -139,8 +139,7 @@ export class InlineNode implements Node {
 
   async stop(): Promise<void> {
     this.#tally.flush()
-    await this.server.stop()
-    this.#sql.close()
+    await this.server.stop().finally(() => this.#sql.close())
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

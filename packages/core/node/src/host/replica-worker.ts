@@ -88,7 +88,8 @@ export function startReplicaWorker(data: ReplicaWorkerData): void {
   // application.
   function onBug(cause: unknown): void {
     reportFailure(host, cause)
-    void started.then((server) => server?.stop())
+    // An unhandled rejection would call this function again. The host's `stop` gets the error.
+    void started.then((server) => server?.stop()).catch(() => undefined)
   }
   process.on('uncaughtException', onBug)
 

@@ -19,6 +19,7 @@ import {
   type ResolvedStopOptions,
   type StopOptions,
 } from '../api/stop-options.ts'
+import { isStorageLost } from '../lifecycle/lost-storage.ts'
 import type { NodeServerEvents } from '../lifecycle/node-server.ts'
 import type { CallingThreadQueries } from '../monitoring/request-metrics.ts'
 import { SharedLease } from '../replica/leases/shared-lease.ts'
@@ -203,8 +204,12 @@ class WorkerNode implements Node {
 
   async #stop(): Promise<void> {
     this.#tally?.flush()
+    let failure: unknown
     // If the call fails, a worker has exited or the node has failed, so no disk is being waited for.
-    const stopped = this.#replica.call('stop').catch(() => true)
+    const stopped = this.#replica.call('stop').catch((cause: unknown) => {
+      failure = cause
+      return true
+    })
     const isClosed = await this.#heartbeat.unlessStalled(stopped, false)
     this.#replica.close(new QuorumliteError('CLOSED', 'the node has stopped'))
     // A thread cannot be terminated while it waits for a disk.
@@ -215,6 +220,7 @@ class WorkerNode implements Node {
     else for (const worker of [this.#sqlWorker, this.#replicaWorker]) worker.unref()
     this.#hostPort.close()
     this.#accessKey.port.close()
+    if (isStorageLost(failure)) throw failure
   }
 
   readonly #countQueries = (queries: CallingThreadQueries): void =>

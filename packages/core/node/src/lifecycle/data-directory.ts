@@ -15,6 +15,7 @@ import {
   KEY_FILE,
   SECRET_FILE,
   SEED_SCRATCH_DIRECTORY,
+  SET_ASIDE_PREFIX,
   STORAGE_DIRECTORY,
   type ResolvedNodeOptions,
 } from '../api/options.ts'
@@ -32,8 +33,6 @@ export const SEED_DIRECTORY = 'restoring'
  * deletes this directory and restores again.
  */
 export const OWN_SEED_DIRECTORY = 'restoring-at-start'
-/** A recovery or an expiry moves the data of a node into a directory with this prefix and a number. */
-export const SET_ASIDE_PREFIX = 'set-aside-'
 /**
  * Such a directory has this name while it is being made or removed, and has no data then. So a crash
  * leaves no copy of an expiry without its `EXPIRY_FILE`.

@@ -21,6 +21,7 @@ export async function monitorStorage(
 ): Promise<void> {
   while (!storage.failed) {
     await sleep(clock, INTERVAL_MS)
+    await storage.checkFiles()
     if (storage.isJournalEndRecorded) continue
     const freeBytes = await readFreeBytes?.().catch(() => undefined)
     if (freeBytes !== undefined && freeBytes < FREE_BYTES_MIN) continue

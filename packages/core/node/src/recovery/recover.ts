@@ -4,11 +4,10 @@ import { systemRandom, syncDirectory } from '@quorumlite/runtime'
 import { createEngine } from '@quorumlite/sqlite'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import { QuorumliteError, timelineNumber, timelineOf } from '@quorumlite/wire'
-import { KEY_FILE, STORAGE_DIRECTORY } from '../api/options.ts'
+import { KEY_FILE, SET_ASIDE_PREFIX, STORAGE_DIRECTORY } from '../api/options.ts'
 import {
   describeExpiry,
   EXPIRY_FILE,
-  SET_ASIDE_PREFIX,
   SET_ASIDE_SCRATCH_DIRECTORY,
 } from '../lifecycle/data-directory.ts'
 import { beginTimeline, type TimelineOptions } from './begin-timeline.ts'

@@ -32,6 +32,10 @@ export function journalDirectory(
   return new DirectoryFiles(location, readOnly)
 }
 
+export function segmentFileName(number: number): string {
+  return `${String(number).padStart(8, '0')}.journal`
+}
+
 class DirectoryFiles implements JournalFiles {
   readonly #location: string
   readonly #readOnly: boolean
@@ -136,7 +140,7 @@ class DirectoryFiles implements JournalFiles {
   }
 
   #path(number: number): string {
-    return join(this.#location, `${String(number).padStart(8, '0')}.journal`)
+    return join(this.#location, segmentFileName(number))
   }
 
   #assertWritable(): void {

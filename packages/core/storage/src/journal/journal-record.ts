@@ -144,6 +144,18 @@ export function recordAt(
   return crc32(bytes.subarray(OFFSET.format), seed) === view.getUint32(0, true) ? bytes : undefined
 }
 
+/** Whether `bytes` is a sequence of records with valid headers. The last one may be incomplete. */
+export function hasValidHeaders(bytes: Uint8Array, seed: number): boolean {
+  const view = viewOf(bytes)
+  for (let offset = 0; offset + OFFSET.entries <= bytes.length;) {
+    const checksum = view.getUint32(offset + OFFSET.headerChecksum, true)
+    const length = view.getUint32(offset + OFFSET.length, true)
+    if (length === 0 || checksum !== headerChecksum(bytes.subarray(offset), seed)) return false
+    offset += length
+  }
+  return true
+}
+
 /** Offset of the first valid record after `offset` whose number is at least `numberMin`. */
 export function recordAfter(
   segment: Uint8Array,

@@ -19,7 +19,7 @@ import {
   segmentSeed,
 } from './journal-record.ts'
 import type { RecoveredJournal } from './journal-recovery.ts'
-import { SegmentWriter } from './segment-writer.ts'
+import { PAGE_BYTES, SegmentWriter } from './segment-writer.ts'
 
 /** Default size of a segment. */
 export const SEGMENT_BYTES: number = 8 * 1024 * 1024
@@ -38,6 +38,17 @@ export interface WrittenRecord extends RecordLocation {
   readonly bytes: Uint8Array
 }
 
+/** The newest durable records, as a byte range of the last segment. */
+export interface JournalTail {
+  readonly segment: number
+  /**
+   * The offset of a record that begins before the last page, or 0. The next append rewrites that
+   * page, so only earlier bytes can show that the file was overwritten.
+   */
+  readonly start: number
+  readonly end: number
+}
+
 export class Journal {
   readonly #files: JournalFiles
   readonly #disk: DiskQueue
@@ -53,6 +64,8 @@ export class Journal {
   #range: JournalRange
   #lastRecord: number
   #lastSegment: number
+  #tailStart = 0
+  #tailEnd: number
   #writer: SegmentWriter | undefined
   /** The file that was read last. */
   #reader: { readonly segment: number; readonly file: JournalFile } | undefined
@@ -93,6 +106,7 @@ export class Journal {
     this.#range = recovered.range
     this.#lastRecord = recovered.lastRecord
     this.#lastSegment = recovered.segmentInUse
+    this.#tailEnd = recovered.end
     this.#sizes = new Map(recovered.sizes)
     for (const number of this.#sizes.keys()) {
       if (number < recovered.range.first) this.#release(number, REUSABLE_FILES_MAX)
@@ -116,6 +130,10 @@ export class Journal {
   /** The segment of the last record, or the first segment if there is no record. */
   get lastSegment(): number {
     return this.#lastSegment
+  }
+
+  get tail(): JournalTail {
+    return { segment: this.#lastSegment, start: this.#tailStart, end: this.#tailEnd }
   }
 
   /**
@@ -158,6 +176,9 @@ export class Journal {
       await writer.write(bytes)
       this.#lastRecord = number
       this.#lastSegment = segment
+      const beginsBeforeLastPage = bytes.length > writer.end % PAGE_BYTES
+      if (offset === 0 || beginsBeforeLastPage) this.#tailStart = offset
+      this.#tailEnd = writer.end
       this.#records += 1
       if (writer.end > this.#segmentBytes) this.#sizes.set(segment, writer.end)
       if (writer.end > this.#segmentBytes / 2) this.#prepareNextSegment()
@@ -273,16 +294,16 @@ export class Journal {
 
   /**
    * Replaces a damaged journal, whose entries are no longer needed, with a new segment that contains
-   * one record. The switch is atomic: it takes effect with the next write of the directory row.
+   * one record. The switch is atomic: it takes effect with the write of the directory row.
    */
   async replace(fields: Omit<RecordFields, 'number' | 'levelWrite'>): Promise<void> {
     const old = (await this.#disk.run('read', () => this.#files.list())).map(({ number }) => number)
     const segment = Math.max(this.#range.last, ...old) + 1
     await this.#disk.run('write', () => this.#files.create(segment, 0))
     this.#writer = new SegmentWriter(segment, this.#files.open(segment), 0, new Uint8Array(0))
+    this.#range = { first: segment, last: segment }
     this.#damage = undefined
     await this.append(fields)
-    this.#range = { first: segment, last: segment }
     await this.#saveRange()
     this.#closeReader()
     this.#reusableFiles.length = 0

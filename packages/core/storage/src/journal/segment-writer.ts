@@ -5,7 +5,7 @@
 import { freeBuffer } from '@quorumlite/runtime'
 import type { JournalFile } from './journal-file-types.ts'
 
-const PAGE_BYTES = 4096
+export const PAGE_BYTES = 4096
 /** A write buffer that is larger than this is freed after the write. */
 const BUFFER_BYTES_MAX = 256 * 1024
 

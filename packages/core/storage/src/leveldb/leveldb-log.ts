@@ -4,7 +4,7 @@
 
 import { crc32c, maskCrc } from './crc32c.ts'
 
-const BLOCK_BYTES = 32_768
+export const BLOCK_BYTES = 32_768
 const HEADER_BYTES = 7
 const FULL = 1
 const FIRST = 2
@@ -24,12 +24,15 @@ export interface LogContent {
   readonly corruption: LogCorruption | undefined
 }
 
-/** Reads a whole file up to the first invalid record. LevelDB would skip such records silently. */
-export function readLevelLog(bytes: Uint8Array): LogContent {
+/**
+ * Reads up to the first invalid record. LevelDB would skip such records silently. `bytes` must begin
+ * at a block boundary, and `start` is the offset of the first record to read.
+ */
+export function readLevelLog(bytes: Uint8Array, start = 0): LogContent {
   const records: Uint8Array[] = []
   let fragments: Uint8Array[] = []
   let recordOffset = 0
-  let offset = 0
+  let offset = start
   const stop = (reason: string): LogContent => ({
     records,
     corruption: {

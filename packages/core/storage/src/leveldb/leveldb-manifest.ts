@@ -32,18 +32,37 @@ const FIELDS: Readonly<Record<number, string>> = {
 
 export function readManifest(bytes: Uint8Array): Manifest {
   const { records, corruption } = readLevelLog(bytes)
-  const tables = new Map<string, [number: number, size: number]>()
-  let logNumber = 0
-  for (const record of records) {
-    for (const { tag, numbers } of readEdit(record)) {
+  const live = new LiveFiles()
+  for (const record of records) live.apply(record)
+  return { logNumber: live.logNumber, tableSizes: live.tableSizes(), corruption }
+}
+
+/** The files that are in use after a sequence of edits. */
+export class LiveFiles {
+  readonly #tables = new Map<string, [number: number, size: number]>()
+  #logNumber = 0
+
+  get logNumber(): number {
+    return this.#logNumber
+  }
+
+  get tableCount(): number {
+    return this.#tables.size
+  }
+
+  tableSizes(): Map<number, number> {
+    return new Map(this.#tables.values())
+  }
+
+  apply(edit: Uint8Array): void {
+    for (const { tag, numbers } of readEdit(edit)) {
       const [first = 0, number = 0, size = 0] = numbers
       // An edit that moves a table to another level contains both a deletion and a new file.
-      if (tag === LOG_NUMBER) logNumber = first
-      else if (tag === DELETED_FILE) tables.delete(`${first}/${number}`)
-      else if (tag === NEW_FILE) tables.set(`${first}/${number}`, [number, size])
+      if (tag === LOG_NUMBER) this.#logNumber = first
+      else if (tag === DELETED_FILE) this.#tables.delete(`${first}/${number}`)
+      else if (tag === NEW_FILE) this.#tables.set(`${first}/${number}`, [number, size])
     }
   }
-  return { logNumber, tableSizes: new Map(tables.values()), corruption }
 }
 
 function* readEdit(edit: Uint8Array): Generator<{ tag: number; numbers: readonly number[] }> {

@@ -15,7 +15,12 @@ import { hasRole } from './login-identity.ts'
 /**
  * The messages of these errors describe the node and may name any database, so they are replaced.
  */
-const NODE_ERRORS: readonly ErrorCode[] = ['DIVERGED', 'NODE_FAILED', 'STORAGE_DAMAGED']
+const NODE_ERRORS: readonly ErrorCode[] = [
+  'DIVERGED',
+  'NODE_FAILED',
+  'STORAGE_DAMAGED',
+  'STORAGE_LOST',
+]
 /** These fields of a placement may name other databases. */
 const NO_TEXTS = { reason: undefined, copyOf: undefined }
 const OUT_OF_SERVICE = 'the node is out of service'

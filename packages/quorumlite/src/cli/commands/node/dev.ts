@@ -2,6 +2,7 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Cluster } from '@quorumlite/cluster'
+import { isStorageLost } from '@quorumlite/node'
 import { whenAborted } from '@quorumlite/runtime'
 import { loadToken } from '@quorumlite/transport'
 import { ALL_DATABASES, QuorumliteError } from '@quorumlite/wire'
@@ -54,7 +55,8 @@ SIGINT and SIGTERM stop it.`)
           : describe(settings, directory),
       )
       const failure = await Promise.race([ql.failed, whenAborted(io.signal)])
-      if (failure) throw failure
+      // Disposing of `ql` throws STORAGE_LOST too, and two errors would become a SuppressedError.
+      if (failure && !isStorageLost(failure)) throw failure
     })
 }
 
