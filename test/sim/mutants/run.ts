@@ -13,6 +13,7 @@ import { CONCURRENT_TRANSACTION_MUTANTS } from './concurrent-transactions.ts'
 import { LEASE_MUTANTS } from './leases.ts'
 import { LOCAL_TRANSACTION_MUTANTS } from './local-transactions.ts'
 import { LONG_WRITE_MUTANTS } from './long-writes.ts'
+import { LOST_FILE_MUTANTS } from './lost-files.ts'
 import type { Mutant } from './mutant.ts'
 import { PAGE_MEMORY_MUTANTS } from './page-memory.ts'
 import { PAGE_TABLE_MUTANTS } from './page-table.ts'
@@ -30,6 +31,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LEASE_MUTANTS,
   ...FULL_MUTANTS,
   ...BLOCK_MUTANTS,
+  ...LOST_FILE_MUTANTS,
   ...PAGE_MEMORY_MUTANTS,
   ...PAGE_TABLE_MUTANTS,
   ...LONG_WRITE_MUTANTS,
