@@ -13,6 +13,7 @@ import {
 } from '../../conformance/storage-fixtures.ts'
 import { SEED } from '../../support/seed.ts'
 import { seededRandom, temporaryDirectory } from '../../unit/storage/fixtures.ts'
+import { IDENTITY } from '../../unit/storage/life.ts'
 
 vi.mock('node:fs/promises', { spy: true })
 afterEach(() => void vi.resetAllMocks())
@@ -36,7 +37,7 @@ async function openUsed(location: string): Promise<NodeStorage> {
   const storage = await openStorage({ location })
   fs.cpSync(location, `${location}.old`, { recursive: true })
   await append(storage, 20)
-  await storage.recordJournalEnd()
+  await storage.writeIdentity(IDENTITY)
   await storage.checkFiles()
   expect(storage.failed).toBeUndefined()
   return storage

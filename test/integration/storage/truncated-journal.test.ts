@@ -8,7 +8,7 @@ async function start(nodes: number) {
   const client = await cluster.connect()
   await cluster.run(client.execute('create table t (a)'))
   const insert = () => cluster.run(client.execute('insert into t values (1)'))
-  return { cluster, insert, disk: cluster.machines[0]!.disk }
+  return { cluster, client, insert, disk: cluster.machines[0]!.disk }
 }
 
 test.each([1, 3])(
@@ -26,6 +26,19 @@ test.each([1, 3])(
     }
   },
 )
+
+test('an uncommitted entry is recorded too', async () => {
+  const { cluster, client } = await start(3)
+  await cluster.clock.advance(3_000)
+  const leader = await cluster.awaitLeader()
+  for (const i of cluster.running()) if (i !== leader) cluster.crash(i, 'all')
+  client.execute('insert into t values (1)').catch(() => undefined)
+  await cluster.clock.advance(5_000)
+  cluster.crash(leader, 'all')
+  const { bytes } = cluster.machines[leader]!.disk.journal.get(1)!
+  bytes.fill(0, recordOffsets(bytes).at(-1))
+  await expect(cluster.startNode(leader)).rejects.toMatchObject({ code: 'STORAGE_DAMAGED' })
+})
 
 test('recording costs one sync a second under load, and none while idle', async () => {
   const { cluster, insert, disk } = await start(1)

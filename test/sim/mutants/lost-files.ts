@@ -2,25 +2,29 @@
 
 import { type Mutant, mutantsOfTests } from './mutant.ts'
 
-const MONITOR = 'node/src/monitoring/storage-monitor.ts'
+const UPKEEP = 'node/src/lifecycle/storage-upkeep.ts'
 const SALVAGE = 'storage/src/log/log-salvage.ts'
 const JOURNAL_CHECK = 'storage/src/file-checks/journal-check.ts'
 
 export const LOST_FILE_MUTANTS: readonly Mutant[] = [
   ...mutantsOfTests('test/integration/storage/truncated-journal.test.ts', {
-    'a lost record that is over a second old prevents startup': {
-      'the end of the journal is never recorded': [MONITOR, 'storage.isJournalEndRecorded', 'true'],
+    'an uncommitted entry is recorded too': {
+      'the end of the journal is recorded only with new high-water marks': [
+        UPKEEP,
+        'storage.isJournalEndRecorded',
+        'true',
+      ],
     },
     'recording costs one sync a second': {
       'an idle node keeps recording the end of its journal': [
-        MONITOR,
+        UPKEEP,
         'storage.isJournalEndRecorded',
         'false',
       ],
     },
     'recording does not stop a node': {
       'the end of the journal is recorded on a full disk': [
-        MONITOR,
+        UPKEEP,
         'freeBytes < FREE_BYTES_MIN',
         'false',
       ],
@@ -79,7 +83,7 @@ export const LOST_FILE_MUTANTS: readonly Mutant[] = [
   }),
   ...mutantsOfTests('test/integration/storage/lost-directory.test.ts', {
     'an idle node stops acknowledging writes': {
-      'a running node never checks its files': [MONITOR, 'await storage.checkFiles()', ''],
+      'a running node never checks its files': [UPKEEP, 'await storage.checkFiles()', ''],
     },
     'a takeover never bootstraps': {
       'a takeover bootstraps an empty cluster': [

@@ -223,10 +223,6 @@ export class LevelNodeStorage implements NodeStorage {
     return this.#recordedJournalEnd === this.#shared.journal.lastRecord
   }
 
-  recordJournalEnd(): Promise<void> {
-    return this.#writeDirectory()
-  }
-
   settled(): Promise<void> {
     return this.#shared.tasks.settled()
   }

@@ -232,13 +232,11 @@ export interface NodeStorage extends AsyncDisposable {
   readonly counters: StorageCounters
   /** The damage that the `salvage` option has tolerated, if any. */
   readonly journalDamage: Error | undefined
-  /** False if there are appends that `recordJournalEnd` has yet to record. */
-  readonly isJournalEndRecorded: boolean
   /**
-   * Stores the number of the last durable journal record in LevelDB, with one synced write. From
-   * then on, a shorter journal is reported as damaged instead of being mistaken for a torn write.
+   * Whether LevelDB has the number of the last durable journal record, which every write of the
+   * identity stores. Only then is the loss of that record not mistaken for a torn write.
    */
-  recordJournalEnd(): Promise<void>
+  readonly isJournalEndRecorded: boolean
   /** Resolves when the background deletions that were started are done. */
   settled(): Promise<void>
   /**

@@ -9,7 +9,12 @@ import { Single } from '../../raft/support/single.ts'
 test('a detected rollback is durable before the next write to the log', async () => {
   const { raw } = new Single({ log: [1] })
   const durable = withResolvers<void>()
-  const store = { read: () => raw.rollbackState(), store: vi.fn(() => durable.promise) }
+  const store = {
+    isJournalEndRecorded: () => true,
+    isDiskFull: async () => false,
+    read: () => raw.rollbackState(),
+    store: vi.fn(() => durable.promise),
+  }
   const clock = createVirtualClock()
   const recorder = new RollbackRecorder(raw, store, clock)
   recorder.tick()

@@ -10,6 +10,7 @@ import {
 import { recordOffsets } from '../../../support/node-journal.ts'
 import { SEED, seeds } from '../../../support/seed.ts'
 import { seededRandom } from '../fixtures.ts'
+import { IDENTITY } from '../life.ts'
 
 const DAMAGED = { code: 'STORAGE_DAMAGED', hint: expect.stringContaining('--salvage') as unknown }
 
@@ -38,7 +39,7 @@ async function createDamagedDisk(seed: number): Promise<{ disk: SimulatedDisk; k
     await writeCheckpoint(storage.replica, checkpointAt(index, 1))
     await storage.replica.compact(random.integer(index + 1))
   }
-  await (random.next() < 0.5 ? storage.recordJournalEnd() : storage.close())
+  await (random.next() < 0.5 ? storage.writeIdentity(IDENTITY) : storage.close())
   disk.crash('all')
   const damage = ['older copy', 'zeroed', 'missing'][random.integer(3)]
   for (const { bytes } of disk.journal.values()) bytes.fill(0)
@@ -62,7 +63,7 @@ test('a journal that lost its end is refused until a salvage has completed', asy
       let stepsLeft = step
       disk.onStep = () => void (--stepsLeft === 0 && disk.crash('any'))
       const install = async (): Promise<void> => {
-        await salvaged.recordJournalEnd()
+        await salvaged.writeIdentity(IDENTITY)
         const staging = await salvaged.replica.beginInstall({ merge: true })
         await staging.finish(checkpointAt(index, 2), { term: 2, vote: 0, commit: index })
       }

@@ -17,7 +17,6 @@ import { adoptTimeline, awaitsFirstStart } from '../formation/timeline-state.ts'
 import { announceKeys } from '../keys/key-announcement.ts'
 import { reloadSecrets } from '../keys/secret-reload.ts'
 import { MetricRegistry } from '../monitoring/metric-registry.ts'
-import { monitorStorage } from '../monitoring/storage-monitor.ts'
 import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { removed } from '../replica/membership/decommission.ts'
 import { PeerNetwork } from '../replica/raft/peer-network.ts'
@@ -43,6 +42,7 @@ import { prepareKeys } from './prepare-keys.ts'
 import { systemPlatform, type Platform, type PlatformResources } from './platform.ts'
 import { SetAsideCopies } from './set-aside-copies.ts'
 import { readSingleNodeState } from './single-node-state.ts'
+import { createRollbackStore, monitorFiles } from './storage-upkeep.ts'
 
 export interface NodeServerEvents {
   /** Called at most once, when the node has failed and answers no more requests. */
@@ -256,10 +256,10 @@ export class NodeServer {
           store: (scrubbed) => storage.updateIdentity({ scrubbed }),
         },
         isNewMember,
-        rollbackStore: {
-          read: () => storage.identity?.rollback ?? { marks: [], isRolledBack: false },
-          store: (rollback) => storage.updateIdentity({ rollback }),
-        },
+        rollbackStore: createRollbackStore(
+          storage,
+          options.limits.diskReserveBytes > 0 ? readFreeBytesQueued : undefined,
+        ),
         storeConflict: (member) => rivals.addDiverged(member),
         storageFailure: () => storage.failed,
         onEvent,
@@ -324,8 +324,7 @@ export class NodeServer {
       // A failure of the replica cancels the timeouts of the survey. `replica.start` throws its cause.
       await Promise.race([tracker.start(), closed])
       void reloadSecrets(key, storage.disk, clock, onEvent)
-      const checksDiskSpace = options.limits.diskReserveBytes > 0
-      void monitorStorage(storage, clock, checksDiskSpace ? readFreeBytesQueued : undefined)
+      void monitorFiles(storage, clock)
       await replica.start()
       resources.tokenUses.start(replica.state)
       const guests = await platform.listenLocally?.(

@@ -4,13 +4,19 @@ import type { Clock } from '@quorumlite/runtime'
 
 export interface RollbackStore {
   read(): RollbackState
+  /** The same write records the end of the journal. */
   store(state: RollbackState): Promise<void>
+  isJournalEndRecorded(): boolean
+  isDiskFull(): Promise<boolean>
 }
 
 /** A crash loses the high-water marks of this long. Older marks are still true, but prove less. */
 const STORE_INTERVAL_MS = 1_000
 
-/** Stores what Raft needs to detect rolled-back disks after a restart, off the path of commits. */
+/**
+ * Stores what is needed to detect a rolled-back disk or a truncated journal after a restart, off
+ * the path of commits.
+ */
 export class RollbackRecorder {
   readonly #raft: RawNode
   readonly #store: RollbackStore
@@ -30,8 +36,9 @@ export class RollbackRecorder {
   tick(): void {
     const isDue = this.#clock.nowMs() >= this.#nextWriteMs
     // A failed write fails the storage, and the next tick of the replica then stops the node.
-    if (isDue || this.#latest.isRolledBack !== this.#isRolledBack)
-      this.flush().catch(() => undefined)
+    if (this.#latest.isRolledBack !== this.#isRolledBack) this.flush().catch(() => undefined)
+    else if (isDue && (this.#hasChanged || !this.#store.isJournalEndRecorded()))
+      this.#storeUnlessDiskFull().catch(() => undefined)
   }
 
   /**
@@ -44,14 +51,28 @@ export class RollbackRecorder {
 
   /** Resolves when the current state is durable. */
   flush(): Promise<void> {
+    return this.#hasChanged ? this.#storeState() : this.#write
+  }
+
+  /** A failed write would stop a node that can serve reads until there is space again. */
+  async #storeUnlessDiskFull(): Promise<void> {
+    this.#nextWriteMs = Infinity
+    if (await this.#store.isDiskFull()) this.#nextWriteMs = this.#clock.nowMs() + STORE_INTERVAL_MS
+    else await this.#storeState()
+  }
+
+  #storeState(): Promise<void> {
     const state = this.#raft.rollbackState()
-    if (isDeepStrictEqual(state, this.#latest)) return this.#write
     this.#latest = state
     this.#nextWriteMs = Infinity
     this.#write = this.#store.store(state).then(() => {
       this.#nextWriteMs = this.#clock.nowMs() + STORE_INTERVAL_MS
     })
     return this.#write
+  }
+
+  get #hasChanged(): boolean {
+    return !isDeepStrictEqual(this.#raft.rollbackState(), this.#latest)
   }
 
   get #isRolledBack(): boolean {
