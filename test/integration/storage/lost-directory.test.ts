@@ -20,9 +20,7 @@ test('an idle node stops acknowledging writes when its directory is deleted', as
   fs.rmSync(dataDir, { recursive: true })
   await expect.poll(() => ql.health().live).toBe(false)
   expect(await ql.failed).toMatchObject(LOST)
-  await expect(ql.db.execute('create table t (a)', [], { timeoutMs: 200 })).rejects.toThrow(
-    'was deleted',
-  )
+  await expect(ql.db.execute('create table t (a)')).rejects.toThrow('was deleted')
   await expect(ql.close()).rejects.toMatchObject(LOST)
   expect(fs.existsSync(dataDir)).toBe(false)
 })
