@@ -132,6 +132,30 @@ describe('a restored single node', () => {
   })
 })
 
+test('a client and its read replica follow a cluster whose machines were all restored', async () => {
+  await start({ nodes: 3 })
+  const disks = cluster.machines.map(({ disk }) => disk.copy())
+  const replica = await cluster.run(openReadReplica(admin, 'main'))
+  for (let terms = 0; terms < 5; terms++) {
+    const leader = await cluster.awaitLeader()
+    cluster.crash(leader)
+    await cluster.run(insert(admin, 'lost'))
+    await cluster.startNode(leader)
+  }
+  await cluster.run(replica.sync())
+  for (const [i, disk] of disks.entries()) {
+    cluster.crash(i)
+    cluster.machines[i] = { ...cluster.machines[i]!, disk }
+  }
+  await cluster.clock.advance(3_000)
+  for (const i of disks.keys()) await cluster.startNode(i)
+  await cluster.run(insert(await connect({ timeoutMs: 60_000 }), 'kept'))
+  await cluster.run(replica.sync({ timeoutMs: 60_000 }))
+  expect(replica.prepare('select v from t').all()).toEqual([{ v: 'kept' }])
+  await expect(cluster.run(insert(admin, 'refused'))).rejects.toMatchObject(ROLLED_BACK)
+  await cluster.run(insert(admin, 'later'))
+})
+
 describe('a cloned client', () => {
   /**
    * Gives clients the same two sessions at the same sequence numbers, as if each was resumed from

@@ -204,6 +204,20 @@ export const ROLLBACK_MUTANTS: readonly Mutant[] = [
       'a term without a time matches any other': ['wire/src/log-history.ts', ' && mayBeAhead', ''],
     },
   }),
+  ...mutantsOfTests('test/integration/writes/vm-snapshots.test.ts', {
+    'whose machines were all restored': {
+      'a client keeps its term when a node restarts': [
+        'client/src/connections/cluster-topology.ts',
+        ' || hasRestarted',
+        '',
+      ],
+      'a read replica ignores that the log has become shorter': [
+        'quorumlite/src/read-replica/leader-probe.ts',
+        'if (previous && position)',
+        'if (false)',
+      ],
+    },
+  }),
   ...mutantsOfTests('test/unit/node/set-aside-copies.test.ts', {
     'a diverged copy': {
       'the diverged data of an expired member is deleted': [

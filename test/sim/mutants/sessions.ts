@@ -17,7 +17,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = mutantsOfTests(
     'is reported once to a client': {
       'a client insists on a term that was rolled back': [
         'client/src/connections/cluster-topology.ts',
-        'this.#term = 0',
+        'if (isSingleNode || hasRestarted) this.#term = 0',
         '',
       ],
       'admission trusts a watermark that was rolled back': [

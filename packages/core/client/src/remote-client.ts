@@ -12,6 +12,7 @@ import {
   type NodeMetrics,
   type NodeStatus,
   identityOf,
+  isSameTimeline,
   isServing,
   PAGE_BYTES,
   type LogPosition,
@@ -364,6 +365,11 @@ export class RemoteClient extends RemoteDatabase implements Client {
       commits: (options) => openCommitStream(feed, options) as CommitStream,
       pages: (options) => openPageStream(feed, options),
       isRolledBack: (position) => this.#options.positions.isRolledBack(position),
+      detectRollback: (earlier, later) => {
+        const { positions, pool } = this.#options
+        if (isSameTimeline(earlier, later) && positions.detectLoss(earlier, later.index))
+          pool.onRollback()
+      },
     }
   }
 
@@ -448,6 +454,8 @@ export interface BackgroundReads {
   pages(options: PageStreamOptions): PageStream
   /** Whether the client received this position before its node was rolled back. */
   isRolledBack(position: LogPosition): boolean
+  /** Compares the positions of two consecutive linearizable reads, which go back only in a rollback. */
+  detectRollback(earlier: LogPosition, later: LogPosition): void
 }
 
 export function toDatabaseInfo(

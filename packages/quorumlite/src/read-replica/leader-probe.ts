@@ -76,10 +76,13 @@ export class LeaderProbe {
 
   async #run(signal: AbortSignal): Promise<void> {
     const clock = this.#clock
+    let previous: LogPosition | undefined
     while (!signal.aborted) {
       const [number, atMs] = [nextProbeNumber(), clock.nowMs()]
       const position = await this.#ask(signal)
       if (signal.aborted) return
+      if (previous && position) this.#reads.detectRollback(previous, position)
+      previous = position ?? previous
       let intervalMs = Infinity
       for (const listener of this.#listeners) {
         intervalMs = Math.min(intervalMs, listener.intervalMs)

@@ -1,5 +1,5 @@
 import type { Clock } from '@quorumlite/runtime'
-import { withoutPeer, withPeer } from '@quorumlite/transport'
+import { type HandshakeSide, withoutPeer, withPeer } from '@quorumlite/transport'
 import type { FleetState, Member, NodeStatus, QuorumliteError, Timeline } from '@quorumlite/wire'
 import { AVOID_READER_MS, SUSPICION_MS } from '../limits.ts'
 
@@ -39,6 +39,8 @@ export class ClusterTopology {
   #clusterId: Uint8Array = new Uint8Array(0)
   #leader: MemberTarget | undefined
   #term = 0
+  /** The run of each member in its last handshake. */
+  readonly #runIds = new Map<number, string | undefined>()
   #voters: readonly number[] = []
   #leaderReportedMs: number | undefined
   /**
@@ -93,13 +95,17 @@ export class ClusterTopology {
   }
 
   /**
-   * Called on a new connection to the only member of a cluster. Its reports are current even if
-   * their term or index is lower than before, as after a rollback of its disk.
+   * Called after each handshake. A node that has restarted may have been restored from a snapshot
+   * together with its peers, so the term is learned again. The reports of a cluster's only member
+   * are always current.
    */
-  onSingleNode(): void {
-    if (this.#members.size > 1) return
-    this.#term = 0
-    this.#membersIndex = 0
+  onHandshake({ nodeId, runId, singleNodeLog }: HandshakeSide): void {
+    const isSingleNode = singleNodeLog !== undefined && this.#members.size <= 1
+    const hasRestarted = (this.#runIds.get(nodeId) ?? runId) !== runId
+    if (isSingleNode || hasRestarted) this.#term = 0
+    if (isSingleNode) this.#membersIndex = 0
+    for (const id of this.#runIds.keys()) if (!this.isMember(id)) this.#runIds.delete(id)
+    this.#runIds.set(nodeId, runId)
   }
 
   learnStatus(status: NodeStatus): void {

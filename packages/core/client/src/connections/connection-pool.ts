@@ -311,6 +311,15 @@ export class ConnectionPool {
     return this.#options.transport.open(address, protocol, { signal, anyPeer: !hasPeer(address) })
   }
 
+  /** Called when `PositionTracker` has detected a rollback. Ends the streams of the old history. */
+  onRollback(): void {
+    const { topology, positions } = this.#options
+    // A fleet fences and reports such a cluster itself, and may have the lost writes elsewhere.
+    if (topology.fleet) positions.takeTimelineError()
+    const reason = new QuorumliteError('UNAVAILABLE', 'the cluster was rolled back')
+    for (const connection of this.#channels.keys()) connection.abort(reason)
+  }
+
   async #add(
     channel: Channel,
     address: string,
@@ -324,13 +333,9 @@ export class ConnectionPool {
     const { nodeId } = remote
     this.#followTimeline(channel, remote)
     // A client on the machine of its node is rolled back with it, and can read without a handshake.
-    if (this.inProcessNodeId === undefined && positions.detectRollback(remote, seen)) {
-      // A fleet fences and reports such a cluster itself, and may have the lost writes elsewhere.
-      if (this.#options.topology.fleet) positions.takeTimelineError()
-      const reason = new QuorumliteError('UNAVAILABLE', 'the node was rolled back')
-      for (const connection of this.#channels.keys()) connection.abort(reason)
-    }
-    if (remote.singleNodeLog) this.#options.topology.onSingleNode()
+    if (this.inProcessNodeId === undefined && positions.detectRollback(remote, seen))
+      this.onRollback()
+    this.#options.topology.onHandshake(remote)
     if (this.#closing.signal.aborted) {
       channel.abort(closed())
       throw closed()

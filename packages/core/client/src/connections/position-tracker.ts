@@ -53,13 +53,18 @@ export class PositionTracker {
     const isSameNode = typeof previous === 'object' && previous.nodeId === node.nodeId
     this.#onlyNode = isSameNode || previous === 'none' ? node : 'several'
     const log = node.singleNodeLog
-    if (!isSameNode || !log || !seen || this.isRolledBack(seen)) return false
+    if (!isSameNode || !log || !seen) return false
     const timeline = timelineOf({ clusterId: node.clusterId, timelineId: seen.timelineId })
     // Other clients may have written since a restart, so only the log on startup is comparable.
     const end = node.runId === previous.runId ? log.lastIndex : log.startupIndex
-    if (timeline !== node.timeline || seen.index <= end) return false
+    return timeline === node.timeline && this.detectLoss(seen, end)
+  }
+
+  /** Reports a rollback, and returns true, if the cluster's log ends before a position it had. */
+  detectLoss(seen: LogPosition, end: number): boolean {
+    if (seen.index <= end || this.isRolledBack(seen)) return false
     this.#rolledBack.add(seen.timelineId)
-    this.#reportLoss(`the node was rolled back to log index ${end}`, seen)
+    this.#reportLoss(`the cluster was rolled back to log index ${end}`, seen)
     return true
   }
 
@@ -74,7 +79,7 @@ export class PositionTracker {
     if (!position || !this.isRolledBack(position)) return
     throw new QuorumliteError(
       'TIMELINE_CHANGED',
-      'the position is from before the node was rolled back',
+      'the position is from before the cluster was rolled back',
     )
   }
 
