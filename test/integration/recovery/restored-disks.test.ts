@@ -141,10 +141,12 @@ test('a node that returns too late keeps its writes, although the leader has com
   expect([await count('late'), await count('forked')]).toEqual([20, 0])
 })
 
-test.each(['rejoins', 'is removed'])(
+test.each(['rejoins', 'is removed', 'returns with a disk that agrees'])(
   'status reports a divergence until the node %s',
   async (how) => {
     const nodeId = cluster.nodeIdOf(intact)!
+    await cluster.inline.clock.advance(200)
+    const restore = snapshot(intact)
     await restoreUnnoticed()
     await insert('forked', 1)
     await awaitDivergence(intact)
@@ -155,9 +157,11 @@ test.each(['rejoins', 'is removed'])(
     const { healthy, problems } = await status()
     expect(healthy).toBe(false)
     expect(problems[0]).toContain(`(${intact.name}) has diverged`)
-    if (how === 'rejoins') {
-      cluster.wipe(intact, { keepsKey: true })
+    if (how !== 'is removed') {
+      if (how === 'rejoins') cluster.wipe(intact, { keepsKey: true })
+      else restore()
       await cluster.startAll()
+      await cluster.inline.clock.advance(500)
     } else await withClient((client) => clusterOf(client).removeNode(nodeId, { force: true }))
     expect((await status()).healthy).toBe(true)
   },

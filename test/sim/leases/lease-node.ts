@@ -131,6 +131,7 @@ export class LeaseNode {
         raft,
         state: new StateMachine(new Uint8Array(), new Uint8Array()),
         network: { send: () => undefined },
+        clearConflict: () => undefined,
         storeConflict: async () => onFailure('its log has diverged'),
         onFailure,
       }),

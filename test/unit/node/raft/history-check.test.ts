@@ -15,7 +15,14 @@ function setUp(confState = voters(1, 2, 3)) {
   const stored = withResolvers<void>()
   const [send, onFailure] = [vi.fn(), vi.fn()]
   const storeConflict = (): Promise<void> => stored.promise
-  const check = new HistoryCheck({ raft, state, network: { send }, storeConflict, onFailure })
+  const check = new HistoryCheck({
+    raft,
+    state,
+    network: { send },
+    storeConflict,
+    clearConflict: vi.fn(),
+    onFailure,
+  })
   return { check, stored, send, onFailure }
 }
 

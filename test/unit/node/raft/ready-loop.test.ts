@@ -119,6 +119,7 @@ test('a node fails if a leader of release 0.6 relies on entries that it has lost
     raft,
     state,
     network,
+    clearConflict: ignore,
     storeConflict: async () => {},
     onFailure,
   })

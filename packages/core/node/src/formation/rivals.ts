@@ -44,7 +44,15 @@ export class Rivals {
   }
 
   forgetResolved(members: MemberTable): void {
-    const unresolved = this.#unresolved(members)
+    this.#keepOnly(this.#unresolved(members))
+  }
+
+  /** Called when a member agrees with this node again, as after a stray copy had taken its place. */
+  forgetDiverged(nodeId: number): void {
+    this.#keepOnly(this.#rivals.filter((rival) => rival.nodeId !== nodeId))
+  }
+
+  #keepOnly(unresolved: readonly Rival[]): void {
     // A failed write fails the storage, and the next tick of the replica then stops the node.
     if (unresolved.length < this.#rivals.length) this.#store(unresolved).catch(() => undefined)
   }

@@ -261,6 +261,7 @@ export class NodeServer {
           options.limits.diskReserveBytes > 0 ? readFreeBytesQueued : undefined,
         ),
         storeConflict: (member) => rivals.addDiverged(member),
+        clearConflict: (member) => rivals.forgetDiverged(member),
         storageFailure: () => storage.failed,
         onEvent,
         onHealth: setAside.deleteBeforeReady(onHealth),

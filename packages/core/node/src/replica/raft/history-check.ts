@@ -25,6 +25,8 @@ export interface HistoryCheckOptions {
   readonly network: Pick<PeerNetwork, 'send'>
   /** Resolves when the conflict with this member is durable. */
   readonly storeConflict: (nodeId: number) => Promise<void>
+  /** Forgets a stored conflict, because the member now runs on a disk that agrees with this node. */
+  readonly clearConflict: (nodeId: number) => void
   readonly onFailure: (cause: unknown) => void
 }
 
@@ -111,7 +113,10 @@ export class HistoryCheck {
     const own = committedHistory(state, raft)
     if (haveDiverged(own, history) || this.#isAheadOfIdleLeader(own, history))
       this.noteDivergence(nodeId)
-    return !this.hasDivergedFrom(nodeId)
+    if (this.hasDivergedFrom(nodeId)) return false
+    const timeMs = own.termStarts.at(-1)?.timeMs
+    if (timeMs && timeMs === history.termStarts.at(-1)?.timeMs) this.#options.clearConflict(nodeId)
+    return true
   }
 
   /**
@@ -139,10 +144,14 @@ export class HistoryCheck {
     storeConflict(nodeId).then(() => (link.state = 'diverged'), onFailure)
   }
 
-  /** Repeats the notices, because this node may have become the leader since the last one. */
+  /**
+   * Shares the history between followers, which exchange no Raft messages. Also repeats the notices,
+   * because this node may have become the leader since the last one.
+   */
   tick(): void {
     const { state, network } = this.#options
     for (const [nodeId, link] of this.#links) {
+      if (link.state === 'agreed') this.share(nodeId)
       if (link.state !== 'diverged') continue
       const divergence = { ledVoters: this.#leads ? state.confState.voters.length : 0 }
       network.send(nodeId, encodeRaftFrame({ messages: [], divergence }))

@@ -81,7 +81,7 @@ function buildRequests(
   options: ReplicaOptions,
   core: ReplicaCore,
 ): RequestComponents {
-  const { network, disk, storage, openReader, isTakeover, writeRefusal } = options
+  const { network, disk, storage, openReader, isTakeover, writeRefusal, clearConflict } = options
   const { raft, state, sql, loop, published, checkpointer, diskSpace, blank } = core
   const { clock, random, timing, onFailure } = context
   const wake = (): void => loop.wake()
@@ -115,7 +115,7 @@ function buildRequests(
   }
   const messages = new RaftMessageReceiver({
     raft,
-    history: new HistoryCheck({ raft, state, network, storeConflict, onFailure }),
+    history: new HistoryCheck({ raft, state, network, storeConflict, clearConflict, onFailure }),
     loop,
     leases,
     network,

@@ -51,6 +51,7 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   readonly rollbackStore: RollbackStore
   /** Stores that the log of a member has diverged from that of this node. */
   readonly storeConflict: (member: Member) => Promise<void>
+  readonly clearConflict: (nodeId: number) => void
   readonly readFreeBytes: ReadFreeBytes | undefined
   /** Lists the directories in which `recover --rejoin` has kept former data of this node. */
   readonly listSetAside: () => Promise<readonly string[]>
