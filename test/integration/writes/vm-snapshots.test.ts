@@ -103,7 +103,10 @@ describe('a restored single node', () => {
       await cluster.run(writes)
     }
     const position = admin.position!
+    cluster.crash(0)
+    const search = admin.waitForLeader()
     await restore()
+    await cluster.run(search)
     await expect(cluster.run(insert(admin, 'refused'))).rejects.toMatchObject(ROLLED_BACK)
     await cluster.run(insert(admin, 'kept'))
     const rows = await cluster.run(admin.query('select v from t', [], { consistency: 'session' }))
