@@ -132,9 +132,13 @@ export function findLongestAway(members: Members): ObservedMember | undefined {
 /**
  * Returns the members that could become a voter in addition to `voters`, the best first. Those that
  * may be leaving come last. The others are sorted by how soon they can vote, by how few voters share
- * their failure domain, and then by rank.
+ * their failure domain, and then by `tieBreak`.
  */
-export function candidatesFor(members: Members, voters: Members): ObservedMember[] {
+export function candidatesFor(
+  members: Members,
+  voters: Members,
+  tieBreak: typeof compareRank = compareRank,
+): ObservedMember[] {
   const delayOf = ({ role, isCurrent }: ObservedMember): number =>
     role === 'spare' ? 2 : isCurrent ? 0 : 1
   return members
@@ -144,7 +148,7 @@ export function candidatesFor(members: Members, voters: Members): ObservedMember
         Number(a.mayBeLeaving ?? 0) - Number(b.mayBeLeaving ?? 0) ||
         delayOf(a) - delayOf(b) ||
         sharing(a, voters) - sharing(b, voters) ||
-        compareRank(a, b),
+        tieBreak(a, b),
     )
 }
 
@@ -187,9 +191,14 @@ function mayTakeVote(next: Presence, voter: Presence, members: readonly Presence
   return !endsListedMajority || unlisted.length >= voters.length
 }
 
-/** Returns the members that could take the vote of `voter`, the best first. */
+/**
+ * Returns the members that could take the vote of `voter` now, the best first. The newest member
+ * stands in until the cluster is stable, because a deployment may be about to stop the older ones.
+ */
 function successorsOf(voter: ObservedMember, members: Members): Members {
-  return candidatesFor(members, otherVoters(voter, members)).filter((next) =>
+  const newestListed: typeof compareRank = (a, b) =>
+    a.isListed === b.isListed ? compareRank(b, a) : compareRank(a, b)
+  return candidatesFor(members, otherVoters(voter, members), newestListed).filter((next) =>
     mayTakeVote(next, voter, members),
   )
 }
@@ -201,7 +210,7 @@ function relieveStoppingVoter(members: Members): Plan {
 }
 
 /**
- * Moves one vote to a preferred voter, once that member is stable. No swap makes the spread over the
+ * Moves one vote to a preferred voter, once both members are stable. No swap makes the spread over the
  * failure domains worse. The leader's vote moves last, because that takes a leadership transfer.
  */
 function rebalanceVoters(members: Members, policy: MembershipPolicy): Plan {
@@ -210,7 +219,7 @@ function rebalanceVoters(members: Members, policy: MembershipPolicy): Plan {
   const preferred = preferredVoters(members, policy)
   const incoming = preferred.filter(({ role, isStable }) => role !== 'voter' && isStable)
   const outgoing = voters
-    .filter((voter) => !preferred.includes(voter))
+    .filter((voter) => voter.isStable && !preferred.includes(voter))
     .toSorted((a, b) => Number(a.isLeader) - Number(b.isLeader) || compareRank(b, a))
   for (const voter of outgoing) {
     const others = otherVoters(voter, members)
