@@ -127,9 +127,9 @@ test('a write whose result is erased is still known as executed, and other resul
     'insert into visit (n) values (7) returning n',
     'insert into visit (n) values (8)',
   ]) {
-    const { position } = await cluster.run((await cluster.connect()).execute(sql))
-    // The id of a session is the index of the entry that opened it.
-    handles.push({ session: position.index - 1, sequenceNumber: 1 })
+    await cluster.run((await cluster.connect()).execute(sql))
+    const newest = cluster.node(0).server.replica.state.sessions.encode().at(-1)!
+    handles.push({ session: newest.id, sequenceNumber: 1 })
   }
   await cluster.run(clusterOf(client).purge())
   expect(

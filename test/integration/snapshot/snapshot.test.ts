@@ -101,6 +101,7 @@ describe('the receiver', () => {
 
   test('writes checkpoints and serves reads while it receives the snapshot', async () => {
     await leaveBehind()
+    const { length: total } = await cluster.run(client.query('select a from t'))
     await cluster.startNode(lagging)
     const { nodeId } = cluster.node(lagging).info
     const before = replica(lagging).published.index
@@ -118,7 +119,7 @@ describe('the receiver', () => {
         return [{ n: 0 }]
       }
       const rows = await cluster.run(read.catch(none))
-      expect([0, 60]).toContain(rows[0]?.['n'])
+      expect([0, total]).toContain(rows[0]?.['n'])
       reads++
     }
     expect(reads).toBeGreaterThan(0)
