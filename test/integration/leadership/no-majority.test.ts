@@ -78,7 +78,8 @@ test('calls wait for a cluster that starts slowly', async () => {
   const { cluster, followers } = await start()
   for (const i of [0, 1, 2]) cluster.crash(i)
   const starting = cluster.launchNode(followers[0]!)
-  const client = await cluster.connect()
+  // A cold start with one voter down takes up to 5 s longer than an election.
+  const client = await cluster.connect({ timeoutMs: 15_000 })
   const write = client.execute('insert into t values (1)')
   await cluster.clock.advance(6000)
   await starting
