@@ -6,7 +6,15 @@
 // NAME defaults to cluster-version-N. Pass it for a release that has no cluster version of its own.
 
 import assert from 'node:assert'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -14,8 +22,8 @@ import { pathToFileURL } from 'node:url'
 import { brotliCompressSync } from 'node:zlib'
 
 assert(process.argv[2], 'the argument is a built checkout of the release')
-const load = (name) =>
-  import(pathToFileURL(resolve(process.argv[2], `node_modules/${name}/dist/index.js`)).href)
+const load = (name, file = 'index') =>
+  import(pathToFileURL(resolve(process.argv[2], `node_modules/${name}/dist/${file}.js`)).href)
 const { connect, open } = await load('quorumlite')
 const { changes, enableChanges } = await load('@quorumlite/feed')
 
@@ -26,7 +34,7 @@ const { client, node } = quorumlite
 const status = () => client.status(node.nodeId)
 const clients = []
 
-/** A write in a session of its own, whose result is not acknowledged. */
+/** A write in a session of its own, whose result is not acknowledged. Returns its log index. */
 async function leaveResult(text) {
   const other = await connect({
     addresses: node.addresses,
@@ -34,8 +42,22 @@ async function leaveResult(text) {
   })
   clients.push(other)
   const { position } = await other.execute('insert into notes (text) values (?)', [text])
-  // The id of a session is the index of the entry that opened it.
-  return { session: position.index - 1, sequenceNumber: 1 }
+  return position.index
+}
+
+/** Reads the handles of these writes from a copy of the storage, because session ids are random. */
+async function readHandles(indexes) {
+  const { openStorage } = await load('@quorumlite/storage')
+  const { LogReplay } = await load('@quorumlite/node', 'lifecycle/log-replay')
+  const location = join(dataDir, 'copy')
+  cpSync(join(dataDir, 'storage'), location, { recursive: true })
+  const storage = await openStorage({ location })
+  const sessions = new LogReplay(storage.replica).state.sessions.encode()
+  await storage.close()
+  return indexes.map((index) => {
+    const { id } = sessions.find(({ records }) => records.some((record) => record.index === index))
+    return { session: id, sequenceNumber: 1 }
+  })
 }
 
 await client.batch(['create table notes (id integer primary key, text)', 'create table filler (v)'])
@@ -45,11 +67,11 @@ await quorumlite.cluster.access.grant('shop', 'write', 'main')
 let cursor
 await enableChanges(client, { tables: ['notes'] })
 for await (const batch of changes(client, { follow: false })) cursor = batch.cursor
-const writes = [await leaveResult('in the checkpoint')]
+const indexes = [await leaveResult('in the checkpoint')]
 await client.execute("insert into filler values (printf('%.*c', 200000, 'a'))")
 while ((await status()).storage.checkpoints === 0) await pause(10)
 
-writes.push(await leaveResult('in the log'))
+indexes.push(await leaveResult('in the log'))
 await client.execute("insert into filler values (printf('%.*c', 40000, 'b'))")
 await Promise.all([1, 2, 3].map((v) => client.execute('insert into filler values (?)', [v])))
 await client.copyDatabase('main', 'copy')
@@ -59,7 +81,7 @@ await quorumlite.cluster.access.createToken('shop')
 await client.setSizeLimit(8 << 20)
 
 const { checkpointIndex, clusterVersion } = await status()
-assert(writes[0].session < checkpointIndex && checkpointIndex < writes[1].session)
+assert(indexes[0] < checkpointIndex && checkpointIndex < indexes[1])
 const databases = await client.databases()
 const files = {}
 for (const name of readdirSync(dataDir, { recursive: true, encoding: 'utf8' }).toSorted()) {
@@ -70,6 +92,7 @@ for (const name of readdirSync(dataDir, { recursive: true, encoding: 'utf8' }).t
     .toString('base64')
     .match(/.{1,88}/g)
 }
+const writes = await readHandles(indexes)
 const recording = process.argv[3] ?? `cluster-version-${clusterVersion.current}`
 const file = join(import.meta.dirname, `directories/${recording}.json`)
 writeFileSync(file, `${JSON.stringify({ databases, writes, cursor, files }, null, 2)}\n`)
