@@ -3,9 +3,13 @@
 import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import {
+  describeSurvivor,
+  planRecovery,
+} from '../../../packages/core/node/src/recovery/recovery-plan.ts'
 import { ListedCluster, type Server } from '../../support/listed-cluster.ts'
 import { SEED } from '../../support/seed.ts'
-import { recoverMachine } from './support.ts'
+import { recoverMachine, withStorage } from './support.ts'
 
 let cluster: ListedCluster
 /** The first leader. */
@@ -101,6 +105,13 @@ test.each(['loses power', 'shuts down'])(
     expect(inline.leader()).toBeUndefined()
     for (const server of [restored, lagging])
       expect(cluster.healthOf(server)?.reason).toMatch(/was rolled back.*quorumlite recover/)
+    killAll()
+    const survivors = []
+    for (const { name, machine } of [restored, lagging])
+      survivors.push(
+        await withStorage(inline, machine, (storage) => describeSurvivor(name, storage)!),
+      )
+    expect(planRecovery(survivors).hasMajority).toBe(false)
     await cluster.startAll()
     expect(await count('late')).toBe(20)
   },

@@ -36,6 +36,7 @@ export {
   resolveNodeOptions,
   resolveTiming,
   SECRET_FILE,
+  SET_ASIDE_PREFIX,
   STORAGE_DIRECTORY,
   type NodeOptions,
   type RaftTiming,

@@ -7,6 +7,7 @@ import {
 } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeEventListener } from '../api/events.ts'
+import { DIVERGENCE_GUIDE } from '../replica/raft/history-check.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 import { isUpToDate } from '../replica/state-machine/member-table.ts'
@@ -209,5 +210,6 @@ export class AddressTracker {
 
 function outgrown(where: string): QuorumliteError {
   const message = `this data directory is a copy from before the node at ${where} joined the cluster: move it away, and start with an empty data directory`
-  return new QuorumliteError('DUPLICATE_NODE', message)
+  const hint = `Do not delete it: if it has run on its own, it may have the only copy of acknowledged writes. To export them, see ${DIVERGENCE_GUIDE}.`
+  return new QuorumliteError('DUPLICATE_NODE', message, { hint })
 }

@@ -34,7 +34,7 @@ export class Rivals {
 
   /** Like `add`, for a member of this timeline. */
   addDiverged({ nodeId, name, peerId, storageId, entry, addresses }: Member): Promise<void> {
-    const problem = `the log of node ${nodeId} (${name}) has diverged, probably because a disk in the cluster was restored from a snapshot. That node may have the only copy of acknowledged writes. To export them and let it rejoin, see ${DIVERGENCE_GUIDE}`
+    const problem = `the log of node ${nodeId} (${name}) has diverged from that of another member, probably because a disk in the cluster was restored from a snapshot. Whichever node exits with DIVERGED may have the only copy of acknowledged writes. To export them and let it rejoin, see ${DIVERGENCE_GUIDE}`
     return this.add({ nodeId, peerId, storageId, entry, addresses, problem })
   }
 

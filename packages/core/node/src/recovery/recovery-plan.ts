@@ -46,6 +46,8 @@ export interface Survivor {
   readonly end?: string
   /** With `salvage`: what is wrong with the journal. Any writes after `index` are lost. */
   readonly damage?: string
+  /** Set if the node knows that its disk was rolled back, and has not caught up since. */
+  readonly isRolledBack?: true
 }
 
 export interface RecoveryPlan {
@@ -102,6 +104,7 @@ export function describeSurvivor(dataDir: string, storage: NodeStorage): Survivo
     databases: state.databases.size,
     voters: state.confState.voters.map((id) => ({ nodeId: id, name: nameOf(id) })),
     tokens: state.access.list().tokens.filter((token) => !isJoinToken(token)),
+    ...(identity.rollback?.isRolledBack && { isRolledBack: true }),
     ...(end && { end: end.message }),
     ...(storage.journalDamage && { damage: storage.journalDamage.message }),
   }
@@ -131,7 +134,11 @@ export function planRecovery(found: readonly Survivor[]): RecoveryPlan {
   const startable = best.voters.filter(({ nodeId }) =>
     present.some((survivor) => survivor.nodeId === nodeId && !survivor.end && !survivor.damage),
   )
-  const hasMajority = startable.length * 2 > best.voters.length
+  const trusted = startable.filter(({ nodeId }) =>
+    present.some((survivor) => survivor.nodeId === nodeId && !survivor.isRolledBack),
+  )
+  const isUnanimous = startable.length > 0 && startable.length === best.voters.length
+  const hasMajority = isUnanimous || trusted.length * 2 > best.voters.length
   return { survivors: [best, ...others], absentVoters, hasMajority }
 }
 

@@ -101,7 +101,7 @@ export class Decommission {
 
 export function removed(): QuorumliteError {
   return new QuorumliteError('REMOVED', 'this node was removed from the cluster', {
-    hint: 'To become a member again, it has to join with an empty directory.',
+    hint: 'To become a member again, it has to join with an empty directory. If it has exited with DIVERGED before, keep the old directory, which may have the only copy of some writes.',
   })
 }
 

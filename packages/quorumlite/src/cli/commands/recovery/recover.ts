@@ -1,6 +1,7 @@
 import { Option } from '@commander-js/extra-typings'
+import { basename } from 'node:path'
 import { createInterface } from 'node:readline'
-import { recover, setDataAside, type RecoveryPlan } from '@quorumlite/node'
+import { recover, SET_ASIDE_PREFIX, setDataAside, type RecoveryPlan } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
 import { JSON_HELP, usage, type CommandIo, type DefineCommand } from '../../command-types.ts'
 import { repeatable } from '../../option-parsers.ts'
@@ -79,6 +80,10 @@ async function recoverBest(dataDirs: string[], options: Flags, io: CommandIo): P
   const { dataDir, timeline, index, setAside } = result.recovered
   io.out(`\n${dataDir} is the only voter of timeline ${timeline}, which begins at index ${index}.`)
   for (const path of setAside) io.out(`Old data was moved to ${path}.`)
+  if (basename(dataDir).startsWith(SET_ASIDE_PREFIX))
+    return io.out(
+      'To export its data, start it with --bootstrap, and without the peers, secret and archive of the running cluster.',
+    )
   io.out(
     "Start this node as usual. When it is ready, run 'quorumlite recover --rejoin' on any other survivor, and start the other nodes. A cluster of a fleet then needs 'quorumlite fleet replace'.",
   )
@@ -115,6 +120,8 @@ function describePlan({ survivors, absentVoters, hasMajority }: RecoveryPlan): s
     if (each.end) lines.push(`${each.dataDir} has stopped for good: ${each.end}.`)
     if (each.damage)
       lines.push(`${each.dataDir} has LOST any writes after index ${each.index}: ${each.damage}.`)
+    if (each.isRolledBack)
+      lines.push(`${each.dataDir} was rolled back, so it does not count towards a majority.`)
     if (each.isUnused)
       lines.push(
         `${each.dataDir} has no write since its recovery. Term and index are from before that.`,
