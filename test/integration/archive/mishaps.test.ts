@@ -64,7 +64,12 @@ class World {
 
   async job(archive: Partial<OpenOptions['archive']> = {}): Promise<void> {
     const settings = { url: this.#url, ...this.#store, ...TIMEOUTS, ...archive }
-    const ql = await this.#open({ archive: settings })
+    const ql = await this.#open({ archive: settings }).catch((error: unknown) => {
+      // An older disk is refused until a backup has given it a timeline of its own.
+      expect(this.log).toContain('setBack')
+      expect(String(error)).toContain('is older than its archive')
+    })
+    if (!ql) return
     const state = await this.#write(ql)
     const { archiveError } = await ql.close()
     // An older disk may belong to a cluster that has got a successor since.
