@@ -71,7 +71,7 @@ export function formatMessage(message: Message): string {
     case MessageType.timeoutNow:
       break
   }
-  if (message.trust !== LogTrust.trusted) {
+  if (message.trust === LogTrust.probation || message.trust === LogTrust.rolledBack) {
     parts.push(message.trust === LogTrust.probation ? '(on probation)' : '(rolled back)')
   }
   return parts.join(' ')

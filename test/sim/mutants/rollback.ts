@@ -11,13 +11,13 @@ export const ROLLBACK_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('core-rollback', {
     'the vote of a rolled-back node counts': [
       CANDIDATE,
-      'return trust === LogTrust.trusted && !isBelowMark',
-      'return trust >= 0 || isBelowMark',
+      'isBelowMark ? LogTrust.rolledBack : trust',
+      'isBelowMark || trust > 0 ? LogTrust.trusted : trust',
     ],
     'a rolled-back candidate counts its own vote': [
       CANDIDATE,
-      '() => raft.trust === LogTrust.trusted',
-      '() => true',
+      '() => raft.voteTrust()',
+      '() => LogTrust.trusted',
     ],
     'a high-water mark covers uncommitted entries': [
       ROLLBACK,
@@ -97,10 +97,27 @@ export const ROLLBACK_MUTANTS: readonly Mutant[] = [
       ],
     },
     'a vote stops counting': {
-      'a candidate believes a voter that is below its mark': [CANDIDATE, ' && !isBelowMark', ''],
+      'a candidate believes a voter that is below its mark': [
+        CANDIDATE,
+        'isBelowMark ? LogTrust.rolledBack : ',
+        '',
+      ],
     },
     'a learner can show a starting voter': {
       'learners are not asked after startup': [CANDIDATE, ' || asksLearners', ''],
+    },
+    'a vote on probation counts': {
+      'probation delays a failover': [
+        'raft/src/membership/tracker.ts',
+        '? hasWitness :',
+        '? false :',
+      ],
+      'old marks waive the probation': ['raft/src/raft.ts', 'isRecent && ', ''],
+      'a frozen node waives the probation': [
+        RAW_NODE,
+        'this.#raft.resumedTick = this.#raft.ticks',
+        '',
+      ],
     },
     'probation begins again': {
       'a voter that starts late gets no time to campaign': [

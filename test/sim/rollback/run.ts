@@ -16,6 +16,8 @@ const WRITE_TIMEOUT_MS = 500
 const SETTLE_MS = 60_000
 /** A follower has received and stored the high-water marks within this time. */
 const WITNESS_MS = 1_500
+/** Restoring and booting a machine takes longer than its peers' marks count as current. */
+const RESTORE_MS_MIN = 2_000
 /** Nodes start together if all start within this time. */
 const TOGETHER_MS = 2_500
 /** The probation after startup, and one election. */
@@ -120,7 +122,7 @@ export class RollbackRun {
     )
     for (const server of [victim, ...random.some(cluster.servers, random.pick([0, 0.5, 1, 1]))])
       cluster.crash(server)
-    await cluster.advance(random.scale(100, 3_000))
+    await cluster.advance(random.scale(RESTORE_MS_MIN, 2 * RESTORE_MS_MIN))
     if (this.#restoresDisk) {
       this.#note('disk restored', `${victim.name} to index ${lastIndex}`)
       Object.assign(cluster.inline.machines[victim.machine]!, { disk })

@@ -149,3 +149,28 @@ test('probation begins again when a voter first becomes reachable, but not when 
   const { probation, trusted } = LogTrust
   expect([2, 2, 9, 3].map(trustAfterConnecting)).toEqual([probation, trusted, trusted, probation])
 })
+
+test.each([
+  { silentTicks: 1, wasPaused: false, role: 'candidate' },
+  { silentTicks: 21, wasPaused: false, role: 'preCandidate' },
+  { silentTicks: 1, wasPaused: true, role: 'preCandidate' },
+])(
+  'a vote on probation counts only beside current marks: %o',
+  ({ silentTicks, wasPaused, role }) => {
+    const node = new Single({ log: [1] })
+    if (wasPaused) node.raw.reportPause()
+    node.step(
+      message(MessageType.heartbeat, 3, 1, { context: 1, marks: [{ id: 2, index: 1, term: 1 }] }),
+    )
+    for (let i = 0; i < silentTicks; i++) node.raw.tick()
+    node.raw.campaign()
+    node.step(
+      message(MessageType.preVoteResponse, 2, 2, {
+        index: 1,
+        logTerm: 1,
+        trust: LogTrust.probation,
+      }),
+    )
+    expect(node.raw.role).toBe(role)
+  },
+)

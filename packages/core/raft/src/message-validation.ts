@@ -37,7 +37,7 @@ export function isWellFormed(message: Message): boolean {
     typeof message.reject === 'boolean' &&
     Array.isArray(message.entries) &&
     isNumber(message.trust, LogTrust.trusted) &&
-    message.trust <= LogTrust.rolledBack &&
+    message.trust <= LogTrust.witness &&
     areMarks(message.marks, term)
   if (!isShaped || !isNumber(type, MessageType.preVote) || type > MessageType.transferLeader) {
     return false

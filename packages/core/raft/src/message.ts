@@ -75,6 +75,11 @@ export const LogTrust = {
   probation: 1,
   /** The node has lost entries that it had acknowledged, and has not caught up since. */
   rolledBack: 2,
+  /**
+   * Only in elections: the node is trusted, and followed a leader until a moment ago. Its marks
+   * would show any rollback, so the votes of nodes on probation count.
+   */
+  witness: 3,
 } as const
 export type LogTrust = (typeof LogTrust)[keyof typeof LogTrust]
 

@@ -32,6 +32,9 @@ const LEADERLESS_TERMS = 6
 /** The maximum number of times that the election timeout is doubled. */
 const TIMEOUT_DOUBLINGS_MAX = 2
 
+/** Marks are current for this many election timeouts. Restoring a machine takes longer. */
+const WITNESS_TIMEOUTS = 2
+
 /** The read index request with which a node regains trust in its log. */
 interface CatchUp {
   readonly context: number
@@ -63,6 +66,10 @@ export class Raft {
   trust: LogTrust
   startup: Startup | undefined
   catchUp: CatchUp | undefined
+  /** The tick of the last new heartbeat with marks. */
+  marksTick: number = Number.NEGATIVE_INFINITY
+  /** The tick at which the process last resumed after a pause. */
+  resumedTick: number = Number.NEGATIVE_INFINITY
 
   /** The number of ticks since the node started. Raft has no other clock. */
   ticks = 0
@@ -224,6 +231,15 @@ export class Raft {
     return this.log.matchTerm(this.log.committed, this.term)
   }
 
+  /** The trust with which this node votes. */
+  voteTrust(): LogTrust {
+    const { electionTicks } = this.config
+    const isRecent = this.ticks - this.marksTick <= WITNESS_TIMEOUTS * electionTicks
+    // Heartbeats that arrive right after a pause may have waited in a buffer.
+    const isCurrent = isRecent && this.marksTick - this.resumedTick > electionTicks
+    return this.trust === LogTrust.trusted && isCurrent ? LogTrust.witness : this.trust
+  }
+
   /**
    * Describes this node's log in a vote request or response: its last entry, the high-water marks,
    * and the commit index with its term. Without the commit index, the only electable nodes might
@@ -232,6 +248,7 @@ export class Raft {
   describeLog(message: Message): void {
     message.index = this.log.lastIndex()
     message.logTerm = this.log.lastTerm()
+    message.trust = this.voteTrust()
     message.marks = this.marks.of(this.tracker.peers)
     message.commit = this.log.committed
     message.rejectHint = this.log.term(this.log.committed)

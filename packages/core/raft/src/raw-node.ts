@@ -348,6 +348,11 @@ export class RawNode {
     return isTermInRange(this.#raft, term)
   }
 
+  /** Reports that the process has not run for an election timeout, which ticks do not show. */
+  reportPause(): void {
+    this.#raft.resumedTick = this.#raft.ticks
+  }
+
   /** Reports a new connection to this peer. See `probationTicks`. */
   reportReachable(peer: NodeId): void {
     restartProbation(this.#raft, peer)

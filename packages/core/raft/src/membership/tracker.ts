@@ -1,6 +1,7 @@
 // The current configuration, the progress of each member, and the votes of the current election.
 
 import type { ConfState, Index, NodeId } from '../log/entry.ts'
+import { LogTrust } from '../message.ts'
 import { isVoter, members } from './membership.ts'
 import { Progress } from './progress.ts'
 import { jointIndex, jointVote, trustedIndex, type VoteResult } from './quorum.ts'
@@ -13,7 +14,7 @@ export interface TrackerLimits {
 export interface Vote {
   readonly isGranted: boolean
   /** Evaluated at each tally, because a later message can show that the voter was rolled back. */
-  readonly isTrusted: () => boolean
+  readonly trust: () => LogTrust
 }
 
 export class Tracker {
@@ -118,7 +119,11 @@ export class Tracker {
       return result
     }
     const granted = (id: NodeId): number => (this.#voteOf(id) ? 1 : 0)
-    const isTrusted = (id: NodeId): boolean => this.#votes.get(id)?.isTrusted() ?? false
+    const hasWitness = [...this.#votes.values()].some(({ trust }) => trust() === LogTrust.witness)
+    const isTrusted = (id: NodeId): boolean => {
+      const trust = this.#votes.get(id)?.trust()
+      return trust === LogTrust.probation ? hasWitness : trust !== LogTrust.rolledBack
+    }
     return trustedIndex(this.#conf, granted, isTrusted) > 0 ? 'won' : 'pending'
   }
 

@@ -108,19 +108,19 @@ export function stepCandidate(raft: Raft, message: Message): StepOutcome {
   }
   countVote(raft, message.from, {
     isGranted: !message.reject,
-    isTrusted: () => isTrustedVote(raft, message),
+    trust: () => trustOfVote(raft, message),
   })
   return 'accepted'
 }
 
-function isTrustedVote({ marks }: Raft, { from, trust, index, logTerm }: Message): boolean {
+function trustOfVote({ marks }: Raft, { from, trust, index, logTerm }: Message): LogTrust {
   // Release 0.6 does not report the end of its log in a response.
   const isBelowMark = index > 0 && marks.isAbove(from, index, logTerm)
-  return trust === LogTrust.trusted && !isBelowMark
+  return isBelowMark ? LogTrust.rolledBack : trust
 }
 
 function countOwnVote(raft: Raft): void {
-  countVote(raft, raft.id, { isGranted: true, isTrusted: () => raft.trust === LogTrust.trusted })
+  countVote(raft, raft.id, { isGranted: true, trust: () => raft.voteTrust() })
 }
 
 function countVote(raft: Raft, from: number, vote: Vote): void {

@@ -140,6 +140,7 @@ function handleHeartbeat(raft: Raft, message: Message): StepOutcome {
     log.commitTo(message.commit)
   }
   if (message.context > raft.heartbeatRound) {
+    raft.marksTick = message.marks.length > 0 ? raft.ticks : raft.marksTick
     raft.heartbeatTick = raft.ticks
     raft.heartbeatRound = message.context
     raft.electionElapsed = 0

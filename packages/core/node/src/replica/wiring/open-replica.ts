@@ -302,12 +302,15 @@ async function start(parts: Parts): Promise<void> {
  * Runs periodic work, now and at each interval. If the process was paused, there is one tick
  * afterwards, not many.
  */
-function tick(parts: Parts): void {
+function tick(parts: Parts, previousWallMs = Infinity): void {
   const { context, options, teardown, core, requests, cluster } = parts
   if (teardown.hasBegun) return
   const failure = options.storageFailure()
   if (failure) return teardown.fail(failure)
-  context.clock.setTimer(context.timing.tickMs, () => tick(parts))
+  // Only the wall clock continues while a machine is suspended.
+  const wallMs = context.clock.wallMs()
+  context.clock.setTimer(context.timing.tickMs, () => tick(parts, wallMs))
+  if (wallMs - previousWallMs > context.timing.electionTimeoutMs) core.raft.reportPause()
   core.raft.tick()
   core.rollbacks.tick()
   requests.messages.history.tick()
