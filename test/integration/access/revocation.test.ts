@@ -52,7 +52,9 @@ test.each<[string, string, (tenants: Tenants, id: string) => Promise<unknown>]>(
 })
 
 test('a lagging follower accepts a new token and a new grant at once, and shows nothing after a revocation', async () => {
-  const { cluster, root, access, run, tokenFor, openRaw } = await startTenants()
+  // Commits wait for the holder of a read lease, so the follower would not lag.
+  const node = { readLeases: false }
+  const { cluster, root, access, run, tokenFor, openRaw } = await startTenants({ node })
   cluster.network.setDelay(SLOW, 'peer-0', 'peer-2')
   const token = await tokenFor('app', 'read', 'bank')
   expect(cluster.node(2).server.replica.state.access.token(token.id)).toBeUndefined()
