@@ -29,11 +29,6 @@ export const ROLLBACK_MUTANTS: readonly Mutant[] = [
       'Math.min(match, log.committed)',
       'match > 0 ? log.committed : 0',
     ],
-    'the leader keeps the match of a rolled-back follower': [
-      ROLLBACK,
-      'progress.forgetMatch(raft.log.lastIndex() + 1)',
-      '',
-    ],
   }),
   ...mutantsOf('rollback', {
     'high-water marks are not stored': [OPEN_REPLICA, 'core.rollbacks.tick()', ''],
@@ -56,6 +51,13 @@ export const ROLLBACK_MUTANTS: readonly Mutant[] = [
     ],
   }),
   ...mutantsOfTests('test/unit/raft/rollback.test.ts', {
+    'a restored follower catches up from the same leader': {
+      'the leader keeps the match of a rolled-back follower': [
+        ROLLBACK,
+        'progress.forgetMatch(raft.log.lastIndex() + 1)',
+        '',
+      ],
+    },
     'a leader cannot commit or confirm a read with only a rolled-back follower': {
       'a rolled-back follower counts towards a quorum': [
         'raft/src/membership/tracker.ts',

@@ -1,7 +1,7 @@
 // The rules for rolled-back disks that random runs rarely depend on. The simulator's layers
 // core-rollback and rollback cover the others.
 
-import { LogTrust, MessageType } from '@quorumlite/raft'
+import { LogTrust, MessageType, type RawNode } from '@quorumlite/raft'
 import { expect, test } from 'vitest'
 import { bytes, Cluster, voters } from './support/cluster.ts'
 import { acknowledge, leading, peerOf, propose } from './support/leading.ts'
@@ -9,6 +9,8 @@ import { append, message } from './support/messages.ts'
 import { Single } from './support/single.ts'
 
 const ROLLED_BACK = { trust: LogTrust.rolledBack }
+
+const stateOf = (raw: RawNode) => ({ ...raw.status(), trust: raw.trust })
 
 /** Node 1 leads. Node 2 has lost an entry that all nodes know it had. */
 function withRestoredFollower(conf = voters(1, 2, 3), probationTicks = 0): Cluster {
@@ -35,7 +37,7 @@ test('a restored follower catches up from the same leader (etcd #10166)', () => 
   const cluster = withRestoredFollower()
   beat(cluster, 2)
   expect(cluster.node(2).state).toEqual(cluster.node(1).state)
-  expect(cluster.node(2).raw).toMatchObject({ trust: LogTrust.trusted, term: 1 })
+  expect(stateOf(cluster.node(2).raw)).toMatchObject({ trust: LogTrust.trusted, term: 1 })
 })
 
 test('a leader cannot commit or confirm a read with only a rolled-back follower', () => {
@@ -45,7 +47,10 @@ test('a leader cannot commit or confirm a read with only a rolled-back follower'
   const index = cluster.propose(1, 'b')
   cluster.node(1).raw.readIndex(7)
   beat(cluster, 3)
-  expect(cluster.node(2).raw).toMatchObject({ trust: LogTrust.rolledBack, lastIndex: index })
+  expect(stateOf(cluster.node(2).raw)).toMatchObject({
+    trust: LogTrust.rolledBack,
+    lastIndex: index,
+  })
   expect(cluster.node(1).raw.commit).toBe(index - 1)
   expect(cluster.node(1).readStates).toEqual([])
   // Its log has passed its mark, so only the stored state shows the rollback.
@@ -67,7 +72,7 @@ test('a node is trusted again only when it has stored the read index', () => {
 test('a heartbeat does not commit other entries than the node had acknowledged', () => {
   const node = new Single({ log: [1, 1, 1], commit: 1 })
   node.step(message(MessageType.heartbeat, 2, 2, { index: 3, logTerm: 2, commit: 3, context: 1 }))
-  expect(node.raw).toMatchObject({ commit: 1, trust: LogTrust.rolledBack })
+  expect(stateOf(node.raw)).toMatchObject({ commit: 1, trust: LogTrust.rolledBack })
 })
 
 test('the leader forgets the match again if a follower is restored twice', () => {
@@ -84,7 +89,7 @@ test('a mark of a later term exposes a longer log, and restores the term', () =>
   const node = new Single({ log: [1, 1, 1] })
   const marks = [{ id: 1, index: 2, term: 4 }]
   node.step(message(MessageType.preVote, 2, 5, { index: 2, logTerm: 4, marks }))
-  expect(node.raw).toMatchObject({ trust: LogTrust.rolledBack, term: 4 })
+  expect(stateOf(node.raw)).toMatchObject({ trust: LogTrust.rolledBack, term: 4 })
 })
 
 test('a probe tells the follower its mark', () => {
