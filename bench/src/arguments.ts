@@ -16,8 +16,6 @@ export interface Arguments {
   readonly repeats: number
   /** Size of the database, for the suites with a large one. */
   readonly databaseMib: number
-  /** For `archive-age`: for how many days the archive has been written. */
-  readonly days: number
   /** The directory of another build to compare with. */
   readonly base: string | undefined
   /** The round trip between all processes, or 0 for that of loopback. */
@@ -37,7 +35,6 @@ const DEFAULTS = { seconds: 10, warmUpSeconds: 10 }
 const SECONDS_MAX = 3600
 const REPEATS_MAX = 100
 const DATABASE_MIB_MAX = 65_536
-const DAYS_MAX = 365
 const ROUND_TRIP_MS_MAX = 200
 const WAREHOUSES_MAX = 100
 const PEERS = ['PostgreSQL', 'etcd']
@@ -52,12 +49,11 @@ Suites:
 
 ${list}
 
-  --seconds S   duration of each measurement (default: 10; for peers: 1; for leases: 2; for hostile and amplification: 15)
-  --warm-up S   warm-up time before each measurement (default: 10; for peers: 3; for leases: 20)
+  --seconds S   duration of each measurement (default: 10; for peers: 1; for hostile: 15)
+  --warm-up S   warm-up time before each measurement (default: 10; for peers: 3)
   --repeats R   number of runs per measurement (default: 3)
-  --mib N       database size in MiB for join, rejoin, space, large, large-faults, archive, fleet and hostile (default: 1024)
-  --days N      archive age in days for archive-age (default: 30.5, with 30 days of retention)
-  --base DIR    baseline checkout for compare, http, feed, leases, peers, restart and freeze. Run 'npm ci && npm run build' in it first
+  --mib N       database size in MiB for space and hostile (default: 1024)
+  --base DIR    baseline checkout for peers and restart. Run 'npm ci && npm run build' in it first
   --round-trip MS  simulate this round-trip time; 1 is typical between availability zones. Requires Linux, root, cc and iproute2
   --only TEXT   run only measurements whose name contains TEXT, such as 'callers=64 '; use 'A|B' to match either
   --json FILE   also write the results, machine details and versions to FILE
@@ -111,7 +107,6 @@ export function parseArguments(
     ),
     repeats: whole('--repeats', values.repeats, REPEATS_MAX),
     databaseMib: whole('--mib', values.mib, DATABASE_MIB_MAX),
-    days: positive('--days', values.days, DAYS_MAX),
     base: values.base,
     roundTripMs: notNegative('--round-trip', values['round-trip'], ROUND_TRIP_MS_MAX),
     only: values.only,
@@ -145,7 +140,6 @@ interface Values {
   readonly 'warm-up'?: string | undefined
   readonly repeats: string
   readonly mib: string
-  readonly days: string
   readonly base?: string | undefined
   readonly 'round-trip': string
   readonly only?: string | undefined
@@ -167,7 +161,6 @@ function parse(args: readonly string[]): { values: Values; positionals: string[]
         'warm-up': { type: 'string' },
         repeats: { type: 'string', default: '3' },
         mib: { type: 'string', default: '1024' },
-        days: { type: 'string', default: '30.5' },
         base: { type: 'string' },
         'round-trip': { type: 'string', default: '0' },
         only: { type: 'string' },

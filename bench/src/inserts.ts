@@ -34,7 +34,7 @@ export async function measureInserts(
 }
 
 /** One repeat of a load, into the table of `CREATE_TABLE`. */
-export async function measureLoad(
+async function measureLoad(
   cluster: ProcessCluster,
   client: Client,
   { callers, connections }: InsertLoad,
@@ -45,13 +45,11 @@ export async function measureLoad(
   const settings = {
     addresses: cluster.addresses,
     secretFile: cluster.secretFile,
-    operation: 'insert',
     callers,
     connections,
     seconds,
     warmUpSeconds,
     firstKey,
-    keys: 0,
   } as const
   const { operations, opsPerSecond, p50Ms, p99Ms, cpuMicrosPerOp } = await runLoad(settings, {
     onBegan: () => {

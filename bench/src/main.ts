@@ -11,80 +11,28 @@ import { createProgressLine } from './progress.ts'
 import { formatTable, writeReport } from './report.ts'
 import { HAS_ROUND_TRIP, runWithRoundTrip } from './round-trip.ts'
 import type { Suite } from './suite.ts'
-import { backup } from './suites/backup.ts'
-import { access } from './suites/access.ts'
-import { amplification } from './suites/amplification.ts'
 import { archive } from './suites/archive.ts'
-import { archiveAge } from './suites/archive-age.ts'
-import { bulk } from './suites/bulk.ts'
-import { checkpoint } from './suites/checkpoint.ts'
-import { compare } from './suites/compare.ts'
-import { databases } from './suites/databases.ts'
-import { disk } from './suites/disk.ts'
 import { failover } from './suites/failover.ts'
-import { feed } from './suites/feed.ts'
-import { fleet } from './suites/fleet.ts'
-import { clone } from './suites/clone.ts'
-import { freeze } from './suites/freeze.ts'
 import { hostile } from './suites/hostile.ts'
-import { http } from './suites/http.ts'
-import { join } from './suites/join.ts'
-import { large } from './suites/large.ts'
-import { largeFaults } from './suites/large-faults.ts'
-import { leases } from './suites/leases.ts'
-import { many } from './suites/many.ts'
 import { memory } from './suites/memory.ts'
-import { mixed } from './suites/mixed.ts'
 import { peers } from './suites/peers.ts'
-import { reads } from './suites/reads.ts'
-import { rejoin } from './suites/rejoin.ts'
-import { replace } from './suites/replace.ts'
 import { restart } from './suites/restart.ts'
-import { rolling } from './suites/rolling.ts'
 import { runSuite } from './suites/run.ts'
 import { space } from './suites/space.ts'
-import { sqlite } from './suites/sqlite.ts'
-import { sync } from './suites/sync.ts'
 import { vectors } from './suites/vectors.ts'
 import { writes } from './suites/writes.ts'
 
 const SUITES: readonly Suite[] = [
   writes,
-  bulk,
-  compare,
-  reads,
-  leases,
-  failover,
-  rolling,
-  replace,
-  freeze,
-  mixed,
-  sqlite,
-  vectors,
   peers,
-  disk,
-  space,
-  large,
-  largeFaults,
-  checkpoint,
-  memory,
+  failover,
   restart,
-  backup,
+  memory,
+  space,
   archive,
-  archiveAge,
-  databases,
-  clone,
-  many,
-  join,
-  rejoin,
-  access,
-  http,
+  vectors,
   runSuite,
-  feed,
-  fleet,
-  sync,
   hostile,
-  amplification,
 ]
 
 const EXIT_FAILURE = 1

@@ -29,8 +29,6 @@ export interface SuiteOptions {
   readonly repeats: number
   /** Size of the database, for the suites with a large one. */
   readonly databaseMib: number
-  /** For `archive-age`: for how many days the archive has been written. */
-  readonly days: number
   /** The directory of another build to compare with. */
   readonly base: string | undefined
   /** The round trip between all processes, or 0 for that of loopback. */

@@ -5,15 +5,6 @@ import { pathToFileURL } from 'node:url'
 import type * as Product from 'quorumlite'
 import { UsageError } from '../arguments.ts'
 
-/** Imports a file of `bench/dist` from another checkout, whose nodes and client it uses. */
-export async function importFromBase(checkout: string, file: string): Promise<unknown> {
-  const load = (name: string): Promise<unknown> =>
-    import(pathToFileURL(builtFile(checkout, `bench/dist/${name}`)).href)
-  const leftovers = (await load('leftovers.js')) as { removeLeftoversAtExit: () => void }
-  leftovers.removeLeftoversAtExit()
-  return load(file)
-}
-
 /** The package `quorumlite` of a checkout. */
 export async function importProduct(checkout: string): Promise<typeof Product> {
   const file = createRequire(builtFile(checkout, 'packages/quorumlite/dist/index.js')).resolve(

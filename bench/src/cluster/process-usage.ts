@@ -3,11 +3,6 @@
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 
-/** Bytes that the process has caused to be written to storage, in pages of 4 KiB. */
-export function diskBytesWritten(pid: number): number {
-  return fieldOf(`/proc/${pid}/io`, 'write_bytes')
-}
-
 /**
  * Anonymous resident memory in bytes: heaps, stacks and WebAssembly memory of all threads, without
  * mapped files.

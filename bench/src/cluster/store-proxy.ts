@@ -12,8 +12,6 @@ export interface Upload {
 /** Stands before an S3 store, and notes the uploads. So the archiver's own figures are not needed. */
 export class StoreProxy implements AsyncDisposable {
   readonly uploads: Upload[] = []
-  /** Requests get no response. */
-  isDown = false
   readonly #server: Server
 
   static async start(target: string): Promise<StoreProxy> {
@@ -24,7 +22,6 @@ export class StoreProxy implements AsyncDisposable {
 
   private constructor(target: string) {
     this.#server = createServer((incoming, outgoing) => {
-      if (this.isDown) return void incoming.resume()
       const { method, url: path = '', headers } = incoming
       const onward = request(`http://${target}${path}`, { method, headers }, (response) => {
         if (method === 'PUT')

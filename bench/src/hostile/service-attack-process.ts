@@ -2,29 +2,20 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { serveFork } from '../load/load.ts'
-import { randomRequest } from './random-requests.ts'
 import { SERVICE_ATTACKS } from './service-attacks.ts'
 import { ServiceTarget, type ServiceTargetSettings } from './service-target.ts'
 import { SYNC_ATTACKS } from './sync-attacks.ts'
 
 export interface ServiceAttackSettings extends ServiceTargetSettings {
-  /** The name of an attack, or the seed of a random request. */
-  readonly attack: string | number
+  /** The name of an attack. */
+  readonly attack: string
 }
 
 await serveFork<ServiceAttackSettings>(async ({ attack, ...settings }) => {
   const target = new ServiceTarget(settings)
-  const repeat = async (seed: number): Promise<unknown> => {
-    const { bytes } = await randomRequest(seed, settings.tokens)
-    return Promise.all([
-      target.flood(4, () => bytes),
-      target.keepOpen(32, (socket) => socket.write(bytes)),
-    ])
-  }
-  const running =
-    typeof attack === 'number'
-      ? repeat(attack)
-      : [...SERVICE_ATTACKS, ...SYNC_ATTACKS].find(({ name }) => name === attack)!.run(target)
+  const running = [...SERVICE_ATTACKS, ...SYNC_ATTACKS]
+    .find(({ name }) => name === attack)!
+    .run(target)
   const end = pause(settings.seconds * 1000)
   await Promise.race([end, running.then(() => end)])
   return target.outcomes

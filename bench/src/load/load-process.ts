@@ -1,8 +1,8 @@
-// Runs a load in a separate process. Each caller waits for its operation before it starts the
+// Inserts rows in a separate process. Each caller waits for its operation before it starts the
 // next one.
 
 import { randomBytes } from 'node:crypto'
-import { connect, type Client, type QueryOptions } from '@quorumlite/client'
+import { connect, type Client } from '@quorumlite/client'
 import { serveFork, type LoadSettings, type ProcessSummary } from './load.ts'
 import { measureCalls } from './measure-calls.ts'
 
@@ -27,28 +27,14 @@ class Load {
   }
 
   #operationOf(client: Client, caller: number): () => Promise<unknown> {
-    const { operation, keys, callers, firstKey } = this.#settings
+    const { callers, firstKey } = this.#settings
     let n = caller
-    switch (operation) {
-      case 'insert': {
-        // Keys of all callers alternate, so that they are new and ascending.
-        let key = firstKey + caller
-        const { databases = ['main'] } = this.#settings
-        const database = client.database(databases[caller % databases.length]!)
-        return () => {
-          const params = [key, BLOBS[n++ % BLOBS.length]!]
-          key += callers
-          return database.execute('INSERT INTO kv(k,v) VALUES(?,?)', params)
-        }
-      }
-      case 'read': {
-        const options: QueryOptions = { consistency: this.#settings.consistency ?? 'linearizable' }
-        return () => client.query('SELECT v FROM kv WHERE k=?', [(n += 7919) % keys], options)
-      }
-      case 'scan': {
-        const { sql = 'SELECT count(*) FROM kv' } = this.#settings
-        return () => client.query(sql, [], { timeoutMs: 60_000 })
-      }
+    // Keys of all callers alternate, so that they are new and ascending.
+    let key = firstKey + caller
+    return () => {
+      const params = [key, BLOBS[n++ % BLOBS.length]!]
+      key += callers
+      return client.execute('INSERT INTO kv(k,v) VALUES(?,?)', params)
     }
   }
 }

@@ -10,20 +10,12 @@ export const NODE_FLAGS: readonly string[] = (process.env['QUORUMLITE_BENCH_NODE
 export interface LoadSettings {
   readonly addresses: readonly string[]
   readonly secretFile: string
-  readonly operation: 'insert' | 'read' | 'scan'
-  readonly consistency?: 'linearizable' | 'session' | 'stale'
-  /** For scans: the query that is repeated. */
-  readonly sql?: string
-  /** For inserts: databases that the callers alternate between. Default: main. */
-  readonly databases?: readonly string[]
   readonly callers: number
   readonly connections: number
   readonly seconds: number
   readonly warmUpSeconds: number
-  /** For inserts: the first key. */
+  /** The key of the first inserted row. */
   readonly firstKey: number
-  /** For reads: keys from 0 to this number are read. */
-  readonly keys: number
 }
 
 export interface LoadSummary {

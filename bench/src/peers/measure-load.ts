@@ -3,7 +3,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { proportionalBytes, startCpuTimer } from '../cluster/process-usage.ts'
 import type { SuiteOptions } from '../suite.ts'
-import { metricOf } from '../suites/leases/metric-of.ts'
+import { metricOf } from './metric-of.ts'
 import type { Circumstance } from './circumstances.ts'
 import type { Sample } from './comparison.ts'
 import type { CostLoad, Load, RateLoad } from './loads/loads.ts'

@@ -2,7 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Metrics } from '@quorumlite/wire'
-import { metricOf } from '../suites/leases/metric-of.ts'
+import { metricOf } from './metric-of.ts'
 import type { Servers } from './servers/servers.ts'
 
 /** A process reports the calls of its own thread to its node within a second. */

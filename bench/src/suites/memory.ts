@@ -27,13 +27,11 @@ export const memory: Suite = {
     const { opsPerSecond, p50Ms, p99Ms } = await runLoad({
       addresses: cluster.addresses,
       secretFile: cluster.secretFile,
-      operation: 'insert',
       callers: CONNECTIONS,
       connections: CONNECTIONS,
       seconds,
       warmUpSeconds: 0,
       firstKey: FIRST_KEY,
-      keys: 0,
     })
     const load = { callers: CONNECTIONS, connections: CONNECTIONS, opsPerSecond, p50Ms, p99Ms }
     results.push({ ...(await figures(cluster, 'after inserts')), ...load })

@@ -15,7 +15,6 @@ test('by default, a suite has three repeats of ten seconds after a warm-up', () 
     only: undefined,
     json: undefined,
     databaseMib: 1024,
-    days: 30.5,
     warehouses: 4,
     circumstances: [],
     without: [],

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { compareWithBase, compare } from '../../../bench/src/suites/compare.ts'
 import { formatTable, toJson } from '../../../bench/src/report.ts'
 import { interleaved, labelOf, median, repeated, type Result } from '../../../bench/src/suite.ts'
 
@@ -86,22 +85,4 @@ test('the JSON report has the extra figures', () => {
     floor: { fdatasyncP50Ms: 0.3 },
     results: [{ name: 'insert', connections: 1, opsPerSecond: 5, bytes: 600 }],
   })
-})
-
-test('two builds are compared by rate and processor time', () => {
-  const result = (opsPerSecond: number, nodesCpuMicrosPerOp: number): Result => ({
-    ...rated(opsPerSecond),
-    extra: { nodesCpuMicrosPerOp },
-    reference: 'dqlite 448 on an earlier day',
-  })
-  expect(compareWithBase(result(1100, 90), result(1000, 100))).toEqual([
-    { name: 'insert, base', opsPerSecond: 1000, extra: { nodesCpuMicrosPerOp: 100 } },
-    { ...result(1100, 90), reference: '1.10x the rate and 0.90x the processor time of the base' },
-  ])
-})
-
-test('a comparison needs another built checkout', async () => {
-  const run = (base?: string): Promise<unknown> => compare.run({ base } as never)
-  await expect(run()).rejects.toThrow('compare needs --base DIR')
-  await expect(run(import.meta.dirname)).rejects.toThrow("run 'npm ci && npm run build' there")
 })

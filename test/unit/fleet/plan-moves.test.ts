@@ -1,12 +1,7 @@
 import { planMoves, type PlannerCluster, type PlannerDatabase } from '@quorumlite/fleet'
 import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
-import {
-  balance,
-  drawSkewedFleet,
-  imbalanceOf,
-  withDatabases,
-} from '../../../bench/src/suites/fleet/skewed-fleet.ts'
+import { balance, drawSkewedFleet, imbalanceOf, withDatabases } from './skewed-fleet.ts'
 import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
 
