@@ -3,13 +3,13 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
+import { removeLeftoversAtExit } from '@quorumlite/harness/leftovers'
+import { medianOf } from '@quorumlite/harness/median'
+import { type Audit, NumberedWrites } from '@quorumlite/harness/numbered-writes'
+import { ProcessFleet } from '@quorumlite/harness/process-fleet'
+import { createProgressLine } from '@quorumlite/harness/progress'
+import { fillDatabase } from '@quorumlite/harness/sample-database'
 import type { Fleet } from 'quorumlite/fleet'
-import { Display } from '@quorumlite/cli/dist/demo/display.js'
-import { fillDatabase } from './cluster/large-database.ts'
-import { ProcessFleet } from './cluster/process-fleet.ts'
-import { removeLeftoversAtExit } from './leftovers.ts'
-import { type Audit, NumberedWrites } from './load/numbered-writes.ts'
-import { medianOf } from './suite.ts'
 
 const FIRST_TENANTS = 12
 const TENANTS_OF_NEW_CLUSTER = 3
@@ -202,6 +202,18 @@ async function main(): Promise<boolean> {
   return await new FleetDemo(processes, await processes.connect()).run()
 }
 
-const display = new Display(process.stdout)
+const progress = createProgressLine(process.stdout)
+const print = (line: string): void => {
+  progress.clear()
+  console.log(line)
+}
+const display = {
+  title: (text: string) => print(`\n${text}`),
+  step: (text: string) => print(`  > ${text}`),
+  good: (text: string) => print(`  ok: ${text}`),
+  bad: (text: string) => print(`  FAILED: ${text}`),
+  plain: (text: string) => print(`    ${text}`),
+  live: (text: string) => process.stdout.isTTY && progress.show(`    ${text}`),
+}
 removeLeftoversAtExit()
-process.exitCode = (await main().finally(() => display.endLive())) ? 0 : 1
+process.exitCode = (await main().finally(progress.clear)) ? 0 : 1

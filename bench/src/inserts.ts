@@ -2,7 +2,7 @@
 
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
-import { ProcessCluster } from './cluster/process-cluster.ts'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { runLoad } from './load/load.ts'
 import { cpuSeconds } from './cluster/process-usage.ts'
 import { CREATE_TABLE } from './load/rows.ts'

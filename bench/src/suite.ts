@@ -122,8 +122,3 @@ export function median(results: readonly Result[]): Result {
   if (middle === undefined) throw new Error('a median needs a result')
   return middle
 }
-
-/** Returns the middle value, or the higher of the two middle values. */
-export function medianOf(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? 0
-}

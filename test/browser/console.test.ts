@@ -7,12 +7,12 @@ import { pathToFileURL } from 'node:url'
 import { openArchive, runArchiver } from '@quorumlite/archive'
 import { type Client, connect } from '@quorumlite/client'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
+import { NodeSubprocess } from '@quorumlite/harness/node-subprocess'
 import { type GatewayServer, serveGateway } from '@quorumlite/http'
 import { createSecretFile } from '@quorumlite/transport'
 import type { AccessRole } from '@quorumlite/wire'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { SpawnedNode } from '../../packages/cli/dist/demo/spawned-node.js'
 import { freeAddresses } from '../../packages/quorumlite/src/free-addresses.ts'
 import { CHROMIUM, ConsoleTab, launchChromium } from './console-tab.ts'
 
@@ -28,7 +28,7 @@ insert into big select i, 'row ' || i, i * 7919 % 1000003 from n;`
 
 describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorumlite-browser-'))
-  let nodes: SpawnedNode[] = []
+  let nodes: NodeSubprocess[] = []
   let browser: Browser
   let client: Client
   let cluster: Cluster
@@ -43,7 +43,7 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     await createSecretFile(secret.file)
     const shared = ['--peers', addresses.join(), '--secret', secret.file]
     const start = (address: string, i: number) =>
-      SpawnedNode.start([
+      NodeSubprocess.start([
         ...shared,
         '--listen',
         address,

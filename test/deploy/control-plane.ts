@@ -6,9 +6,10 @@ import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { endWithUs } from '@quorumlite/harness/leftovers'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { freeAddresses } from 'quorumlite'
 import { vi } from 'vitest'
-import { endWithUs, makeDirectory, removeDirectory } from '../../bench/src/leftovers.ts'
 import { run } from './tools.ts'
 
 export const CONTROL_PLANE_PROGRAMS = [

@@ -5,8 +5,8 @@ import { execFile, type ExecFileOptions } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { onTestFinished } from 'vitest'
-import { makeDirectory, removeDirectory } from '../../bench/src/leftovers.ts'
 import { ROOT } from '../architecture/sources.ts'
 
 export const DEPLOY = join(ROOT, 'examples/deploy')

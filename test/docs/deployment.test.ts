@@ -1,12 +1,12 @@
 import { chmodSync } from 'node:fs'
 import { join } from 'node:path'
+import { NodeSubprocess } from '@quorumlite/harness/node-subprocess'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { freeAddresses } from 'quorumlite'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { SpawnedNode } from '../../packages/cli/dist/demo/spawned-node.js'
 import { read } from '../architecture/sources.ts'
 import { quorumlite } from '../support/command-line.ts'
-import { ProcessCluster } from '../support/process-cluster.ts'
 
 const unit = read('examples/deploy/quorumlite.service').replaceAll('\\\n', ' ')
 const { services } = parse(read('examples/deploy/compose.yaml'), { merge: true }) as {
@@ -41,7 +41,7 @@ test('the nodes of systemd and Compose are live while they wait, and ready when 
       const [name = ''] = flag.split('=')
       return name in local ? `${name}=${local[name]}` : flag
     })
-    cluster.nodes[i] = await SpawnedNode.start(args)
+    cluster.nodes[i] = await NodeSubprocess.start(args)
   }
   const runHealthCheck = async (i: number): Promise<number> => {
     const [form, program, ...args] = services['db-0']!.healthcheck.test

@@ -16,9 +16,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { changes, enableChanges } from 'quorumlite/changes'
 import { serveGateway } from 'quorumlite/http'
-import { ProcessCluster } from '../../bench/dist/cluster/process-cluster.js'
 
 // The nodes end with an exit of this process, and not with its death by a signal.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))

@@ -11,8 +11,8 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { NodeSubprocess } from '@quorumlite/harness/node-subprocess'
 import { freeAddresses } from 'quorumlite'
-import { SpawnedNode } from '../../packages/cli/dist/demo/spawned-node.js'
 import { writeTarball } from '../../scripts/write-tarball.mjs'
 
 const RUNTIMES = {
@@ -43,7 +43,13 @@ const CHECKS = {
 
   async "the README's client, of a node under Node"(directory, run) {
     const data = join(directory, 'data')
-    const node = await SpawnedNode.start(['--data', data, '--bootstrap', '--listen', '127.0.0.1:0'])
+    const node = await NodeSubprocess.start([
+      '--data',
+      data,
+      '--bootstrap',
+      '--listen',
+      '127.0.0.1:0',
+    ])
     try {
       copyFileSync(join(data, 'cluster.secret'), join(directory, 'cluster.secret'))
       const code = connecting.replaceAll(/db-\d:4100/g, node.ready.addresses[0])

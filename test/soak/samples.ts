@@ -2,7 +2,7 @@
 
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { medianOf } from '@quorumlite/bench/dist/suite.js'
+import { medianOf } from '@quorumlite/harness/median'
 import type { Deployment } from './deployment.ts'
 import type { Journal } from './journal.ts'
 

@@ -1,8 +1,8 @@
 import type { Client } from '@quorumlite/client'
+import type { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { randomInteger, type SeededRandom } from '@quorumlite/runtime'
 import { expect } from 'vitest'
 import { auditInserts, type InsertLoad } from './insert-load.ts'
-import type { ProcessCluster } from './process-cluster.ts'
 
 /** Kills one, two or all three nodes, and starts them again. */
 export async function crashSome(cluster: ProcessCluster, random: SeededRandom): Promise<void> {

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path/posix'
 
 /** Real processes, threads and sockets can outlive a file, and then disturb the next one. */
 const USES_THE_SYSTEM =
-  /process-cluster|minio\.ts|from 'node:(child_process|worker_threads|net|https?)'|import \{[^}]*\b(open|openNode|serveGateway|createTestDatabase|createTestCluster)\b[^}]*\} from '@?quorumlite/
+  /from 'node:(child_process|worker_threads|net|https?)'|import \{[^}]*\b(open|openNode|serveGateway|createTestDatabase|createTestCluster)\b[^}]*\} from '@?quorumlite/
 
 /** These calls measure or change the whole process. */
 const USES_THE_PROCESS =
@@ -30,6 +30,8 @@ export function needsOwnProcess(file: string): boolean {
       const imported = join(dirname(each), relative)
       if (imported.startsWith('test/')) files.add(imported)
     }
+    for (const [, name] of text.matchAll(/ from '@quorumlite\/harness\/([^']+)'$/gm))
+      files.add(`test/harness/src/${name}.ts`)
   }
   return false
 }

@@ -7,10 +7,11 @@ import { once } from 'node:events'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { S3Credentials } from '@quorumlite/archive'
+import { endWithUs } from '@quorumlite/harness/leftovers'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import aws4 from 'aws4'
 import { freeAddresses } from 'quorumlite'
 import { vi } from 'vitest'
-import { endWithUs, makeDirectory, removeDirectory } from '../../bench/src/leftovers.ts'
 
 export interface S3Server extends AsyncDisposable {
   readonly credentials: S3Credentials

@@ -4,6 +4,9 @@
 
 import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'
+import { NumberedWrites } from '@quorumlite/harness/numbered-writes'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { ProcessFleet } from '@quorumlite/harness/process-fleet'
 import { defineMutations } from '@quorumlite/sync'
 import * as devices from '@quorumlite/sync/node'
 import * as handlers from '@quorumlite/sync/server'
@@ -11,9 +14,7 @@ import { CLUSTER_VERSION } from '@quorumlite/wire'
 import type { Client, connect } from 'quorumlite'
 import type { connectFleet } from 'quorumlite/fleet'
 import { expect, test } from 'vitest'
-import { NumberedWrites } from '../../bench/src/load/numbered-writes.ts'
 import { ROOT } from '../architecture/sources.ts'
-import { ProcessCluster, ProcessFleet } from '../support/process-cluster.ts'
 import { buildPreviousRelease, commandLineOf, fileOf } from './previous-release.ts'
 
 /** Without it, no test runs. */

@@ -1,7 +1,7 @@
 // Gives a database a large schema quickly: an import takes much less time than the CREATEs would.
 
 import type { Client } from '@quorumlite/client'
-import { fileOf } from '../hostile/slow-files.ts'
+import { fileOf } from '@quorumlite/harness/hostile/slow-files'
 
 const TABLES_PER_STEP = 200
 const TIMEOUT_MS = 600_000

@@ -1,9 +1,9 @@
 // Runs attacks at the same time, and reports the outcomes of their requests.
 
 import { setTimeout as pause } from 'node:timers/promises'
+import { Target, type TargetSettings } from '@quorumlite/harness/hostile/attack'
 import { QuorumliteError } from '@quorumlite/wire'
 import { serveFork } from '../load/load.ts'
-import { Target, type TargetSettings } from './attack.ts'
 import { ATTACKS } from './attacks.ts'
 
 export interface AttackSettings extends TargetSettings {

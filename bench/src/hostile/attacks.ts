@@ -1,7 +1,7 @@
-import type { Attack } from './attack.ts'
+import type { Attack } from '@quorumlite/harness/hostile/attack'
+import { PORT_ATTACKS } from '@quorumlite/harness/hostile/port-attacks'
 import { ENGINE_ATTACKS } from './engine-attacks.ts'
 import { PEER_ATTACKS } from './peer-attacks.ts'
-import { PORT_ATTACKS } from './port-attacks.ts'
 import { REQUEST_ATTACKS } from './request-attacks.ts'
 import { RESOURCE_ATTACKS } from './resource-attacks.ts'
 

@@ -1,7 +1,7 @@
 import type { Client } from '@quorumlite/client'
-import type { Attack } from './attack.ts'
-import { MANY_VIEWS, SLOW_CHECK, fileOf } from './slow-files.ts'
-import { SLOW_STATEMENTS } from './slow-statements.ts'
+import type { Attack } from '@quorumlite/harness/hostile/attack'
+import { fileOf, MANY_VIEWS, SLOW_CHECK } from '@quorumlite/harness/hostile/slow-files'
+import { SLOW_STATEMENTS } from '@quorumlite/harness/hostile/slow-statements'
 
 type Send = (client: Client, select: string) => Promise<unknown>
 

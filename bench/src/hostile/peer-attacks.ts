@@ -1,5 +1,7 @@
 // Many connections, and numbers that no correct peer sends.
 
+import { type Attack, concurrently, type Target } from '@quorumlite/harness/hostile/attack'
+import { RawClient } from '@quorumlite/harness/hostile/raw-client'
 import { CAMPAIGN_TRANSFER, createMessage, MessageType } from '@quorumlite/raft'
 import { systemClock, systemRandom } from '@quorumlite/runtime'
 import {
@@ -10,8 +12,6 @@ import {
   RAFT_PROTOCOL,
 } from '@quorumlite/transport'
 import { encodeRaftFrame } from '@quorumlite/wire'
-import { concurrently, type Attack, type Target } from './attack.ts'
-import { RawClient } from './raw-client.ts'
 
 const PEERS = 1200
 const DIALS = 8

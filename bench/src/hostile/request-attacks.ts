@@ -2,8 +2,8 @@
 // heartbeats.
 
 import { clusterOf } from '@quorumlite/cluster'
+import { type Attack, concurrently, type Target } from '@quorumlite/harness/hostile/attack'
 import type { AccessRole, ClientRequestBody } from '@quorumlite/wire'
-import { concurrently, type Attack, type Target } from './attack.ts'
 
 const DATABASES = 2000
 const STREAMS = 4

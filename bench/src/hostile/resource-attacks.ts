@@ -3,6 +3,7 @@
 
 import { randomBytes } from 'node:crypto'
 import { clusterOf } from '@quorumlite/cluster'
+import { type Attack, concurrently, type Target } from '@quorumlite/harness/hostile/attack'
 import {
   encodeParameters,
   encodeStatement,
@@ -10,7 +11,6 @@ import {
   type ClientRequestBody,
   type Statement,
 } from '@quorumlite/wire'
-import { concurrently, type Attack, type Target } from './attack.ts'
 
 const READ = { database: 'main', consistency: 'stale', stalenessMaxMs: 0 } as const
 

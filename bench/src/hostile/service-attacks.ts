@@ -2,8 +2,8 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
+import { concurrently } from '@quorumlite/harness/hostile/attack'
 import { generateToken } from '@quorumlite/transport'
-import { concurrently } from './attack.ts'
 import { SCHEMA_ATTACKS } from './schema-attacks.ts'
 import { type ServiceAttack, toRequest } from './service-target.ts'
 import { resetStreams } from './stream-resets.ts'

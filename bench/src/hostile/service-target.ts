@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Client } from '@quorumlite/client'
-import { concurrently, Target, type TargetSettings } from './attack.ts'
+import { concurrently, Target, type TargetSettings } from '@quorumlite/harness/hostile/attack'
 
 /** By their role for the database `tenant`. `small` may write to the database of that name, and `root` is `admin` for all. */
 export type Tokens = Readonly<

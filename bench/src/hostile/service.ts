@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
-import { ProcessCluster } from '../cluster/process-cluster.ts'
-import { endWithUs } from '../leftovers.ts'
+import { endWithUs } from '@quorumlite/harness/leftovers'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import type {
   ServiceFigures,
   ServiceQuestion,

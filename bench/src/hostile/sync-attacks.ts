@@ -3,7 +3,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Database } from '@quorumlite/client'
-import { concurrently } from './attack.ts'
+import { concurrently } from '@quorumlite/harness/hostile/attack'
 import { rowsOf } from './service-attacks.ts'
 import type { ServiceAttack, ServiceTarget } from './service-target.ts'
 

@@ -1,11 +1,6 @@
 import { fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { endWithUs } from '../leftovers.ts'
-
-/** QUORUMLITE_BENCH_NODE_FLAGS='--cpu-prof --cpu-prof-dir=profiles' profiles the nodes. */
-export const NODE_FLAGS: readonly string[] = (process.env['QUORUMLITE_BENCH_NODE_FLAGS'] ?? '')
-  .split(' ')
-  .filter(Boolean)
+import { endWithUs } from '@quorumlite/harness/leftovers'
 
 export interface LoadSettings {
   readonly addresses: readonly string[]

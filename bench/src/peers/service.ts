@@ -2,10 +2,10 @@
 
 import { fork, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
+import { endWithUs } from '@quorumlite/harness/leftovers'
+import { NODE_FLAGS } from '@quorumlite/harness/node-subprocess'
 import type { Metrics } from '@quorumlite/wire'
 import type { ConnectOptions, OpenOptions } from 'quorumlite'
-import { endWithUs } from '../leftovers.ts'
-import { NODE_FLAGS } from '../load/load.ts'
 import type { WorkloadContext } from './loads/workload.ts'
 
 /** A slow call is a result, not an error. */

@@ -1,11 +1,11 @@
+import { Minio, versionOf } from '@quorumlite/harness/minio'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import {
   momentsOf,
   readSegment,
 } from '../../../packages/extensions/archive/dist/objects/segment.js'
 import { openStore } from '../../../packages/extensions/archive/dist/open-store.js'
 import { backup } from '@quorumlite/archive'
-import { Minio, versionOf } from '../cluster/minio.ts'
-import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { StoreProxy } from '../cluster/store-proxy.ts'
 import { Latencies } from '../load/latencies.ts'
 import { runLoad } from '../load/load.ts'

@@ -1,4 +1,4 @@
-import { ProcessCluster } from '../cluster/process-cluster.ts'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import type { Suite } from '../suite.ts'
 
 const ROUNDS = 20

@@ -1,13 +1,14 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { clusterOf } from '@quorumlite/cluster'
+import type { Attack } from '@quorumlite/harness/hostile/attack'
+import { preloading } from '@quorumlite/harness/node-subprocess'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { fillDatabase } from '@quorumlite/harness/sample-database'
 import { Container } from '../cluster/container.ts'
-import { preloading } from '../cluster/preloading.ts'
-import { ProcessCluster } from '../cluster/process-cluster.ts'
-import { fillDatabase, MIB, untilCheckpointed } from '../cluster/large-database.ts'
+import { MIB, untilCheckpointed } from '../cluster/large-database.ts'
 import { peakResidentBytes, resetPeakResidentBytes } from '../cluster/process-usage.ts'
 import type { AttackSettings } from '../hostile/attack-process.ts'
-import type { Attack } from '../hostile/attack.ts'
 import { ATTACKS } from '../hostile/attacks.ts'
 import { runBystander } from '../hostile/bystander.ts'
 import { measureService } from '../hostile/measure-service.ts'
@@ -18,7 +19,7 @@ import { runForked } from '../load/load.ts'
 import type { Result, Suite, SuiteOptions } from '../suite.ts'
 
 const ATTACK_PROCESS = fileURLToPath(new URL('../hostile/attack-process.js', import.meta.url))
-const INJECT_TRAPS = fileURLToPath(new URL('../../inject-traps.cjs', import.meta.url))
+const INJECT_TRAPS = fileURLToPath(import.meta.resolve('@quorumlite/harness/inject-traps.cjs'))
 const MIXED = 'mixed, 512 MiB'
 const CONTAINERS = 'containers of 512 MiB and half a core'
 const MIXED_DATABASE_MIB_MAX = 128

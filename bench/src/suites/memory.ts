@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { ProcessCluster } from '../cluster/process-cluster.ts'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { runLoad } from '../load/load.ts'
 import { anonymousBytes } from '../cluster/process-usage.ts'
 import { CREATE_TABLE, insertRows } from '../load/rows.ts'

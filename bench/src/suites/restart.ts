@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { commandLineOf } from '../cluster/base-build.ts'
-import { ProcessCluster } from '../cluster/process-cluster.ts'
-import { makeDirectory, removeDirectory } from '../leftovers.ts'
 import { CREATE_TABLE, insertRows } from '../load/rows.ts'
 import { interleaved, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 

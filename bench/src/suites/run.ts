@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
+import { medianOf } from '@quorumlite/harness/median'
 import { anonymousBytes } from '../cluster/process-usage.ts'
 import { openNative } from '../peers/native-sqlite.ts'
-import { medianOf, type Result, type Suite, type SuiteOptions } from '../suite.ts'
+import type { Result, Suite, SuiteOptions } from '../suite.ts'
 import { Deployment, type Server } from './run/supervised-service.ts'
 
 const SMALL_MB = 10

@@ -1,8 +1,9 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Client } from '@quorumlite/client'
-import { fillDatabase, MIB, rowsOf } from '../cluster/large-database.ts'
-import { ProcessCluster } from '../cluster/process-cluster.ts'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { fillDatabase, rowsOf } from '@quorumlite/harness/sample-database'
+import { MIB } from '../cluster/large-database.ts'
 import { median, repeated, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
 const ROWS_PER_UPDATE = 64

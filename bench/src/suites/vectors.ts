@@ -1,9 +1,9 @@
 // Vector search on an embedded node, beside the scan of native libSQL over the same vectors.
 
 import { join } from 'node:path'
+import { makeDirectory } from '@quorumlite/harness/temporary-directory'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { open } from 'quorumlite'
-import { makeDirectory } from '../leftovers.ts'
 import { Latencies } from '../load/latencies.ts'
 import { LIBSQL_PACKAGE, openLibsql } from '../peers/native-sqlite.ts'
 import {

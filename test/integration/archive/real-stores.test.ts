@@ -2,10 +2,10 @@
 
 import { join } from 'node:path'
 import { checkArchive } from '@quorumlite/archive'
+import { Minio, versionOf } from '@quorumlite/harness/minio'
 import { open } from 'quorumlite'
 import { backup, openArchive, runArchiver } from 'quorumlite/archive'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { Minio, versionOf } from '../../../bench/src/cluster/minio.ts'
 import { openStore } from '../../../packages/extensions/archive/src/open-store.ts'
 import { testObjectStore } from '../../conformance/object-store-cases.ts'
 import { isInstalled, startRclone, startSeaweed, type S3Server } from '../../support/s3-servers.ts'

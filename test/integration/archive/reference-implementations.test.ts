@@ -12,12 +12,11 @@ import {
   runArchiver,
   type ArchiverStatus,
 } from '@quorumlite/archive'
+import { litestreamRestore, Minio, versionOf } from '@quorumlite/harness/minio'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { digest, fillDatabase, runShell } from '@quorumlite/harness/sample-database'
 import { freeAddresses } from 'quorumlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { fillDatabase } from '../../../bench/src/cluster/large-database.ts'
-import { litestreamRestore, Minio, versionOf } from '../../../bench/src/cluster/minio.ts'
-import { ProcessCluster } from '../../support/process-cluster.ts'
-import { digest, runShell } from '../../../bench/src/cluster/sample-file.ts'
 import { SeededRandom } from '../../sim/random.ts'
 import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'

@@ -2,9 +2,10 @@
 
 import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'
+import { runCommand } from '@quorumlite/harness/command-line'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { openArchive } from 'quorumlite/archive'
 import { expect, test } from 'vitest'
-import { ProcessCluster, runCommand } from '../../support/process-cluster.ts'
 
 /** The default. */
 const INTERVAL_MS = 1_000

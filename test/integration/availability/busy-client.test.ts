@@ -1,7 +1,7 @@
 // Setting up a connection takes more than ten turns of the client's event loop.
 
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { expect, onTestFinished, test } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 
 const TURN_MS = 400
 

@@ -1,6 +1,6 @@
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { DialError, openLibp2pTransport, type Dialer } from '@quorumlite/transport'
 import { expect, test } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 
 test('a client that reaches one follower only writes and reads more than the buffers of a relay hold', async () => {
   await using network = await openLibp2pTransport()

@@ -2,14 +2,14 @@
 
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { NodeSubprocess } from '@quorumlite/harness/node-subprocess'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { FleetClient } from '../../../packages/extensions/fleet/src/fleet-client.ts'
-import { SpawnedNode } from '../../../packages/cli/dist/demo/spawned-node.js'
 import { quorumlite, quorumliteWith } from '../../support/command-line.ts'
 import { ServedFleet } from '../../support/served-fleet.ts'
 
 let world: ServedFleet
-let nodes: SpawnedNode[] = []
+let nodes: NodeSubprocess[] = []
 
 const connection = (cluster: string): string[] => [
   '--connect',
@@ -25,7 +25,7 @@ async function at(cluster: string, command: string, ...args: string[]): Promise<
   return out
 }
 
-function start(cluster: string, ...flags: string[]): Promise<SpawnedNode> {
+function start(cluster: string, ...flags: string[]): Promise<NodeSubprocess> {
   const own = ['--data', join(world.directory, cluster), '--listen', world.addressOf(cluster)]
   const shared = [
     '--bootstrap',
@@ -34,10 +34,10 @@ function start(cluster: string, ...flags: string[]): Promise<SpawnedNode> {
     '--archive',
     join(world.directory, 'archive'),
   ]
-  return SpawnedNode.start([...own, ...shared, ...flags])
+  return NodeSubprocess.start([...own, ...shared, ...flags])
 }
 
-function startSecond(): Promise<SpawnedNode> {
+function startSecond(): Promise<NodeSubprocess> {
   return start('c2', '--fleet-home', world.addressOf('c1'), '--fleet-cluster', 'c2')
 }
 

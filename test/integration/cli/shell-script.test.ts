@@ -3,11 +3,11 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Client } from '@quorumlite/client'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ShellOptions } from '../../../packages/cli/src/shell/shell.ts'
 import { FakeTerminal, startShell } from '../../support/fake-terminal.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 
 // The shell without a terminal: scripts on standard input, and the command line as a process.
 

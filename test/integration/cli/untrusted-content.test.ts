@@ -3,9 +3,9 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { fileURLToPath } from 'node:url'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ShellOutput } from '../../../packages/cli/src/shell/shell-output.ts'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 
 const CLI = fileURLToPath(new URL('../../../packages/cli/dist/main.js', import.meta.url))
 const HOSTILE = 'evil\x1b[2J\x9b\r\u202e'

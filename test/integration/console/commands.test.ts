@@ -10,9 +10,9 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { connect } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
+import { MAIN } from '@quorumlite/harness/command-line'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Resources } from '../../../packages/extensions/console/src/api/types.ts'
-import { MAIN } from '../../../packages/cli/dist/demo/spawned-node.js'
 
 function temporaryDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'quorumlite-commands-'))

@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import type { SqlValue } from '@quorumlite/wire'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { loadImage, readImage } from '../../../packages/cli/dist/load/database-image.js'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 
 // The Chinook sample database is not part of this repository: QUORUMLITE_CHINOOK names a directory
 // with chinook.sqlite and chinook.sql. The results are compared with those of the sqlite3 shell.

@@ -1,8 +1,8 @@
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { QuorumliteError } from '@quorumlite/wire'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 import { scaled } from '../../support/scale.mjs'
 
 // On three processes, a database grows to its limit, is reduced by VACUUM, and is loaded after a

@@ -1,8 +1,8 @@
 // A copy plus the changes after its cursor equals the database.
 
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { createSeededRandom, randomInteger, systemClock } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { LEADER_FAULTS } from '../../support/leader-faults.ts'
 import { scaled } from '../../support/scale.mjs'

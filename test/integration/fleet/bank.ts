@@ -1,8 +1,8 @@
 import { fileURLToPath } from 'node:url'
+import { ProcessFleet } from '@quorumlite/harness/process-fleet'
 import type { Client, Database, Row } from 'quorumlite'
 import { changes, enableChanges, liveQuery } from 'quorumlite/changes'
 import { expect } from 'vitest'
-import { ProcessFleet } from '../../support/process-cluster.ts'
 
 const SERVICE = fileURLToPath(new URL('bank-service.js', import.meta.url))
 const SCHEMA = [

@@ -1,7 +1,7 @@
 import { clusterOf } from '@quorumlite/cluster'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { freeAddresses } from 'quorumlite'
 import { expect, test } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 
 test.each([1, 3])(
   'each of %i members is found after it has moved to another address',

@@ -8,7 +8,7 @@ import {
   type TestDatabase,
 } from '../../../packages/quorumlite/src/testing/index.ts'
 
-createRequire(import.meta.url)('../../../bench/inject-traps.cjs')
+createRequire(import.meta.url)('@quorumlite/harness/inject-traps.cjs')
 
 const functions = new URL('../../support/sql-functions.js', import.meta.url)
 let db: TestDatabase

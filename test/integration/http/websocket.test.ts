@@ -6,12 +6,12 @@ import { createServer } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { clusterOf } from '@quorumlite/cluster'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { Budget } from '@quorumlite/runtime'
 import { generateToken } from '@quorumlite/transport'
 import { createGateway, type GatewaySettings, serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type ClientOptions, WebSocket } from 'ws'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 import {
   type GatewayFixture,
   startGateway,

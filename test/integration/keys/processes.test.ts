@@ -5,12 +5,12 @@ import { chmod, copyFile, readdir, readFile, stat, writeFile } from 'node:fs/pro
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { clusterOf } from '@quorumlite/cluster'
+import { NodeSubprocess } from '@quorumlite/harness/node-subprocess'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import type { NodeStatus } from '@quorumlite/wire'
 import { open } from 'quorumlite'
 import { expect, test } from 'vitest'
-import { SpawnedNode } from '../../../packages/cli/dist/demo/spawned-node.js'
 import { auditInserts, InsertLoad } from '../../support/insert-load.ts'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 
 const MAIN = join(import.meta.dirname, '../../../packages/cli/dist/main.js')
 
@@ -43,7 +43,7 @@ test('by the command line, a node joins with a token, and secret and node keys r
     '--join-token',
     tokenFile,
   ]
-  nodes[2] = await SpawnedNode.start(joining)
+  nodes[2] = await NodeSubprocess.start(joining)
   await untilAll('third voter', ({ confState }) => confState.voters.length === 3)
 
   const oldSecret = await readFile(secretFile, 'utf8')
@@ -71,7 +71,7 @@ test('by the command line, a node joins with a token, and secret and node keys r
   for (const [i, args] of [cluster.argumentsOf(0), cluster.argumentsOf(1), joining].entries()) {
     const before = nodes[i]!.ready
     await nodes[i]!.stop()
-    nodes[i] = await SpawnedNode.start([...args, '--key-generation', '2'])
+    nodes[i] = await NodeSubprocess.start([...args, '--key-generation', '2'])
     const { nodeId, peerId } = nodes[i].ready
     expect(nodeId).toBe(before.nodeId)
     expect(peerId).not.toBe(before.peerId)

@@ -1,7 +1,7 @@
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { test } from 'vitest'
 import { acknowledgeMore, expectExactlyOnce } from '../../support/crash-workload.ts'
 import { InsertLoad } from '../../support/insert-load.ts'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 import { scaled } from '../../support/scale.mjs'
 
 const LEADER_KILLS = scaled(3, { nightly: 20 })

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { connect } from '@quorumlite/client'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import {
   CLIENT_PROTOCOL,
   RAFT_PROTOCOL,
@@ -16,7 +17,6 @@ import {
 import { systemClock, systemRandom } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 
 // Wrong input for nodes and their directories. Each case has a typed error that says what to do,
 // and does not affect other clients.

@@ -2,10 +2,10 @@
 
 import { connect } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import type { NodeLimits } from '@quorumlite/node'
 import { expect, onTestFinished, test } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 import { tokenOf, wait } from './scene-steps.ts'
 
 const ENDLESS =

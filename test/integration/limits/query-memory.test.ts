@@ -1,8 +1,8 @@
 // Needs real threads, so it is not among the cases of limits.test.ts.
 
 import type { Client } from '@quorumlite/client'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { expect, test, vi } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 
 const SORT_100_MB = `with recursive n(i) as (select 1 union all select i + 1 from n limit 25000)
   select zeroblob(4000) || i from n order by -i`

@@ -2,8 +2,8 @@
 
 import { connect, type Client, type Database } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { expect, test } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 
 const COUNTING = 'with recursive n(i) as (select 1 union all select i + 1 from n)'
 const ENDLESS = `${COUNTING} select max(i) from n`

@@ -1,5 +1,5 @@
-import { MANY_VIEWS, fileOf } from '../../../bench/src/hostile/slow-files.ts'
-import { SLOW_STATEMENTS } from '../../../bench/src/hostile/slow-statements.ts'
+import { fileOf, MANY_VIEWS } from '@quorumlite/harness/hostile/slow-files'
+import { SLOW_STATEMENTS } from '@quorumlite/harness/hostile/slow-statements'
 import type { LimitCase, LimitCases } from './limit-case.ts'
 import { lowered, tokenOf } from './scene-steps.ts'
 import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/core/node/src/api/resolve-limits.ts'

@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { freeAddresses } from 'quorumlite'
 import { expect, test } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 
 const MAIN = fileURLToPath(new URL('../../../packages/cli/dist/main.js', import.meta.url))
 const PATIENT = { timeout: 60_000 }

@@ -1,9 +1,9 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { enableChanges, trimChanges } from 'quorumlite/changes'
 import { expect, test } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 import { quorumlite } from '../../support/command-line.ts'
 import { createMarkers, findInFiles } from '../../support/find-markers.ts'
 

@@ -1,6 +1,6 @@
 import type { Client } from '@quorumlite/client'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 
 // One node with its real threads. test/unit/sql/reader/reader-threads.test.ts tests the single parts.
 

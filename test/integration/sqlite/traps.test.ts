@@ -4,13 +4,13 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { SLOW_STATEMENTS } from '@quorumlite/harness/hostile/slow-statements'
 import { expect, onTestFinished, test } from 'vitest'
-import { SLOW_STATEMENTS } from '../../../bench/src/hostile/slow-statements.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { preloading } from '../../support/preload.ts'
 
 const require = createRequire(import.meta.url)
-const INJECT_TRAPS = require.resolve('../../../bench/inject-traps.cjs')
+const INJECT_TRAPS = require.resolve('@quorumlite/harness/inject-traps.cjs')
 const SERVICE = require.resolve('../../support/engine/failing-statements.js')
 require(INJECT_TRAPS)
 

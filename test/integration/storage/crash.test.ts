@@ -1,8 +1,8 @@
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { test } from 'vitest'
 import { acknowledgeMore, crashSome, expectExactlyOnce } from '../../support/crash-workload.ts'
 import { InsertLoad } from '../../support/insert-load.ts'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
 

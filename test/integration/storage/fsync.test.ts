@@ -4,8 +4,8 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { expect, test } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 
 const traceable = spawnSync('strace', ['-V']).status === 0
 const why = traceable ? '' : ' (skipped: needs Linux and strace)'

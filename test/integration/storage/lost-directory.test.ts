@@ -3,12 +3,12 @@
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import { join } from 'node:path'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { openNode } from '@quorumlite/node'
 import { open } from 'quorumlite'
 import { expect, test } from 'vitest'
 import { quorumlite } from '../../support/command-line.ts'
 import { recordOffsets } from '../../support/node-journal.ts'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 import { temporaryDirectory } from '../../unit/storage/fixtures.ts'
 
 const LOST = { code: 'STORAGE_LOST' }

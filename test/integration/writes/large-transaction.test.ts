@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs'
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { expect, test } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 import { scaled } from '../../support/scale.mjs'
 
 // A transaction that is much larger than a log entry.

@@ -1,8 +1,8 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
 
 // Values much larger than a frame, on three processes. They are uploaded in chunks, committed in
 // fragments, and read in chunks.

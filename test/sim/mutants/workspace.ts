@@ -50,8 +50,14 @@ const SEEDS_MAX = {
   fleet: 1_500,
 }
 
-const FOR_SIMULATOR = ['packages', 'tsconfig.base.json', 'package.json', 'test/sim/dist']
-const FOR_VITEST = ['test', 'bench', 'vitest.config.ts']
+const FOR_SIMULATOR = [
+  'packages',
+  'tsconfig.base.json',
+  'package.json',
+  'test/harness',
+  'test/sim/dist',
+]
+const FOR_VITEST = ['test', 'vitest.config.ts']
 /** With its caches, which spare the compilation of SQLite and of unchanged files. */
 const FOR_NATIVE_TESTS = ['wasm']
 
@@ -90,7 +96,7 @@ export class MutantWorkspace implements Disposable {
     const scoped = readdirSync(join(this.#root, 'node_modules/@quorumlite'))
     for (const name of ['quorumlite', ...scoped.map((it) => `@quorumlite/${it}`)]) {
       const directory = relative(this.#root, realpathSync(join(this.#root, 'node_modules', name)))
-      if (!directory.startsWith('packages')) continue
+      if (!directory.startsWith('packages') && name !== '@quorumlite/harness') continue
       const nested = join(this.#root, directory, 'node_modules')
       if (existsSync(nested)) symlinkSync(nested, join(this.#copy, directory, 'node_modules'))
       symlinkSync(join(this.#copy, directory), join(modules, name))

@@ -1,4 +1,4 @@
-import { makeDirectory, removeDirectory } from '../../leftovers.ts'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 
 /** Disposes of what it owns, the latest first. Node 20 has no `AsyncDisposableStack`. */
 export class Owner implements AsyncDisposable {

@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
 import { basename } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { endWithUs } from '../../leftovers.ts'
+import { endWithUs } from '@quorumlite/harness/leftovers'
 
 const LOG_CHARACTERS_KEPT = 2_000
 const POLL_MS = 50

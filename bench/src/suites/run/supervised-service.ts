@@ -9,10 +9,11 @@ import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import { MAIN } from '@quorumlite/harness/command-line'
+import { endWithUs } from '@quorumlite/harness/leftovers'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { createSecretFile } from '@quorumlite/transport'
 import { freeAddresses } from 'quorumlite'
-import { MAIN } from '@quorumlite/cli/dist/demo/spawned-node.js'
-import { endWithUs, makeDirectory, removeDirectory } from '../../leftovers.ts'
 import { openNative } from '../../peers/native-sqlite.ts'
 
 const SERVICE = fileURLToPath(new URL('service-process.js', import.meta.url))

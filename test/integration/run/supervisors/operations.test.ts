@@ -4,9 +4,9 @@
 
 import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import type { ProgramStatus } from '@quorumlite/run'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { makeDirectory, removeDirectory } from '../../../../bench/src/leftovers.ts'
 import { CAN_RUN, Deployment, quorumlite } from './support/deployment.ts'
 import { createFiles, hashFiles, query, readQuarantined } from './support/files.ts'
 import type { Machine } from './support/machine.ts'

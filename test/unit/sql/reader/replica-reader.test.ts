@@ -1,3 +1,4 @@
+import { SLOW_STATEMENTS } from '@quorumlite/harness/hostile/slow-statements'
 import {
   createEngine,
   createMemory,
@@ -10,7 +11,6 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { ReplicaReader } from '../../../../packages/core/sql/src/client/replica-reader.ts'
 import type { SqlClient } from '../../../../packages/core/sql/src/client/sql-client.ts'
 import { READ_BUDGET } from '../../../../packages/core/sql/src/reader/thread-budget.ts'
-import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
 import { TestWorker, MAIN, sql } from '../support/sql-worker.ts'
 import { TestDisk } from '../support/test-disk.ts'
 

@@ -1,5 +1,5 @@
+import { fileOf, MANY_VIEWS, SLOW_CHECK } from '@quorumlite/harness/hostile/slow-files'
 import { expect, test } from 'vitest'
-import { MANY_VIEWS, SLOW_CHECK, fileOf } from '../../../../bench/src/hostile/slow-files.ts'
 import { MAIN, openLeader, outcomeOf, type TestWorkerOptions } from '../support/sql-worker.ts'
 
 const PATIENT = { importCompileMs: 60_000 }

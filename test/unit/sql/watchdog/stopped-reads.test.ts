@@ -1,5 +1,5 @@
+import { SLOW_STATEMENTS } from '@quorumlite/harness/hostile/slow-statements'
 import { expect, test, vi } from 'vitest'
-import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
 import { QueryRunner } from '../../../../packages/core/sql/src/reader/query-runner.ts'
 import { ThreadSignals } from '../../../../packages/core/sql/src/execution/thread-signals.ts'
 import { overflowStack } from '../../../support/overflow-stack.ts'

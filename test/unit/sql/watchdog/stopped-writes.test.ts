@@ -1,6 +1,6 @@
+import { SLOW_STATEMENTS } from '@quorumlite/harness/hostile/slow-statements'
 import { expect, test, vi } from 'vitest'
 import { createEngine } from '@quorumlite/sqlite'
-import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
 import { CapturedWorker } from '../support/captured-worker.ts'
 import { MAIN, TestWorker, openLeader, outcomeOf, sql } from '../support/sql-worker.ts'
 

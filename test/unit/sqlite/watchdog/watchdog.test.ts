@@ -1,5 +1,5 @@
+import { SLOW_STATEMENTS } from '@quorumlite/harness/hostile/slow-statements'
 import { expect, test } from 'vitest'
-import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
 import { overflowStack } from '../../../support/overflow-stack.ts'
 import { openDatabase, openReader, openWriter, thrownBy, value } from '../support.ts'
 

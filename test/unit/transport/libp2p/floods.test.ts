@@ -5,6 +5,12 @@
 
 import { createHash } from 'node:crypto'
 import { connect } from 'node:net'
+import {
+  ENDLESS_NEGOTIATION,
+  FLOODS,
+  sendIncompleteFrame,
+} from '@quorumlite/harness/hostile/port-attacks'
+import { DATA, frame, negotiation, RawPeer, RESET, SYN } from '@quorumlite/harness/hostile/raw-peer'
 import { createSeededRandom, randomInteger, systemRandom } from '@quorumlite/runtime'
 import { createVirtualClock } from '@quorumlite/testing'
 import {
@@ -24,19 +30,6 @@ import {
   UPGRADE_BYTES_MAX,
 } from '@quorumlite/transport'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import {
-  ENDLESS_NEGOTIATION,
-  FLOODS,
-  sendIncompleteFrame,
-} from '../../../../bench/src/hostile/port-attacks.ts'
-import {
-  DATA,
-  frame,
-  negotiation,
-  RawPeer,
-  RESET,
-  SYN,
-} from '../../../../bench/src/hostile/raw-peer.ts'
 import { SEED } from '../../../support/seed.ts'
 
 const TOKEN = { role: 'client', token: await loadToken(generateToken()) }

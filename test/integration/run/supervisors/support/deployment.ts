@@ -2,10 +2,10 @@ import assert from 'node:assert'
 import { execFile, execFileSync, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import type { Client } from '@quorumlite/client'
+import { MAIN } from '@quorumlite/harness/command-line'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { freeAddresses } from 'quorumlite'
 import { expect, onTestFailed, onTestFinished } from 'vitest'
-import { MAIN } from '../../../../../packages/cli/dist/demo/spawned-node.js'
-import { ProcessCluster } from '../../../../support/process-cluster.ts'
 import { Machine, scenarioFlags, type StartOptions } from './machine.ts'
 
 export const CAN_RUN = spawnSync('sqlite3', ['--version']).status === 0

@@ -3,8 +3,8 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { MAIN } from '@quorumlite/harness/command-line'
 import { expect } from 'vitest'
-import { MAIN } from '../../../../../packages/cli/dist/demo/spawned-node.js'
 
 export interface StartOptions {
   readonly flags?: readonly string[]

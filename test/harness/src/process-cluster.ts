@@ -1,16 +1,13 @@
-import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { promisify } from 'node:util'
 import { connect, type Client, type ConnectOptions } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { createSecretFile } from '@quorumlite/transport'
 import { freeAddresses } from 'quorumlite'
-import { MAIN, SpawnedNode, type SpawnNodeOptions } from '@quorumlite/cli/dist/demo/spawned-node.js'
-import { makeDirectory, removeDirectory } from '../leftovers.ts'
-import { NODE_FLAGS } from '../load/load.ts'
+import { type NodeOptions, NodeSubprocess } from './node-subprocess.ts'
+import { makeDirectory, removeDirectory } from './temporary-directory.ts'
 
-export interface StartOptions extends SpawnNodeOptions {
+export interface StartOptions extends NodeOptions {
   /** Further options of `quorumlite start`. */
   readonly args?: readonly string[]
 }
@@ -20,11 +17,11 @@ const TIMEOUT_MS = 60_000
 
 /**
  * Real node processes on loopback, each with its own directory, as `quorumlite start` creates them.
- * For benchmarks and tests.
+ * To inject a fault, call `kill`, `stop`, `freeze` or `resume` on a node, or `restart` or `wipe` here.
  */
 export class ProcessCluster implements AsyncDisposable {
   readonly directory: string = makeDirectory('cluster')
-  readonly nodes: SpawnedNode[] = []
+  readonly nodes: NodeSubprocess[] = []
   /** For the next starts of node `i` that have no options of their own. */
   readonly startOptions: StartOptions[] = []
   readonly #clients: Client[] = []
@@ -85,17 +82,22 @@ export class ProcessCluster implements AsyncDisposable {
   async startNode(
     i: number,
     options: StartOptions = this.startOptions[i] ?? {},
-  ): Promise<SpawnedNode> {
-    const node = await SpawnedNode.start([...this.argumentsOf(i), ...(options.args ?? [])], {
+  ): Promise<NodeSubprocess> {
+    const node = await NodeSubprocess.start([...this.argumentsOf(i), ...(options.args ?? [])], {
       // Nodes are killed and overloaded on purpose, so only errors are news.
       onOutput: (line) => {
         if (!/^\S+ (INFO|WARN) /.test(line)) console.error(line)
       },
       ...options,
-      execArgv: [...NODE_FLAGS, ...(options.execArgv ?? [])],
     })
     this.nodes[i] = node
     return node
+  }
+
+  /** Kills the node if it is running, and starts it again with the same directory. */
+  async restart(i: number, options?: StartOptions): Promise<NodeSubprocess> {
+    await this.nodes[i]!.kill()
+    return this.startNode(i, options)
   }
 
   /** Kills the node, and deletes its directory. */
@@ -175,15 +177,7 @@ export class ProcessCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#clients.map((client) => client.close()))
-    for (const node of this.nodes.filter(({ running }) => running)) {
-      // A killed process writes no profile.
-      await (NODE_FLAGS.length > 0 ? node.stop() : node.kill())
-    }
+    for (const node of this.nodes) await node[Symbol.asyncDispose]()
     removeDirectory(this.directory)
   }
-}
-
-/** Runs the command line, and returns its standard output. */
-export async function runCommand(...args: string[]): Promise<string> {
-  return (await promisify(execFile)(process.execPath, [MAIN, ...args])).stdout
 }

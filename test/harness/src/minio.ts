@@ -9,7 +9,8 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { freeAddresses } from 'quorumlite'
-import { endWithUs, makeDirectory, removeDirectory } from '../leftovers.ts'
+import { endWithUs } from './leftovers.ts'
+import { makeDirectory, removeDirectory } from './temporary-directory.ts'
 
 const START_MS_MAX = 60_000
 
