@@ -33,6 +33,8 @@ const INTERNAL_ENTRY = './internal'
  * would refuse to install it until the user approved or denied its install script.
  */
 const BUNDLED_LIBRARY = 'classic-level'
+/** Process managers refer to the script of the CLI by this path, so it must not change. */
+const COMMAND_SCRIPT = 'bin/quorumlite.js'
 
 const workspaces = new Map(listPackages().map((each) => [each.manifest.name, each]))
 
@@ -42,6 +44,7 @@ export function writeTarball(destination) {
   try {
     for (const workspace of workspaces.values()) copyWorkspace(workspace, staging)
     for (const file of ['README.md', 'LICENSE']) cpSync(join(ROOT, file), join(staging, file))
+    writeCommand(staging)
     copyLibrary(BUNDLED_LIBRARY, ROOT, staging)
     const manifest = joinManifests()
     writeManifest(staging, manifest)
@@ -73,6 +76,17 @@ function copyWorkspace(workspace, staging) {
   }
   // Bundlers read `sideEffects` from the manifest that is nearest to a file.
   writeManifest(join(staging, placeOf(name)), { version, type, sideEffects })
+}
+
+function writeCommand(staging) {
+  const main = posix.relative(
+    posix.dirname(COMMAND_SCRIPT),
+    `${placeOf(`${SCOPE}cli`)}/dist/main.js`,
+  )
+  mkdirSync(dirname(join(staging, COMMAND_SCRIPT)))
+  writeFileSync(join(staging, COMMAND_SCRIPT), `#!/usr/bin/env node\nimport '${main}'\n`, {
+    mode: 0o755,
+  })
 }
 
 function isShipped(file, { directory, manifest }) {
@@ -120,11 +134,7 @@ function joinManifests() {
   for (const field of ['private', 'files', 'scripts']) delete manifest[field]
   delete manifest.exports[INTERNAL_ENTRY]
 
-  manifest.bin = {}
-  for (const [name, workspace] of workspaces) {
-    for (const [command, file] of Object.entries(workspace.manifest.bin ?? {}))
-      manifest.bin[command] = posix.join(placeOf(name), file)
-  }
+  manifest.bin = { [PRODUCT]: COMMAND_SCRIPT }
 
   // With `moduleResolution: node10`, TypeScript ignores `exports`, and reads `typesVersions`.
   manifest.typesVersions = { '*': {} }

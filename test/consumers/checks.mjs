@@ -48,6 +48,9 @@ export const CHECKS = {
     project.install()
     works(project, 'node server.js')
     works(project, 'node services.js')
+    // Process managers start the script by its path.
+    const script = 'node_modules/quorumlite/bin/quorumlite.js'
+    assert.match(project.run(`node ${script} --version`), /^\d+\.\d+\.\d+/)
     // The help of a command loads its module, and with it the workspaces that it imports.
     assert.match(project.run('npx --no-install quorumlite start --help'), /--bootstrap/)
     assert.match(project.run('npx --no-install quorumlite migrate --help'), /--dry-run/)
