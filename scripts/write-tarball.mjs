@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join, posix, relative } from 'node:path'
 import { globSync } from 'tinyglobby'
 import { listPackages } from './packages.mjs'
+import { stripInternal } from './strip-internal.mjs'
 
 const ROOT = join(import.meta.dirname, '..')
 const PRODUCT = 'quorumlite'
@@ -69,10 +70,11 @@ function copyWorkspace(workspace, staging) {
   for (const file of globSync(files, { cwd: directory, ignore: '**/*.map' })) {
     if (!isShipped(file, workspace)) continue
     const path = posix.join(placeOf(name), file)
-    const bytes = readFileSync(join(directory, file))
-    const isCode = /\.(js|d\.ts)$/.test(file)
+    let content = readFileSync(join(directory, file))
+    if (file.endsWith('.d.ts')) content = stripInternal(content.toString())
+    if (/\.(js|d\.ts)$/.test(file)) content = link(content.toString(), path)
     mkdirSync(dirname(join(staging, path)), { recursive: true })
-    writeFileSync(join(staging, path), isCode ? link(bytes.toString(), path) : bytes)
+    writeFileSync(join(staging, path), content)
   }
   // Bundlers read `sideEffects` from the manifest that is nearest to a file.
   writeManifest(join(staging, placeOf(name)), { version, type, sideEffects })

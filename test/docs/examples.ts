@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { promisify } from 'node:util'
 import { freeAddresses } from 'quorumlite'
 import ts from 'typescript'
+import { stripInternal } from '../../scripts/strip-internal.mjs'
 import { ROOT } from '../architecture/sources.ts'
 import { joinBlocks } from './join-blocks.mjs'
 import type { Fence } from './markdown.ts'
@@ -58,7 +59,10 @@ export function toExample({ page, line, code }: Fence): Example {
 const fileOf = ({ name }: Example, extension: string): string =>
   join(DIRECTORY, name.replaceAll(/[^a-zA-Z0-9]/g, '-') + extension)
 
-/** Loads the examples into one compiler, with the options of the packages and `overrides`. */
+/**
+ * Loads the examples into one compiler, with the options of the packages and `overrides`. The
+ * compiler sees our types as they are published, without their internal members.
+ */
 export function createProgram(
   examples: readonly Example[],
   overrides: ts.CompilerOptions = {},
@@ -74,7 +78,7 @@ export function createProgram(
     (base.config as { compilerOptions: object }).compilerOptions,
     ROOT,
   )
-  return ts.createProgram(files, {
+  const allOptions = {
     ...options,
     composite: false,
     incremental: false,
@@ -83,7 +87,19 @@ export function createProgram(
     noEmit: true,
     typeRoots: [join(ROOT, 'node_modules/@types')],
     ...overrides,
-  })
+  }
+  const host = ts.createCompilerHost(allOptions)
+  host.readFile = (path) => {
+    const text = ts.sys.readFile(path)
+    return text && isPublishedFile(path) ? stripInternal(text) : text
+  }
+  return ts.createProgram(files, allOptions, host)
+}
+
+/** Whether the file is a declaration file of one of our packages. */
+export function isPublishedFile(path: string): boolean {
+  const file = relative(ROOT, path).replaceAll('\\', '/')
+  return /^packages\/(\w+\/){1,2}(dist|generated)\/.*\.d\.ts$/.test(file)
 }
 
 /** Returns the errors of the compiler, one line each. */

@@ -1,9 +1,17 @@
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import ts from 'typescript'
+import { ROOT } from '../architecture/sources.ts'
+import { printApiReport } from './api-report.ts'
 import { CONTEXT, DRIZZLE_CONTEXT } from './docstring-context.ts'
 import { compile, type Example } from './examples.ts'
-import { type PublicDeclaration, readPublicApi } from './public-api.ts'
+import { isOurs, type PublicDeclaration, readPublicApi } from './public-api.ts'
 
-const { names, declarations } = readPublicApi()
+const api = readPublicApi()
+const { names, declarations } = api
+const report = printApiReport(api)
+const REPORT_DIRECTORY = join(ROOT, 'packages/quorumlite/api')
 
 /** Users never call these methods: quorumlite or an ORM calls them, on objects that users pass. */
 const NOT_CALLED_BY_USERS =
@@ -23,6 +31,24 @@ function withImports(code: string, { entryPoint }: PublicDeclaration): string {
   const body = /^export /m.test(code) ? code : `{ ${code}\n}`
   return `${imports.join('')}${context}${body}\nexport {}\n`
 }
+
+test.each([...report])('the API report is up to date: %s', async (file, text) => {
+  await expect(text).toMatchFileSnapshot(join(REPORT_DIRECTORY, file))
+})
+
+test('the API report has no file for a removed entry point', () => {
+  expect(readdirSync(REPORT_DIRECTORY).filter((file) => !report.has(file))).toEqual([])
+})
+
+test('the published types compile without their internal members', () => {
+  const files = api.program.getSourceFiles().filter(isOurs)
+  expect(files.length).toBeGreaterThan(100)
+  expect(files.filter(({ text }) => text.includes('@internal')).map((it) => it.fileName)).toEqual([])
+  const problems = files
+    .flatMap((file) => api.program.getSemanticDiagnostics(file))
+    .map((it) => `${it.file?.fileName}: ${ts.flattenDiagnosticMessageText(it.messageText, ' ')}`)
+  expect(problems).toEqual([])
+})
 
 test("'quorumlite' exports at most 100 names, types included", () => {
   expect(names.get('quorumlite')).toEqual(expect.arrayContaining(['open', 'Database']))

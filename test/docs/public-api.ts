@@ -1,31 +1,17 @@
 // Reads the public API as a user's editor does: from the declaration files of the built packages.
 
-import { relative } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
 import ts from 'typescript'
 import { ROOT } from '../architecture/sources.ts'
-import { createProgram } from './examples.ts'
+import { createProgram, isPublishedFile } from './examples.ts'
 
-const ENTRY_POINTS = [
-  'quorumlite',
-  'quorumlite/admin',
-  'quorumlite/archive',
-  'quorumlite/changes',
-  'quorumlite/fleet',
-  'quorumlite/http',
-  'quorumlite/testing',
-  'quorumlite/orms/drizzle',
-  'quorumlite/duckdb',
-  'quorumlite/orms/kysely',
-  'quorumlite/orms',
-  'quorumlite/orms/prisma',
-  'quorumlite/sync',
-  'quorumlite/sync/node',
-  'quorumlite/sync/server',
-  'quorumlite/sync/browser',
-  'quorumlite/sync/worker',
-  'quorumlite/sync/opfs',
-  'quorumlite/sync/indexed-db',
-]
+const manifest = JSON.parse(readFileSync(join(ROOT, 'packages/quorumlite/package.json'), 'utf8'))
+
+/** The entry points of the published package. */
+const ENTRY_POINTS = Object.keys(manifest.exports)
+  .filter((path) => path !== './internal')
+  .map((path) => `quorumlite${path.slice(1)}`)
 
 /** A declaration that a user can reach from an entry point. Overloads are separate declarations. */
 export interface PublicDeclaration {
@@ -40,7 +26,19 @@ export interface PublicDeclaration {
   readonly examples: readonly string[]
 }
 
+/** A top-level function, class, constant or type that a user can reach from an entry point. */
+export interface PublicSymbol {
+  readonly symbol: ts.Symbol
+  /** Its declarations, of which an overloaded function has several. */
+  readonly statements: readonly ts.Statement[]
+  /** The entry points that export it, or else the first entry point from which it was reached. */
+  readonly entryPoints: readonly string[]
+  readonly isExported: boolean
+}
+
 export interface PublicApi {
+  readonly program: ts.Program
+  readonly symbols: readonly PublicSymbol[]
   /** The names of the values and types that each entry point exports. */
   readonly names: ReadonlyMap<string, readonly string[]>
   readonly declarations: readonly PublicDeclaration[]
@@ -52,21 +50,27 @@ export interface PublicApi {
  */
 export function readPublicApi(): PublicApi {
   const source = ENTRY_POINTS.map((name) => `import '${name}'\n`).join('')
-  const program = createProgram([{ name: 'entry-points', source }])
+  const program = createProgram([{ name: 'entry-points', source }], { skipLibCheck: false })
   const checker = program.getTypeChecker()
   const names = new Map<string, string[]>()
   const declarations: PublicDeclaration[] = []
   const seen = new Set<ts.Node>()
 
+  const exportedFrom = new Map<ts.Symbol, string[]>()
+  const reachedFrom = new Map<ts.Symbol, string>()
+
+  const resolve = (symbol: ts.Symbol): ts.Symbol =>
+    symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol
   const follow = (symbol: ts.Symbol, entryPoint: string): void => {
-    const target = symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol
+    const target = resolve(symbol)
     for (const node of target.declarations ?? []) {
-      if (!ts.isSourceFile(node) && /^packages\/(\w+\/){1,2}dist\//.test(fileOf(node)))
-        visit(node, entryPoint)
+      if (ts.isSourceFile(node) || !isOurs(node)) continue
+      if (statementOf(node) && !reachedFrom.has(target)) reachedFrom.set(target, entryPoint)
+      visit(node, entryPoint)
     }
   }
   const visit = (node: ts.Node, entryPoint: string): void => {
-    if (seen.has(node) || isHidden(node)) return
+    if (seen.has(node) || isPrivate(node)) return
     seen.add(node)
     const examples = tagsOf(node, 'example').map(
       (tag) => ts.getTextOfJSDocComment(tag.comment) ?? '',
@@ -87,9 +91,29 @@ export function readPublicApi(): PublicApi {
       specifier.text,
       exported.map(({ name }) => name),
     )
-    for (const symbol of exported) follow(symbol, specifier.text)
+    for (const symbol of exported.map(resolve)) {
+      exportedFrom.set(symbol, [...(exportedFrom.get(symbol) ?? []), specifier.text])
+      follow(symbol, specifier.text)
+    }
   }
-  return { names, declarations }
+  const symbols = [...reachedFrom].map(([symbol, entryPoint]) => ({
+    symbol,
+    statements: symbol.declarations!.flatMap((node) => statementOf(node) ?? []),
+    entryPoints: exportedFrom.get(symbol) ?? [entryPoint],
+    isExported: exportedFrom.has(symbol),
+  }))
+  return { program, symbols, names, declarations }
+}
+
+/** Whether one of our packages declares it, rather than a library or TypeScript. */
+export function isOurs(node: ts.Node): boolean {
+  return isPublishedFile(node.getSourceFile().fileName)
+}
+
+/** The top-level statement that this declaration is, if it is one. */
+function statementOf(node: ts.Declaration): ts.Statement | undefined {
+  const statement = ts.isVariableDeclaration(node) ? node.parent.parent : node
+  return ts.isSourceFile(statement.parent) ? (statement as ts.Statement) : undefined
 }
 
 function fileOf(node: ts.Node): string {
@@ -100,10 +124,9 @@ function tagsOf(node: ts.Node, name: string): ts.JSDocTag[] {
   return ts.getJSDocTags(node).filter(({ tagName }) => tagName.text === name)
 }
 
-function isHidden(node: ts.Node): boolean {
+function isPrivate(node: ts.Node): boolean {
   const flags = ts.getCombinedModifierFlags(node as ts.Declaration)
-  const isPrivate = (flags & ts.ModifierFlags.NonPublicAccessibilityModifier) !== 0
-  return isPrivate || tagsOf(node, 'internal').length > 0
+  return (flags & ts.ModifierFlags.NonPublicAccessibilityModifier) !== 0
 }
 
 /** Methods with a symbol as their name are called by the language, as in `await using`. */

@@ -1,0 +1,1 @@
+export function stripInternal(code: string): string
