@@ -55,6 +55,6 @@ async function embedded(dataDir, copy) {
 async function threeProcesses() {
   // The nodes of the demo would not start if they obeyed the variables of the user's own cluster.
   const env = { ...process.env, QUORUMLITE_BOOTSTRAP: 'true' }
-  const { stdout } = await run(process.execPath, [main, 'demo', '--seconds', '3'], { env })
+  const { stdout } = await run(process.execPath, [main, 'demo', '--duration', '3s'], { env })
   console.log(stdout.trim())
 }

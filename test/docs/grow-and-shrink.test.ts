@@ -99,7 +99,7 @@ test('a cluster grows, shrinks and grows again, and tools outlive its restarts',
   await machines.start(0, 'start --data /var/lib/app --bootstrap')
   copyFileSync(join(directory, '0/cluster.secret'), join(directory, 'cluster.secret'))
   await sql('create table t as select 4711 as a')
-  const top = machines.run(`top ${CONNECTION} --count 0 --interval-ms 200 --json`)
+  const top = machines.run(`top ${CONNECTION} --count 0 --interval 200ms --json`)
   const backups = machines.run(`archive run ${CONNECTION} /var/lib/app/backups`)
   const expectArchived = async (a: number): Promise<void> => {
     const archive = await openArchive(join(directory, 'backups'))

@@ -67,7 +67,7 @@ const CHECKS = {
   },
 
   async 'a failover'(_, run) {
-    await run(join(project, 'node_modules/quorumlite/bin/quorumlite.js'), 'demo', '--seconds', '3')
+    await run(join(project, 'node_modules/quorumlite/bin/quorumlite.js'), 'demo', '--duration', '3s')
   },
 }
 

@@ -55,7 +55,7 @@ const ql = await open({
   ...options,
   secret: { file: secretFile },
   http: { listen: '127.0.0.1:0' },
-  archive: { url: archiveUrl, keep: KEEP_MS },
+  archive: { url: archiveUrl, keepMs: KEEP_MS },
   logger: { debug: () => undefined, info: log('INFO'), warn: log('WARN'), error: log('ERROR') },
   onWaiting: (reason) => log('WAIT')({}, reason),
 })
@@ -183,7 +183,7 @@ async function deliver(): Promise<void> {
     {
       arrive: (id) => ({ database: 'main', statements: [sql`insert into arrival values (${id})`] }),
     },
-    { keep: '1h', onError: (error) => send({ work: 'outbox', problem: toProblem(error) }) },
+    { keepMs: 3_600_000, onError: (error) => send({ work: 'outbox', problem: toProblem(error) }) },
   )
   if (!signal.aborted) await Promise.race([delivery.failed, once(signal, 'abort')])
 }

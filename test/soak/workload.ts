@@ -55,7 +55,7 @@ export class Workload {
   async createTables(): Promise<void> {
     const client = this.#client
     await client.execute(MAIN_SCHEMA)
-    await enableChanges(client, { tables: ['event', 'counter'], keep: KEEP_MS })
+    await enableChanges(client, { tables: ['event', 'counter'], keepMs: KEEP_MS })
     for await (const { cursor } of changes(client, { follow: false }))
       await client.execute('insert into feed_cursor values (?)', [cursor])
   }

@@ -17,7 +17,7 @@ import {
   temporaryDirectory,
   type Sample,
 } from '../integration/archive/archived-cluster.ts'
-import { buildPreviousRelease, fileOf } from './previous-release.ts'
+import { buildPreviousRelease, fileOf, optionsFor } from './previous-release.ts'
 
 const release = buildPreviousRelease()
 
@@ -37,8 +37,7 @@ test.runIf(release)(
       const onStatus = (latest: current.ArchiverStatus): void => void (status = latest)
       const running = build.runArchiver(node.client, {
         url,
-        every: 10,
-        ltxEvery: 20,
+        ...optionsFor(build === previous, { everyMs: 10, ltxEveryMs: 20 }),
         onStatus,
         signal: stop.signal,
       })
@@ -63,7 +62,7 @@ test.runIf(release)(
       const [layout] = await listHistories(openStore(url, {}, new AbortController().signal))
       await packTimeline(layout!, { looseMs: 0, objectsMin: 2, filesMin: 2 })
       expect(await layout!.objects.listPacks(layout!.logPrefix)).not.toEqual([])
-      await (await previous.openArchive(url)).prune({ keep: '1h' })
+      await (await previous.openArchive(url)).prune(optionsFor(true, { keepMs: 3_600_000 }))
       expect(await restore(previous, samples.at(-1)!)).toBe(samples.at(-1)!.sha256)
     }
     const archive = await current.openArchive(url)

@@ -7,20 +7,20 @@ import { CLUSTER_VERSION_MIN } from '@quorumlite/wire'
 import * as current from 'quorumlite'
 import { expect, test } from 'vitest'
 import { temporaryDirectory } from '../integration/archive/archived-cluster.ts'
-import { buildPreviousRelease, fileOf } from './previous-release.ts'
+import { buildPreviousRelease, fileOf, optionsFor } from './previous-release.ts'
 
 const release = buildPreviousRelease()
 
 test.runIf(release)('instances of both releases succeed each other', async () => {
   const previous = (await import(fileOf(release!, 'quorumlite', 'src/index.ts'))) as typeof current
   const url = join(temporaryDirectory(), 'archive')
-  const archive = { url, ifExists: 'restore', ltxEvery: '1s', closeTimeout: '2m' } as const
+  const durations = { ltxEveryMs: 1_000, closeTimeoutMs: 120_000 }
   const reasons: string[] = []
   const start = (build: typeof current): Promise<current.Quorumlite> =>
     build.open({
       dataDir: temporaryDirectory(),
       bootstrap: true,
-      archive,
+      archive: { url, ifExists: 'restore', ...optionsFor(build === previous, durations) },
       onWaiting: (reason) => reasons.push(reason),
       onEvent: () => undefined,
     })
@@ -46,7 +46,7 @@ test('an automatic restore respects clusterVersionMax', async () => {
     await using ql = await current.open({
       dataDir: temporaryDirectory(),
       bootstrap: true,
-      archive: { url, ifExists: 'restore', closeTimeout: '2m' },
+      archive: { url, ifExists: 'restore', closeTimeoutMs: 120_000 },
       limits: { clusterVersionMax: CLUSTER_VERSION_MIN },
       onEvent: () => undefined,
     })

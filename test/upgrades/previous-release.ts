@@ -54,3 +54,13 @@ export function commandLineOf(checkout: string): string {
     ? fileOf(checkout, '@quorumlite/cli', 'dist/main.js')
     : fileOf(checkout, 'quorumlite', 'dist/cli/main.js')
 }
+
+/** Release 0.6 names the archive's durations without the suffix `Ms`. */
+export function optionsFor<Durations extends Record<`${string}Ms`, number>>(
+  isPrevious: boolean,
+  durations: Durations,
+): Durations {
+  if (!isPrevious) return durations
+  const entries = Object.entries(durations).map(([name, ms]) => [name.replace(/Ms$/, ''), ms])
+  return Object.fromEntries(entries) as Durations
+}

@@ -8,7 +8,7 @@ import {
 import { connect } from 'quorumlite'
 import { JSON_HELP, usage } from './command-types.ts'
 import { splitList } from './environment.ts'
-import { commaSeparated, integer } from './option-parsers.ts'
+import { commaSeparated, durationFrom } from './option-parsers.ts'
 import { addressesOfNode, secretFileOfNode } from './running-node.ts'
 
 export type ConnectFlags = {
@@ -16,7 +16,8 @@ export type ConnectFlags = {
   data?: string
   token?: string
   secret?: string
-  timeoutMs?: number
+  /** In milliseconds. */
+  timeout?: number
   json?: true
 }
 
@@ -53,7 +54,7 @@ export function withCredentials(
       '-s, --secret <FILE>',
       "cluster secret file (default: $QUORUMLITE_SECRET_FILE, then cluster.secret in the node's data directory)",
     )
-    .option('--timeout-ms <N>', `request timeout (default: ${TIMEOUT_MS})`, integer(1))
+    .option('--timeout <DURATION>', `request timeout (default: ${TIMEOUT_MS / 1000}s)`, durationFrom('1ms'))
     .optionsGroup('Options:')
 }
 
@@ -78,7 +79,7 @@ export async function connectOptions(
   flags: ConnectFlags,
   signal?: AbortSignal,
 ): Promise<ConnectOptions> {
-  const { timeoutMs = TIMEOUT_MS } = flags
+  const { timeout: timeoutMs = TIMEOUT_MS } = flags
   const addresses = await addressesOf(flags, signal)
   return { addresses, ...(await credentialOf(flags)), timeoutMs, integers: 'mixed' }
 }
@@ -100,7 +101,7 @@ export async function addressesOf(flags: ConnectFlags, signal?: AbortSignal): Pr
     throw usage(
       'no cluster specified: pass --connect ADDRESS or --data DIR, or set QUORUMLITE_PEERS',
     )
-  return addressesOfNode(directory, flags.timeoutMs ?? TIMEOUT_MS, signal)
+  return addressesOfNode(directory, flags.timeout ?? TIMEOUT_MS, signal)
 }
 
 export function dataDirectoryOf({ data }: ConnectFlags): string | undefined {

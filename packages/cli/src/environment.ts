@@ -1,12 +1,13 @@
 import type { Command, Option } from '@commander-js/extra-typings'
 import { usage } from './command-types.ts'
+import { describeRename, RENAMED_FLAGS } from './renamed-flags.ts'
 
 /** These flags take the path of a file. A variable with the shorter name would hold its content. */
 const OF_FILES: ReadonlySet<string> = new Set(['secret', 'join-token'])
 
 /** `--memory-mib` becomes QUORUMLITE_MEMORY_MIB. */
-function variableOf(option: Option): string {
-  const name = option.name()
+function variableOf(flag: string): string {
+  const name = flag.slice('--'.length)
   return `QUORUMLITE_${name}${OF_FILES.has(name) ? '_FILE' : ''}`.toUpperCase().replaceAll('-', '_')
 }
 
@@ -17,8 +18,12 @@ function variableOf(option: Option): string {
  * @throws a usage error that includes the variable's name
  */
 export function applyEnvironment(command: Command, environment: NodeJS.ProcessEnv): void {
+  for (const [oldFlag, flag] of RENAMED_FLAGS) {
+    if (environment[variableOf(oldFlag)] && command.options.some(({ long }) => long === flag))
+      throw usage(describeRename(variableOf(oldFlag), variableOf(flag)))
+  }
   for (const option of command.options) {
-    const [variable, key] = [variableOf(option), option.attributeName()]
+    const [variable, key] = [variableOf(`--${option.name()}`), option.attributeName()]
     const text = environment[variable]
     if (!text || command.getOptionValueSource(key) === 'cli') continue
     try {

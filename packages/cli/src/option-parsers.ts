@@ -33,22 +33,29 @@ export function oneOf<const Choice extends string | number>(
   }
 }
 
-/** Parses a finite duration, such as a token lifetime, into milliseconds. */
-export function durationMs(text: string): number {
+/** Parses a duration into milliseconds. The option that receives the value checks its range. */
+export function duration(text: string): number {
   const ms = Math.round(durationMsOf(text))
-  if (ms >= 1000 && ms <= durationMsOf('36500d')) return ms
-  throw usage('It must be a duration from 1s to 36500d, such as 90s, 30m or 6h.')
-}
-
-/** Checks only the spelling of a duration. The option that receives the text checks its range. */
-export function duration(text: string): string {
-  if (durationMsOf(text) >= 0) return text
+  if (ms >= 0) return ms
   throw usage(
     'It must be a duration with a unit (from milliseconds to weeks), such as 1s, 5m or 30d.',
   )
 }
 
-export const durationOrNever: Parser<string> = (text) => (text === 'never' ? text : duration(text))
+export const durationOrNever: Parser<number> = (text) =>
+  text === 'never' ? Infinity : duration(text)
+
+/** Returns a parser for durations in a range. The default maximum fits the delay of a timer. */
+export function durationFrom(min: string, max = '24d'): Parser<number> {
+  return (text) => {
+    const ms = Math.round(durationMsOf(text))
+    if (ms >= durationMsOf(min) && ms <= durationMsOf(max)) return ms
+    throw usage(`It must be a duration from ${min} to ${max}, such as 90s, 30m or 6h.`)
+  }
+}
+
+/** Parses a finite duration that may be long, such as the lifetime of a token. */
+export const lifetime: Parser<number> = durationFrom('1s', '36500d')
 
 /** Parses a reference to a node: digits are an id, and anything else is a name. */
 export function nodeReference(text: string): NodeReference {

@@ -4,6 +4,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { usage, type CommandIo } from './command-types.ts'
 import { COMMANDS } from './commands/index.ts'
 import { toJson } from './output.ts'
+import { describeRename, RENAMED_FLAGS } from './renamed-flags.ts'
 
 const EXIT_FAILURE = 1
 const EXIT_USAGE = 2
@@ -86,6 +87,8 @@ class Subcommand extends Command {
     // without it.
     const [name] = unknown[0]?.split('=') ?? []
     if (!name || find(name)) return { operands, unknown }
+    const renamed = RENAMED_FLAGS.get(name)
+    if (renamed && find(renamed)) throw usage(describeRename(name, renamed))
     // Commander does not suggest an option of which a word was left out, such as --fixed-role for
     // --role.
     const longer = this.options.find(({ long }) => `${long}-`.includes(`-${name.slice(2)}-`))

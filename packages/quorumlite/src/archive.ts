@@ -24,7 +24,6 @@ export {
   type BackupOptions,
   type BackupResult,
   type DecryptOptions,
-  type Duration,
   type Moment,
   type PruneOptions,
   type ChosenTimeline,

@@ -61,7 +61,7 @@ export interface OpenOptions extends NodeOptions {
    *   dataDir,
    *   peers,
    *   secret,
-   *   archive: { url: 's3://backups/shop', keep: '30d', ifExists: 'restore' },
+   *   archive: { url: 's3://backups/shop', keepMs: 30 * 86_400_000, ifExists: 'restore' },
    * })
    */
   readonly archive?: ArchiveOptions | undefined
@@ -144,7 +144,7 @@ export interface Quorumlite extends AsyncDisposable {
    * process, only this client is closed. Subsequent calls to {@link close} return the first call's
    * result.
    *
-   * If the `archive` option is set, this also waits up to `archive.closeTimeout` for all writes to
+   * If the `archive` option is set, this also waits up to `archive.closeTimeoutMs` for all writes to
    * be archived. If any are still missing, this is reported in the result, and either logged or
    * emitted as a process warning.
    *

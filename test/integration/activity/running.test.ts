@@ -39,7 +39,7 @@ function connectWith(credential: object): Promise<Client> {
 
 function command(...args: string[]): ReturnType<typeof quorumlite> {
   const secret = join(dataDir, 'cluster.secret')
-  return quorumlite(...args, '-c', ql.node.addresses[0]!, '-s', secret, '--timeout-ms', '60000')
+  return quorumlite(...args, '-c', ql.node.addresses[0]!, '-s', secret, '--timeout', '60s')
 }
 
 async function find(wanted: Partial<Activity>): Promise<Activity> {

@@ -93,8 +93,8 @@ test('the migrate command applies a directory, after a dry run that does not', a
     nodes[0]!.node.addresses[0]!,
     '-s',
     secret.file,
-    '--timeout-ms',
-    '120000',
+    '--timeout',
+    '120s',
   ]
   const run = async (option: string) =>
     (
@@ -126,7 +126,7 @@ test(
     for (const name of ['shop-a', 'shop-c'])
       await client.database(name).execute('create table b (n)')
     const migrationsDir = directoryWith({ '1-b.sql': 'create table b (n)' })
-    const connection = ['-c', node.addresses[0]!, '-s', secret.file, '--timeout-ms', '120000']
+    const connection = ['-c', node.addresses[0]!, '-s', secret.file, '--timeout', '120s']
     const run = (...args: string[]) =>
       promisify(execFile)(process.execPath, [CLI, 'migrate', migrationsDir, ...connection, ...args])
 

@@ -68,7 +68,7 @@ export class ArchivedCluster {
       url: s3.url,
       ...s3.options,
       clock: cluster.clock,
-      ltxEvery: '5s',
+      ltxEveryMs: 5_000,
       signal: controller.signal,
       ...options,
       onStatus: (latest) => {

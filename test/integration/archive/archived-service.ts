@@ -13,7 +13,7 @@ export type ArchiveOptions = NonNullable<OpenOptions['archive']>
 
 export const secret: string = generateSecret()
 /** A busy machine must not make a stop report an incomplete archive. */
-const PATIENT = { closeTimeout: '2m' }
+const PATIENT = { closeTimeoutMs: 120_000 }
 
 export class Service {
   readonly directory: string = temporaryDirectory()

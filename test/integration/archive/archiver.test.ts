@@ -167,7 +167,7 @@ test('a time after the last commit is restored only as far as the archiver has c
 test('dropped databases are listed and restored, also one that lived between two rounds', async () => {
   const world = await ArchivedCluster.start()
   const { cluster, client } = world
-  const archiver = await world.follow({ ltxEvery: '1m' })
+  const archiver = await world.follow({ ltxEveryMs: 60_000 })
   const lives = []
   for (let i = 0; i < 2; i++) {
     await cluster.run(client.createDatabase('shop'))
@@ -203,7 +203,7 @@ test('60 busy databases are served round-robin, within four uploads a second', a
   const names = Array.from({ length: 60 }, (_, i) => `tenant-${i}`)
   await world.write('main')
   await cluster.run(Promise.all(names.map((name) => client.copyDatabase('main', name))))
-  const archiver = await world.follow({ ltxEvery: '10s' })
+  const archiver = await world.follow({ ltxEveryMs: 10_000 })
   const [startMs, written] = [cluster.clock.nowMs(), s3.created.length]
   for (let second = 0; second < 42; second++) {
     const busy = second % 10 === 0 ? names : names.slice(0, 3)
@@ -231,7 +231,7 @@ test('60 busy databases are served round-robin, within four uploads a second', a
 test('a change of access starts a round, and a drop takes its grants along', async () => {
   const world = await ArchivedCluster.start()
   const { cluster, client } = world
-  const archiver = await world.follow({ ltxEvery: '1h' })
+  const archiver = await world.follow({ ltxEveryMs: 3_600_000 })
   const { access } = clusterOf(client)
   await cluster.run(client.createDatabase('shop'))
   for (const name of ['main', 'shop']) await cluster.run(access.grant('ann', 'read', name))
@@ -285,7 +285,7 @@ test('retention keeps the snapshot of an idle database, and works with other cre
   for (const name of ['idle', 'dropped']) await cluster.run(client.createDatabase(name))
   const idle = await world.write('idle')
   s3.mayDelete = false
-  const archiver = await world.follow({ keep: '20s', ltxEvery: '2s' })
+  const archiver = await world.follow({ keepMs: 20_000, ltxEveryMs: 2_000 })
   await cluster.run(client.dropDatabase('dropped'))
   const samples = []
   for (let i = 0; i < 60; i++) {
@@ -296,9 +296,9 @@ test('retention keeps the snapshot of an idle database, and works with other cre
   await archiver.stop()
   const copy = s3.copy()
   const archive = await world.open(copy)
-  const { objects, oldest } = await archive.prune({ keep: '20s', dryRun: true })
+  const { objects, oldest } = await archive.prune({ keepMs: 20_000, dryRun: true })
   expect(copy.objects.size).toBe(s3.objects.size)
-  expect(await archive.prune({ keep: '20s' })).toEqual({ objects, oldest })
+  expect(await archive.prune({ keepMs: 20_000 })).toEqual({ objects, oldest })
   expect(oldest).toMatchObject([(await archive.list())[0]!.ranges[0]!.from])
   expect(copy.objects.size).toBeLessThan(s3.objects.size / 2)
   expect(copy.keys(/dropped~/)).toEqual([])
@@ -311,7 +311,7 @@ test('retention keeps the snapshot of an idle database, and works with other cre
     /begins at/,
   )
   await world.wait(60_000)
-  await archive.prune({ keep: '1s' })
+  await archive.prune({ keepMs: 1_000 })
   expect(await world.restore(archive, 'main')).toMatchObject({ sha256: samples.at(-1)!.sha256 })
   await archive.verify()
 })
@@ -331,7 +331,7 @@ test('retention that ends at any of its catalogs leaves an archive without damag
         ? new Response('<Error><Code>AccessDenied</Code></Error>', { status: 403 })
         : s3.fetch(url, init)
     const archive = await openArchive(s3.url, { ...s3.options, clock, fetch })
-    await expect(archive.prune({ keep: '1s' })).rejects.toThrow('AccessDenied')
+    await expect(archive.prune({ keepMs: 1_000 })).rejects.toThrow('AccessDenied')
     await archive.verify()
   }
 })
@@ -343,7 +343,7 @@ test('a draft that is open in several rounds is restored, also after retention',
   })
   const { cluster, client } = world
   const before = await world.write('main')
-  const archiver = await world.follow({ every: 50, ltxEvery: 200 })
+  const archiver = await world.follow({ everyMs: 50, ltxEveryMs: 200 })
   const writing = client.execute('insert into t (v) values (randomblob(400000))')
   const { position: at } = await cluster.run(writing)
   const { sha256 } = await cluster.run(sample(client, 'main'))
@@ -354,7 +354,7 @@ test('a draft that is open in several rounds is restored, also after retention',
   for (const key of s3.keys(/\.json\.gz$/)) if (indexOf(key) >= at.index) s3.objects.delete(key)
   const archive = await world.open(s3)
   await world.wait(1_000)
-  await archive.prune({ keep: '1s' })
+  await archive.prune({ keepMs: 1_000 })
   expect(indexOf(s3.keys(/\.json\.gz$/)[0]!)).toBeGreaterThan(before.position.index + 10)
   expect(await world.restore(archive, 'main', { at })).toMatchObject({ sha256 })
   expect(await world.restore(archive, 'main', { at: { index: at.index - 1 } })).toMatchObject({

@@ -24,15 +24,15 @@ async function writeFor(
 }
 
 test.each([
-  [73, '2s'],
-  [73, '1m'],
-  [-20, '2s'],
+  [73, 2_000],
+  [73, 60_000],
+  [-20, 2_000],
 ])(
-  'times around a clock that was off by %i years are restored, with rounds each %s',
-  async (years, ltxEvery) => {
+  'times around a clock that was off by %i years are restored, with rounds every %i ms',
+  async (years, ltxEveryMs) => {
     const world = await ArchivedCluster.start()
     await world.write('main')
-    const archiver = await world.follow({ keep: '48s', ltxEvery })
+    const archiver = await world.follow({ keepMs: 48_000, ltxEveryMs })
     const before = await writeFor(world, 4)
     const during = await writeFor(world, 7, years * YEAR_MS)
     const after = await writeFor(world, 4)
@@ -77,7 +77,7 @@ test.each([28, -28])(
     const world = await ArchivedCluster.start()
     /** An archiver applies retention at its start, if that seems to be overdue. */
     const archiveBriefly = async (): Promise<Sample> => {
-      const archiver = await world.follow({ ltxEvery: '1s' })
+      const archiver = await world.follow({ ltxEveryMs: 1_000 })
       const [sample] = await writeFor(world, 3)
       await archiver.stop()
       return sample!
@@ -87,7 +87,7 @@ test.each([28, -28])(
     for (const shift of [9, 9, 6, days, -days + 3]) {
       clock.shiftWall(shift * 86_400_000)
       await archiveBriefly()
-      await world.backup({ keep: '30d' })
+      await world.backup({ keepMs: 30 * 86_400_000 })
     }
     expect(await world.restore(await world.open(), 'main', { at: position })).toMatchObject({
       sha256,

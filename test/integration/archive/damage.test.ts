@@ -28,7 +28,7 @@ async function record(): Promise<{ world: ArchivedCluster; samples: Sample[] }> 
   const world = await ArchivedCluster.start()
   const { cluster, client } = world
   const samples = [await world.write('main', 'insert into t (v) values (randomblob(30000))')]
-  const archiver = await world.follow({ ltxEvery: '2s' })
+  const archiver = await world.follow({ ltxEveryMs: 2_000 })
   samples.pop()
   for (let step = 0; step < 8; step++) {
     if (step === 3) await cluster.run(client.copyDatabase('main', 'clone'))

@@ -79,7 +79,7 @@ test.each(CASES)('a backup begins a branch if the copy $copy', async (given) => 
 test.each(CASES)('an archiver begins a branch and reports it if the copy $copy', async (given) => {
   const twins = await startTwins()
   const [original, copy] = twins
-  const first = await original.follow({ ltxEvery: '1h' })
+  const first = await original.follow({ ltxEveryMs: 3_600_000 })
   const lost = await writeRows(original, given.lost)
   await first.stop()
   copyObjects(original, copy)
@@ -113,7 +113,7 @@ test.each(['its disk', 'its memory'])(
   async (kind) => {
     const twins = await startTwins()
     const [first, second] = twins
-    const options = { ltxEvery: '1h', verifyEvery: 'never', drainMs: 0 }
+    const options = { ltxEveryMs: 3_600_000, verifyEveryMs: Infinity, drainMs: 0 }
     const archivers = [await first.follow(options), await second.follow(options)]
     if (kind === 'its disk') await restart(first)
     const lost = await writeRows(first, 2)

@@ -39,7 +39,7 @@ const problemsOf = async ({ cluster }: Quorumlite): Promise<string> =>
   (await cluster.status()).problems.join('\n')
 
 test('a node archives up to its stop and after its restart, and any commit can be read again', async () => {
-  const archive = { url: at('single-archive'), every: '1h' }
+  const archive = { url: at('single-archive'), everyMs: 3_600_000 }
   const positions = []
   for (const life of [0, 1]) {
     await using ql = await start('single', { archive })
@@ -62,7 +62,7 @@ test('a node archives up to its stop and after its restart, and any commit can b
 })
 
 test('after a recovery, the latest state is that of the new timeline', async () => {
-  const archive = { url: at('recovered-archive'), every: '50ms' }
+  const archive = { url: at('recovered-archive'), everyMs: 50 }
   const times = []
   for (const life of [0, 1]) {
     if (life > 0) await recover([at('recovered')], { confirm: () => true })
@@ -83,7 +83,7 @@ test('the archiver moves with the leader, and the status names nodes that would 
   const peers = await freeAddresses(3)
   const urls = [at('shared'), at('shared'), at('not-shared')]
   const startNode = (i: number, url: string | undefined): Promise<Quorumlite> => {
-    const archive = url === undefined ? undefined : { url, every: '50ms', ltxEvery: '500ms' }
+    const archive = url === undefined ? undefined : { url, everyMs: 50, ltxEveryMs: 500 }
     return start(`node-${i}`, { peers, listen: [peers[i]!], threads: 'inline', archive })
   }
   const nodes = await Promise.all([
@@ -157,8 +157,8 @@ test('a wrong URL is a warning of the process, and a wrong interval an error', a
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
   onTestFinished(() => warn.mockRestore())
   const url = 's3://id:hidden@bucket/path'
-  await expect(start('never', { archive: { url, every: 'often' } })).rejects.toMatchObject({
-    option: 'archive.every',
+  await expect(start('never', { archive: { url, everyMs: 1 } })).rejects.toMatchObject({
+    option: 'archive.everyMs',
   })
   expect(fs.existsSync(at('never'))).toBe(false)
   await using ql = await start('wrong-url', { archive: { url }, threads: 'inline' })

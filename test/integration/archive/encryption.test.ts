@@ -27,7 +27,7 @@ async function record(options: { keys?: string }, seed = SEED): Promise<Recordin
   const world = await ArchivedCluster.start({ seed })
   const { cluster } = world
   await world.write('main', 'insert into t (v) values (randomblob(150000))')
-  const archiver = await world.follow({ ...options, ltxEvery: '2s' })
+  const archiver = await world.follow({ ...options, ltxEveryMs: 2_000 })
   const samples = []
   for (let step = 0; step < 6; step++) {
     const sample = await world.write('main', `insert into t (v) values ('${MARKER}' || ${step})`)
@@ -215,7 +215,7 @@ test('forged names make retention delete nothing that it would have kept', async
   const random = new SeededRandom(SEED)
   const real = world.s3.keys(/./)
   const keptAfterPrune = async (s3: FakeS3): Promise<string[]> => {
-    await (await world.open(s3, keys)).prune({ keep: '11s' })
+    await (await world.open(s3, keys)).prune({ keepMs: 11_000 })
     return real.filter((key) => s3.objects.has(key))
   }
   const kept = await keptAfterPrune(world.s3.copy())
@@ -240,7 +240,7 @@ test('an archiver does not continue from a forged catalog, and is not misled by 
   const before = world.s3.keys(/\.json\.gz$/)
   const forged = withNumbers(before[0]!, [2 ** 40, 1, 0])
   world.s3.objects.set(forged, Buffer.from('forged')).set('nodes/elsewhere', Buffer.alloc(0))
-  const archiver = await world.follow({ keys, ltxEvery: '2s', sharedWith: () => ['elsewhere'] })
+  const archiver = await world.follow({ keys, ltxEveryMs: 2_000, sharedWith: () => ['elsewhere'] })
   await world.wait(5_000)
   expect(archiver.status.error?.code).toBe('ARCHIVE_NOT_SHARED')
   // A restore of the latest state would stumble over the forged name.

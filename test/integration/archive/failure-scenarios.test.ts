@@ -19,7 +19,7 @@ import { temporaryDirectory } from './archived-cluster.ts'
 
 const ROUNDS = scaled(1, { nightly: 30 })
 const STEPS = 40
-const TIMEOUTS = { closeTimeout: '2m', silenceTimeout: '1s' }
+const TIMEOUTS = { closeTimeoutMs: 120_000, silenceTimeoutMs: 1_000 }
 const ROWS = "select group_concat(n, ' ') as rows from (select n from t order by n)"
 
 /** The content of the database after a write. No two writes of a test have the same. */

@@ -48,7 +48,7 @@ async function record(): Promise<ArchivedCluster> {
   await cluster.run(client.createDatabase('gone'))
   await world.write('main')
   await cluster.run(client.dropDatabase('gone'))
-  const archiver = await world.follow({ ltxEvery: '1h' })
+  const archiver = await world.follow({ ltxEveryMs: 3_600_000 })
   await world.wait(2_000)
   await cluster.run(client.copyDatabase('main', 'clone'))
   await cluster.run(client.createDatabase('new'))
@@ -141,7 +141,7 @@ test(`${MUTATIONS} random mutations of decoded objects give a result or a typed 
           at: random.pick(['latest', '1s ago']),
         }),
       () => archive.verify(),
-      () => archive.prune({ keep: '1s' }),
+      () => archive.prune({ keepMs: 1_000 }),
     ]
     for (const call of calls) {
       await call().catch((error: unknown) => {

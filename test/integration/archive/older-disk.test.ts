@@ -31,7 +31,7 @@ function snapshot(service: Service): () => void {
 /** Leaves the values 1 and 2 in the archive, and only 1 on a crash-consistent disk. */
 async function rollBackOneCommit(service: Service): Promise<void> {
   // An inline node cannot begin a disk write while its directory is being copied.
-  const ql = await service.start({ verifyEvery: 'never' }, { threads: 'inline' })
+  const ql = await service.start({ verifyEveryMs: Infinity }, { threads: 'inline' })
   await expect.poll(async () => (await ql.cluster.status()).archive?.state).toBe('following')
   await insert(ql, 1)
   const rollBack = snapshot(service)

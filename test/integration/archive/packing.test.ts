@@ -36,7 +36,7 @@ interface History {
 const PACKS = /\.pack$/
 const NAMES = ['main', 'shop', 'gone']
 /** This period begins within the packs of `halfPacked`, before the sample with this number. */
-const [KEEP, FIRST_KEPT] = ['16s', 10]
+const [KEEP_MS, FIRST_KEPT] = [16_000, 10]
 /** The number of random moments at which each kind of work is interrupted. */
 const MOMENTS = scaled(4, { nightly: 40 })
 const random = new SeededRandom(SEED)
@@ -75,7 +75,7 @@ async function writeHistory(keys: string | undefined): Promise<History> {
   })
   const { cluster, client } = world
   for (const name of NAMES.slice(1)) await cluster.run(client.createDatabase(name))
-  const settings = { keys, ltxEvery: '2s', keep: 'forever' }
+  const settings = { keys, ltxEveryMs: 2_000, keepMs: Infinity }
   let archiver = await world.follow(settings)
   const samples: History['samples'][number][] = []
   for (let second = 0; second < 20; second++) {
@@ -143,7 +143,7 @@ describe.each([
     s3: FakeS3,
     options: Options,
     dryRun = false,
-  ): Promise<archives.PruneResult> => (await open(s3, options)).prune({ keep: KEEP, dryRun })
+  ): Promise<archives.PruneResult> => (await open(s3, options)).prune({ keepMs: KEEP_MS, dryRun })
 
   test('packing keeps every state, the permissions of its time, and the list of ranges', async () => {
     const { loose, halfPacked, samples, options } = await history()
@@ -175,7 +175,7 @@ describe.each([
     }
     await packArchive(url, options)
     const archive = await archives.openArchive(url, options)
-    await archive.prune({ keep: KEEP })
+    await archive.prune({ keepMs: KEEP_MS })
     await archive.verify()
     await expectStates(archive, samples.slice(FIRST_KEPT))
   })
@@ -303,7 +303,7 @@ describe.each([
       const objects = expect.arrayContaining([key])
       await expect(archive.verify()).rejects.toMatchObject({ code: 'ARCHIVE_DAMAGED', objects })
       await expectStates(archive, samples.slice(-2))
-      await archive.prune({ keep: '3s' })
+      await archive.prune({ keepMs: 3_000 })
       await archive.verify()
     }
   })
@@ -372,7 +372,7 @@ test('an archiver packs what it finds, and a start and a stop read no pack', asy
   const world = await ArchivedCluster.start()
   const { cluster, client, s3 } = world
   s3.latencyMs = () => 0
-  let archiver = await world.follow({ every: 10 })
+  let archiver = await world.follow({ everyMs: 10 })
   const first = await world.write('main')
   for (let i = 0; i < 520; i++) {
     await cluster.run(client.execute(`pragma user_version = ${i}`))
@@ -381,7 +381,7 @@ test('an archiver packs what it finds, and a start and a stop read no pack', asy
   const last = await world.write('main')
   await archiver.stop()
   expect(s3.objects.size).toBeGreaterThan(520)
-  archiver = await world.follow({ ltxEvery: '1m' })
+  archiver = await world.follow({ ltxEveryMs: 60_000 })
   await world.wait(21 * 60_000)
   await archiver.stop()
   expect(archiver.status.failures).toBe(0)

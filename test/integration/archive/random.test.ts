@@ -63,7 +63,7 @@ function recordInto(applied: Applied): ClusterObserver {
 /** Runs the workload with two archivers, until it has at least this many samples in the archive. */
 async function run(
   seed: number,
-  keep: string,
+  keepMs: number,
 ): Promise<{ world: ArchivedCluster; samples: Sample[]; applied: Applied }> {
   const random = new SeededRandom(seed)
   const applied: Applied = new Map()
@@ -74,9 +74,9 @@ async function run(
   s3.latencyMs = () => random.next() * 20
   const errors = new Set<string>()
   const options = {
-    every: 200,
-    ltxEvery: random.pick([600, 2_000, 4_000]),
-    keep,
+    everyMs: 200,
+    ltxEveryMs: random.pick([600, 2_000, 4_000]),
+    keepMs,
     drainMs: 0,
     onStatus: ({ error }) => void (error?.code === 'INTERNAL' && errors.add(String(error.cause))),
   } satisfies Parameters<typeof world.follow>[0]
@@ -105,9 +105,9 @@ async function run(
   const writeTenant = (name: string, step: number): Promise<unknown> =>
     client.database(name).execute(`pragma user_version = ${step}`).catch(unlessTyped)
   const endMs = cluster.clock.nowMs() + 20_000
-  // Requests that time out can delay all rounds for longer than `keep`.
+  // Requests that time out can delay all rounds for longer than `keepMs`.
   const awaitsRetention = (): boolean =>
-    keep !== 'forever' && !hasDeletedAllKinds(s3) && cluster.clock.nowMs() < endMs + 120_000
+    keepMs !== Infinity && !hasDeletedAllKinds(s3) && cluster.clock.nowMs() < endMs + 120_000
   const isShort = (): boolean => samples.length < 2 * POSITIONS || cluster.clock.nowMs() < endMs
   for (let step = 0; isShort() || awaitsRetention(); step++) {
     const tenants = [random.pick(TENANTS), random.pick(TENANTS)].map((it) => writeTenant(it, step))
@@ -128,7 +128,7 @@ async function run(
   }
   s3.fault = () => undefined
   const { index } = samples.at(-1)!.position
-  await world.wait(2 * options.ltxEvery)
+  await world.wait(2 * options.ltxEveryMs)
   await cluster.until(
     () => archivers.some(({ status }) => (status.range?.to.index ?? 0) >= index),
     'end',
@@ -189,7 +189,7 @@ async function expectCluster(archive: Archive, { name, position, sha256 }: Sampl
 test.each(seeds(ROUNDS))(
   'restores equal the replica at random positions, seed %i',
   async (seed) => {
-    const { world, samples, applied } = await run(seed, 'forever')
+    const { world, samples, applied } = await run(seed, Infinity)
     const s3 = world.s3.copy()
     await expectOneChain(s3)
     expect(new Set(world.s3.created).size).toBe(world.s3.created.length)
@@ -230,7 +230,7 @@ test.each(seeds(ROUNDS))(
 test.each(seeds(ROUNDS))(
   'retention by two archivers keeps all listed states, seed %i',
   async (seed) => {
-    const { world, samples } = await run(seed + 1_000_000, '12s')
+    const { world, samples } = await run(seed + 1_000_000, 12_000)
     const archive = await world.open()
     const { ranges } = (await archive.list())[0]!
     expect(ranges[0]!.from.timeMs).toBeLessThanOrEqual(world.cluster.clock.wallMs() - 12_000)

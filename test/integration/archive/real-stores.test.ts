@@ -62,7 +62,7 @@ for (const { name, isThere, start, singleArchiver = false } of SERVERS) {
         url,
         credentials,
         singleArchiver,
-        every: 20,
+        everyMs: 20,
         signal: stop.signal,
         onStatus: ({ range }) => void (archivedIndex = range?.to.index ?? 0),
       })

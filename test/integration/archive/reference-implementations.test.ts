@@ -64,8 +64,8 @@ describe.skipIf(!versionOf('minio') || !versionOf('litestream'))('MinIO and Lite
       runArchiver(client, {
         url,
         credentials,
-        every: 50,
-        ltxEvery: 200,
+        everyMs: 50,
+        ltxEveryMs: 200,
         signal: controller.signal,
         onStatus: ({ error }: ArchiverStatus) => void (error && failures.push(error)),
       }),

@@ -291,7 +291,7 @@ test(
     await ql.cluster.access.grant('api', 'read', 'main')
     await ql.cluster.access.createToken('api')
     fs.writeFileSync(at('secret'), secret, { mode: 0o600 })
-    const connection = ['-c', ql.node.addresses[0]!, '-s', at('secret'), '--timeout-ms', '120000']
+    const connection = ['-c', ql.node.addresses[0]!, '-s', at('secret'), '--timeout', '120s']
     const url = at('by-command')
     const run = async (...args: string[]): Promise<string> => {
       const { code, out, err } = await quorumlite(...args)

@@ -35,7 +35,7 @@ test('two archivers that overwrite each other cause errors at most, and the one 
   const world = await startWithoutConditions()
   const random = new SeededRandom(SEED)
   world.s3.latencyMs = () => 1 + Math.floor(random.next() * 40)
-  const options = { singleArchiver: true, every: 50, ltxEvery: '2s' }
+  const options = { singleArchiver: true, everyMs: 50, ltxEveryMs: 2_000 }
   const samples = [await world.write('main')]
   const archivers = [await world.follow(options), await world.follow(options)]
   const overwritten = (): number => {

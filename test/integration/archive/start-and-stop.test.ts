@@ -120,7 +120,7 @@ test('three nodes stop one by one, all refuse after the loss of their disks, and
   const startAll = (archive: Partial<ArchiveOptions>): Promise<Quorumlite>[] =>
     peers.map((address, i) => {
       const dataDir = join(service.dataDir, String(i))
-      return service.start({ every: '1h', ...archive }, { dataDir, peers, listen: [address] })
+      return service.start({ everyMs: 3_600_000, ...archive }, { dataDir, peers, listen: [address] })
     })
   const first = await Promise.all(startAll({}))
   for (const [i, ql] of first.entries()) {
@@ -140,7 +140,7 @@ test('three nodes stop one by one, all refuse after the loss of their disks, and
 
 describe('a new instance with an empty disk', () => {
   /** With this timeout, only a graceful close ends the wait. */
-  const RESTORE = { ifExists: 'restore', silenceTimeout: '1h' } as const
+  const RESTORE = { ifExists: 'restore', silenceTimeoutMs: 3_600_000 } as const
 
   /** Starts an instance, and resolves when it says that it waits for `reason`. */
   async function startWaiting(service: Service, reason: string, more: Partial<OpenOptions> = {}) {
@@ -185,7 +185,7 @@ describe('a new instance with an empty disk', () => {
 
   test('deletes the histories that are older than keep', async () => {
     const service = new Service()
-    const archive = { ...RESTORE, keep: '1s', ltxEvery: '1s' }
+    const archive = { ...RESTORE, keepMs: 1_000, ltxEveryMs: 1_000 }
     await service.runJob(1, archive)
     service.loseDisk()
     await using ql = await service.start(archive)
@@ -208,7 +208,7 @@ describe('a new instance with an empty disk', () => {
   test('that ended before it was ready does not come back with stale data', async () => {
     const service = new Service()
     const s3 = await service.useS3()
-    const archive = { ...RESTORE, silenceTimeout: '1s' }
+    const archive = { ...RESTORE, silenceTimeoutMs: 1_000 }
     await service.runJob(1, archive)
     service.loseDisk()
     const [dataDir, abort] = [temporaryDirectory(), new AbortController()]
@@ -304,7 +304,7 @@ describe('a node that stops', () => {
     const service = new Service()
     const s3 = await service.useS3()
     await service.runJob(1)
-    const archive = { ...service.archive, closeTimeout: '500ms' }
+    const archive = { ...service.archive, closeTimeoutMs: 500 }
     const ql = await open({ dataDir: service.dataDir, secret, archive })
     s3.fault = () => '500'
     await insert(ql, 2)
@@ -318,7 +318,7 @@ describe('a node that stops', () => {
 
   test('waits for a revocation to be archived', async () => {
     const service = new Service()
-    const ql = await service.start({ ltxEvery: '1h' })
+    const ql = await service.start({ ltxEveryMs: 3_600_000 })
     await ql.cluster.access.grant('ann', 'read', 'main')
     await expect.poll(async () => (await ql.cluster.status()).archive?.state).toBe('following')
     await ql.cluster.access.revokeGrant('ann', 'main')

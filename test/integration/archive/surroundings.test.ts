@@ -257,7 +257,7 @@ test('the thread of a node and the command line use a role and a proxy', async (
   store.s3.hasConditionalWrites = false
   const role = SOURCES['a container']!(await startIssuer(() => 'role'))
   setEnvironment({ ...role, HTTP_PROXY: proxy.url })
-  const archive = { url: store.url, every: '50ms', singleArchiver: true }
+  const archive = { url: store.url, everyMs: 50, singleArchiver: true }
   await using node = await open({ dataDir: join(home, 'node'), bootstrap: true, archive })
   const { position } = await node.db.execute("create table note as select 'archived' as what")
   await expect
@@ -303,7 +303,7 @@ test('the thread of a node calls a function of the application for credentials, 
     // A function cannot be sent to another thread.
     return { ...credentials, sessionToken, refresh: () => undefined }
   }
-  const archive = { url, every: '50ms', credentials: provide }
+  const archive = { url, everyMs: 50, credentials: provide }
   await using node = await open({ dataDir: join(home, 'node'), bootstrap: true, archive })
   const archivedIndex = async () => (await node.cluster.status()).archive?.to?.index
   const first = await node.db.execute('create table t (a)')

@@ -1,4 +1,4 @@
-// Objects disappear or change after they were written, and values have to leave after `keep`.
+// Objects disappear or change after they were written, and values have to leave after `keepMs`.
 
 import { randomBytes } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
@@ -72,7 +72,7 @@ describe('an archiver', () => {
   test.each(FAILURE_SCENARIOS)('repairs $what of an idle database', async ({ pattern, harm }) => {
     const world = await ArchivedCluster.start()
     await world.write('main', BALLAST)
-    const archiver = await world.follow({ verifyEvery: '1m', drainMs: 0 })
+    const archiver = await world.follow({ verifyEveryMs: 60_000, drainMs: 0 })
     const { sha256 } = await world.write('main')
     await world.cluster.run(world.client.close())
     await world.wait(12_000)
@@ -111,7 +111,7 @@ describe('an archiver', () => {
     let verifiedAtMs: number | undefined
     // None of these runs for as long as a whole pass takes.
     for (let life = 0; life < 8; life++) {
-      const archiver = await world.follow({ every: 100, ltxEvery: 500, drainMs: 0 })
+      const archiver = await world.follow({ everyMs: 100, ltxEveryMs: 500, drainMs: 0 })
       await world.wait(2_000)
       ;({ verifiedAtMs } = archiver.status)
       await archiver.stop()
@@ -155,7 +155,7 @@ describe('an overwritten value', () => {
 
   test.each(['busy', 'idle'])('leaves soon after keep, in a cluster that is %s', async (kind) => {
     const { world, holders, erase } = await startWithValue()
-    const archiver = await world.follow({ keep: KEEP_MS, ltxEvery: '2s' })
+    const archiver = await world.follow({ keepMs: KEEP_MS, ltxEveryMs: 2_000 })
     const before = await world.write('main')
     let last = await erase()
     if (kind === 'idle') await world.cluster.run(world.client.close())
@@ -181,21 +181,21 @@ describe('an overwritten value', () => {
     await erase()
     for (let ms = 0; ms <= 2 * KEEP_MS; ms += KEEP_MS / 4) {
       await world.write('main', 'insert into t (v) values (1)')
-      await (await world.startArchiver({ keep: KEEP_MS, ltxEvery: '1h' })).stop()
+      await (await world.startArchiver({ keepMs: KEEP_MS, ltxEveryMs: 3_600_000 })).stop()
       await world.wait(KEEP_MS / 4)
     }
     const copy = world.s3.copy()
-    await (await world.open(copy)).prune({ keep: KEEP_MS })
+    await (await world.open(copy)).prune({ keepMs: KEEP_MS })
     expect(holders().filter((key) => copy.objects.has(key))).toEqual([])
   })
 
   test('leaves an archive of backups with keep', async () => {
     const { world, holders, erase } = await startWithValue()
-    await world.backup({ keep: KEEP_MS })
+    await world.backup({ keepMs: KEEP_MS })
     expect(holders()).not.toEqual([])
     const { sha256 } = await erase()
     for (let ms = 0; ms <= 1.5 * KEEP_MS; ms += KEEP_MS / 8) {
-      await world.backup({ keep: KEEP_MS })
+      await world.backup({ keepMs: KEEP_MS })
       await world.wait(KEEP_MS / 8)
     }
     expect(holders()).toEqual([])

@@ -145,7 +145,7 @@ describe('without a node that runs', () => {
     expect.assert(typeof socket === 'object')
     onTestFinished(() => socket.close())
     const line = ['sql', '--data', directory, 'select 1']
-    expect((await quorumlite(...line, '--timeout-ms', '1')).err).toContain('is not responding')
+    expect((await quorumlite(...line, '--timeout', '1ms')).err).toContain('is not responding')
     expect((await quorumliteWith({ signal: AbortSignal.abort() }, ...line)).err).toContain(
       'ABORTED',
     )

@@ -158,7 +158,7 @@ describe('the command line', () => {
     })
     expect(existsSync(`${file}.2.tmp`)).toBe(false)
     await processes.nodes[0]!.kill()
-    expect(quorumlite('sql', ['--timeout-ms', '500'], 'select 1;')).toMatchObject({
+    expect(quorumlite('sql', ['--timeout', '500ms'], 'select 1;')).toMatchObject({
       status: 1,
       stderr: expect.stringContaining('UNAVAILABLE'),
     })

@@ -200,7 +200,7 @@ test(
   { tags: ['nightly'] },
   async () => {
     await using world = await ServedFleet.prepare()
-    const archive = { url: join(world.directory, 'archive'), every: '100ms' }
+    const archive = { url: join(world.directory, 'archive'), everyMs: 100 }
     for (const cluster of ['c1', 'c2']) await world.open(cluster, { archive })
     await world.untilServing(2)
     const token = await world.tokenFor('admin', '*')

@@ -45,9 +45,9 @@ async function feedOf(db: Database): Promise<string[]> {
 
 test('settings have defaults, and wrong ones change nothing', async () => {
   expect(await cluster.run(changeSettings(client))).toBeUndefined()
-  await cluster.run(enableChanges(client, { keep: '1.5h' }))
+  await cluster.run(enableChanges(client, { keepMs: 5_400_000 }))
   for (const wrong of [
-    { keep: '1 fortnight' },
+    { keepMs: 0 },
     { tables: [] },
     { tables: ['u'] },
     { bytesMax: 2 ** 30 },

@@ -104,7 +104,7 @@ describe('a cursor', () => {
 
   test('stays valid in an idle database, and is too old when its next change is deleted', async () => {
     const { cluster, db, write, read, run, codeOf } = await setUp()
-    await run(enableChanges(db, { keep: 1000 }))
+    await run(enableChanges(db, { keepMs: 1000 }))
     await write('insert into t values (1)')
     const { cursor: after } = (await read({}))[0]!
     await cluster.clock.advance(5000)
@@ -117,12 +117,12 @@ describe('a cursor', () => {
     expect(await codeOf(readAll(db, { after }))).toBe('CURSOR_INVALID')
   })
 
-  test.each(['1m', '24h'] as const)(
-    'stays valid with a keep of %s when the clock leaps ahead, also under a new leader',
-    async (keep) => {
+  test.each([60_000, 86_400_000])(
+    'stays valid with a keepMs of %i when the clock leaps ahead, also under a new leader',
+    async (keepMs) => {
       const { cluster, db, write, read, run } = await setUp()
       const leapMs = 28 * 86_400_000
-      await run(enableChanges(db, { keep }))
+      await run(enableChanges(db, { keepMs }))
       const { cursor: after } = (await read({}))[0]!
       for (const restarts of [false, true]) {
         await write('insert into t values (null)')

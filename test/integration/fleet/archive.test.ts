@@ -37,7 +37,7 @@ async function setUp(clusters = 2) {
 test('one URL restores a database from the cluster in which it was at that time', async () => {
   const { world, fleet, run, create, copiesOf, s3, clock, restore, write } = await setUp(1)
   const stop = new AbortController()
-  const options = { url: s3.url, ...s3.options, clock: world.clock, ltxEvery: '5s' }
+  const options = { url: s3.url, ...s3.options, clock: world.clock, ltxEveryMs: 5_000 }
   const archivers = new Map<string | undefined, string>()
   const archiving = runFleetArchiver(fleet, {
     ...options,
@@ -115,7 +115,7 @@ test('a backup, the retirement of a key and a decryption cover all clusters', as
 test('the archive of a drained cluster is deleted when it is older than keep', async () => {
   const { world, fleet, run, create, s3, write } = await setUp()
   const stop = new AbortController()
-  const options = { url: s3.url, ...s3.options, clock: world.clock, ltxEvery: '2s', keep: '60s' }
+  const options = { url: s3.url, ...s3.options, clock: world.clock, ltxEveryMs: 2_000, keepMs: 60_000 }
   const archiving = runFleetArchiver(fleet, { ...options, signal: stop.signal })
   await create('a', 'c2')
   await write('a')

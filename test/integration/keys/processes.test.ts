@@ -21,7 +21,7 @@ async function quorumlite(...args: string[]): Promise<string> {
 test('by the command line, a node joins with a token, and secret and node keys rotate; no write fails', async () => {
   await using cluster = await ProcessCluster.start(2)
   const { secretFile, directory, peers, nodes } = cluster
-  const connection = ['--connect', peers[0]!, '--secret', secretFile, '--timeout-ms', '60000']
+  const connection = ['--connect', peers[0]!, '--secret', secretFile, '--timeout', '60s']
   const client = await cluster.connect()
   const untilAll = (what: string, holds: (status: NodeStatus) => boolean): Promise<void> =>
     cluster.until(async () => {

@@ -1,14 +1,13 @@
-// Every place that takes a duration accepts the same spellings, and gives them the same meaning.
+// Every place that takes a duration as text accepts the same spellings, and gives them the same meaning.
 
+import { readFileSync } from 'node:fs'
 import { parseRestorePoint } from '@quorumlite/archive'
-import { changeSettings, enableChanges } from '@quorumlite/feed'
-import { checkOptions } from '@quorumlite/wire'
-import { afterAll, expect, test } from 'vitest'
-import { intervalsOf, RULES } from '../../../packages/extensions/archive/src/check-options.ts'
+import { globSync } from 'tinyglobby'
+import { expect, test } from 'vitest'
 import { COMMANDS } from '../../../packages/cli/src/commands/index.ts'
-import { durationMs } from '../../../packages/cli/src/option-parsers.ts'
+import { lifetime } from '../../../packages/cli/src/option-parsers.ts'
+import { ROOT } from '../../architecture/sources.ts'
 import { quorumlite } from '../../support/command-line.ts'
-import { InlineCluster } from '../../support/inline-cluster.ts'
 
 const DAY = 86_400_000
 /** The milliseconds of each text; undefined if it is no duration. */
@@ -30,21 +29,9 @@ const SPELLINGS: readonly (readonly [string, number | undefined])[] = [
   ['1h30m', undefined],
 ]
 
-const cluster = await InlineCluster.start({ seed: 1, nodes: 1 })
-const client = await cluster.connect()
-afterAll(() => cluster.close())
-
-const PLACES: Record<string, (text: string) => number | Promise<number | undefined>> = {
-  'keep of the change feed': async (keep) => {
-    await cluster.run(enableChanges(client, { keep }))
-    return (await cluster.run(changeSettings(client)))?.keepMs
-  },
-  'keep of the archive': (keep) => {
-    checkOptions({ keep }, RULES.prune)
-    return intervalsOf({ url: '/archive', keep }).keepMs
-  },
+const PLACES: Record<string, (text: string) => number> = {
   'a restore point': (text) => 100 * DAY - Number(parseRestorePoint(`${text} ago`, 100 * DAY)),
-  'an expiry on the command line': durationMs,
+  'an expiry on the command line': lifetime,
 }
 
 test.each(Object.entries(PLACES))('%s', async (_name, parse) => {
@@ -53,6 +40,16 @@ test.each(Object.entries(PLACES))('%s', async (_name, parse) => {
     if (ms !== undefined) expect(await parsing, text).toBe(ms)
     else await expect(parsing, text).rejects.toThrow(/a (valid )?duration|invalid restore point/)
   }
+})
+
+test('no flag takes a duration as a bare number', async () => {
+  const sources = globSync('packages/cli/src/**/*.ts', { cwd: ROOT, absolute: true })
+  const flags = sources.flatMap((file) => readFileSync(file, 'utf8').match(/--[\w-]+ <\w+>/g) ?? [])
+  expect(flags).toContain('--timeout <DURATION>')
+  const named = /-(ms|seconds|minutes|hours|days|timeout|interval|every|duration) </
+  const withUnit = /-(ms|seconds|minutes|hours|days) </
+  expect(flags.filter((it) => named.test(it) && !it.endsWith('<DURATION>'))).toEqual([])
+  expect(flags.filter((it) => withUnit.test(it))).toEqual([])
 })
 
 test('every flag that takes a duration', async () => {

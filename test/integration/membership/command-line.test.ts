@@ -21,7 +21,7 @@ test(
   { tags: ['posix'], timeout: 240_000 },
   async () => {
     const [health = ''] = await freeAddresses(1)
-    const leaving = ['--health', health, '--leave-on-stop', '--drain-ms', '120000']
+    const leaving = ['--health', health, '--leave-on-stop', '--drain-timeout', '120s']
     await using cluster = await ProcessCluster.start(3, (i) => ({
       args: ['--failure-domain', `zone-${i}`, ...(i === 0 ? leaving : [])],
     }))
@@ -32,8 +32,8 @@ test(
         cluster.peers[1]!,
         '--secret',
         cluster.secretFile,
-        '--timeout-ms',
-        '60000',
+        '--timeout',
+        '60s',
       )
     expect(await admin('policy', '--standbys', '1', '--json')).toBe(
       '0 {"voters":3,"standbys":1,"replaceAfterMs":10000}',

@@ -24,7 +24,7 @@ test(
   async () => {
     const [listen = '', health = ''] = await freeAddresses(2)
     const dataDir = join(directory, 'process')
-    const args = ['-d', dataDir, '-b', '-l', listen, '--health', health, '--slow-ms', '5', '--json']
+    const args = ['-d', dataDir, '-b', '-l', listen, '--health', health, '--slow-threshold', '5ms', '--json']
     const functions = join(import.meta.dirname, '../../support/sql-functions.js')
     const child = spawn(process.execPath, [CLI, 'start', ...args, '--functions', functions])
     onTestFinished(() => void child.kill('SIGKILL'))
@@ -70,7 +70,7 @@ test(
       '-s',
       file,
       '-i100',
-      `--timeout-ms=${timeout}`,
+      `--timeout=${timeout}ms`,
     )
     expect(top.stdout).toMatch(/1 of 1 node ready[^]* leader [^]*tenant: with n/)
 

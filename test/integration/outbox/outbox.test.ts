@@ -286,14 +286,14 @@ test('a message arrives although its notice was missed', async () => {
   expect(await log()).toEqual([1])
 })
 
-test('an inbox forgets messages after `keep`, and not before', async () => {
+test('an inbox forgets messages after `keepMs`, and not before', async () => {
   const { root, run, shop, add, start, send, settled } = await setUp()
   await run(
     root.execute(`insert into quorumlite_inbox values
       ('older', 'a', unixepoch() - 7500), ('old', 'a', unixepoch() - 7400), ('young', 'b', unixepoch() - 7100),
       ('recent', 'c', unixepoch() - 100)`),
   )
-  await start({ add }, { keep: '2h' })
+  await start({ add }, { keepMs: 7_200_000 })
   await send(shop, 1)
   const sources = await settled(root, 'select source from quorumlite_inbox order by rowid')
   expect(sources).toEqual(['old', 'young', 'recent', 'shop'])
@@ -304,7 +304,7 @@ test.each([0, 1, 5])(
   async (earlier) => {
     const { cluster, root, shop, add, start, send, settled } = await setUp()
     const lagMs = 28 * 86_400_000
-    await start({ add }, { keep: '1h' })
+    await start({ add }, { keepMs: 3_600_000 })
     for (let sent = 1; sent <= earlier + 5; sent++) {
       if (sent === earlier + 1) cluster.clock.shiftWall(-lagMs)
       if (sent === earlier + 3) cluster.clock.shiftWall(lagMs)
@@ -318,7 +318,7 @@ test.each([0, 1, 5])(
 test('an inbox forgets nothing when the clock leaps ahead, also at a start and for a second time', async () => {
   const { cluster, root, shop, add, start, send, settled } = await setUp()
   const leapMs = 28 * 86_400_000
-  await start({ add }, { keep: '1h' })
+  await start({ add }, { keepMs: 3_600_000 })
   let sent = 0
   const deliver = async (): Promise<void> => {
     await send(shop, ++sent)
@@ -363,5 +363,5 @@ test('invalid messages, handlers and options are refused', async () => {
   // @ts-expect-error The payload does not have the type of its kind.
   message<{ add: number }>(shop, 'add', 'one')
   await expect(start({ add: 1 as never })).rejects.toThrow('handlers.add')
-  await expect(start({}, { keep: 1000 })).rejects.toThrow('keep')
+  await expect(start({}, { keepMs: 1000 })).rejects.toThrow('keepMs')
 })

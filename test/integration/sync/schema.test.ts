@@ -223,7 +223,7 @@ test('the handler adds what it needs to a feed of selected tables, and keeps its
       ...THEATRE,
       tables: ['wallet', 'later'],
     })
-    await enableChanges(service.db, { tables: ['sales'], keep: 5000 })
+    await enableChanges(service.db, { tables: ['sales'], keepMs: 5000 })
     const ann = await service.device('ann')
     await service.untilEqual(ann, 'select * from wallet')
     const { tables, keepMs } = (await changeSettings(service.db))!

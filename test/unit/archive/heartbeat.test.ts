@@ -8,7 +8,7 @@ import { FakeS3 } from '../../support/fake-s3.ts'
 async function start(keys?: ArchiveKeys) {
   const clock = createVirtualClock()
   const s3 = new FakeS3(clock)
-  const options = { ...s3.options, url: s3.url, clock, keys, silenceTimeout: '6s' }
+  const options = { ...s3.options, url: s3.url, clock, keys, silenceTimeoutMs: 6_000 }
   const heartbeat = new Heartbeat('node', options)
   onTestFinished(() => heartbeat[Symbol.dispose]())
   void heartbeat.run()

@@ -176,9 +176,10 @@ describe('S3', () => {
 
 test.each([
   [{ url: 'https://bucket/a' }, /archive.url must be s3:/],
-  [{ url: '/a', every: '1 fortnight' }, /archive.every must be a duration/],
-  [{ url: '/a', every: '5s', ltxEvery: '1s' }, /archive.ltxEvery must be at least/],
-  [{ url: '/a', keep: 30 }, /archive.keep must be a duration of at least 1 s/],
+  [{ url: '/a', everyMs: '1s' }, /archive.everyMs must be a finite number of milliseconds/],
+    [{ url: '/a', keep: '7d' }, /archive.keep is unknown; the closest match is archive.keepMs/],
+  [{ url: '/a', everyMs: 5_000, ltxEveryMs: 1_000 }, /archive.ltxEveryMs must be at least/],
+  [{ url: '/a', keepMs: 30 }, /archive.keepMs must be a number of milliseconds, at least 1000/],
 ])('the settings %o are refused', (settings, message) => {
   expect(() => checkArchiveOptions(settings)).toThrow(message)
 })

@@ -10,7 +10,7 @@ import { QuorumliteError, quoteName } from '@quorumlite/wire'
 import { freeAddresses } from 'quorumlite'
 import type { CommandIo, DefineCommand } from '../command-types.ts'
 import { loadImage, readImage } from '../load/database-image.ts'
-import { integer } from '../option-parsers.ts'
+import { durationFrom, integer } from '../option-parsers.ts'
 import { counted } from '../output.ts'
 import { Display } from './display.ts'
 import { SpawnedNode } from './spawned-node.ts'
@@ -35,28 +35,28 @@ orders and restores them from the continuous backup. Exits with code 0 if every 
       '--load <FILE>',
       'load an SQLite file or SQL script instead of the sample shop database',
     )
-    .option('--seconds <N>', 'write orders for at least this many seconds', integer(0, 86_400), 12)
+    .option('--duration <DURATION>', 'write orders for at least this long (default: 12s)', durationFrom('0s'))
     .option('--seed <N>', 'random seed for the sample shop database', integer(0, 2 ** 32 - 1), 42)
     .option('--keep', 'leave the cluster running and print connection instructions')
     .addOption(
       new Option(
         '--console',
         'keep the cluster under load instead, so that you can watch failovers in the web console',
-      ).conflicts(['seconds', 'keep']),
+      ).conflicts(['duration', 'keep']),
     )
-    .action(async ({ load: file, seconds, seed, keep = false, ...flags }) => {
+    .action(async ({ load: file, duration: durationMs = 12_000, seed, keep = false, ...flags }) => {
       const peers = await freeAddresses(3)
       if (flags.console) {
         const { runConsoleDemo } = await import('./console-demo.ts')
         return runConsoleDemo({ file, seed, peers, signal: io.signal })
       }
-      setExitCode(await new Demo({ file, seconds, seed, keep, peers, io }).run())
+      setExitCode(await new Demo({ file, durationMs, seed, keep, peers, io }).run())
     })
 }
 
 interface DemoSettings {
   readonly file: string | undefined
-  readonly seconds: number
+  readonly durationMs: number
   readonly seed: number
   readonly keep: boolean
   readonly peers: readonly string[]
@@ -173,7 +173,7 @@ class Demo {
     this.#orders = orders
     const unwatch = orders.watch(() => this.#showProgress(orders))
     await orders.until(({ acknowledged }) => acknowledged > 0, RECOVERY_TIMEOUT_MS)
-    const third = (this.#settings.seconds * 1000) / 3
+    const third = this.#settings.durationMs / 3
     await this.#show(orders, third)
     await this.#killLeader(client, orders)
     await this.#show(orders, third)

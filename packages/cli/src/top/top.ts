@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises'
 import { clusterOf, type MemberMetrics, toFigures } from '@quorumlite/cluster'
 import type { DefineCommand } from '../command-types.ts'
 import { connectBy, withConnection } from '../connection-flags.ts'
-import { integer } from '../option-parsers.ts'
+import { durationFrom, integer } from '../option-parsers.ts'
 import { toJson } from '../output.ts'
 import { Screen } from './screen.ts'
 import { renderView } from './top-view.ts'
@@ -21,15 +21,15 @@ interval.
   to apply   committed entries that are not yet visible to reads
 
 With --json, or if the output is not a terminal, the command measures one interval and prints the
-result. If a node does not respond within two seconds, or within --timeout-ms if specified, the
+result. If a node does not respond within two seconds, or within --timeout if specified, the
 reason is shown.`)
-    .option('-i, --interval-ms <N>', 'refresh interval', integer(100, 3_600_000), 1_000)
+    .option('-i, --interval <DURATION>', 'refresh interval (default: 1s)', durationFrom('100ms'))
     .option(
       '-n, --count <N>',
       'print this many reports in sequence; 0 repeats until interrupted',
       integer(0),
     )
-    .action(async ({ intervalMs, ...options }) => {
+    .action(async ({ interval: intervalMs = 1_000, ...options }) => {
       const { streams } = io
       const isLive = streams?.output.isTTY && !options.json && options.count === undefined
       const views = (options.count ?? (isLive ? 0 : 1)) || Infinity
@@ -40,7 +40,7 @@ reason is shown.`)
       await using client = await connectBy(options, { signal: io.signal })
       using screen = isLive ? new Screen(streams, () => quit.abort()) : undefined
       const cluster = clusterOf(client)
-      const request = { signal, timeoutMs: options.timeoutMs ?? NODE_TIMEOUT_MS }
+      const request = { signal, timeoutMs: options.timeout ?? NODE_TIMEOUT_MS }
       try {
         let before = await cluster.metrics(request)
         screen?.show(renderView(toFigures([], before), new Date()))

@@ -231,7 +231,7 @@ export interface ArchiveStatus {
    * is not reporting.
    */
   readonly lagMs: number
-  /** The upload interval, as set by the archiver's `every` option. */
+  /** The upload interval, as set by the archiver's `everyMs` option. */
   readonly intervalMs: number
   /** The earliest and latest restore points. There may be gaps between them. */
   readonly from?: ArchiveMoment | undefined

@@ -25,7 +25,7 @@ export const ERROR_CODES = {
   },
   TIMEOUT: {
     retryable: true,
-    hint: 'Increase the timeout (`timeoutMs` or `--timeout-ms`), or reduce the load on the cluster.',
+    hint: 'Increase the timeout (`timeoutMs` or `--timeout`), or reduce the load on the cluster.',
   },
   ABORTED: { retryable: false, hint: "The call was canceled by the caller's AbortSignal." },
   CLOSED: {

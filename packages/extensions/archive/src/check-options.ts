@@ -4,9 +4,7 @@ import { isDate } from 'node:util/types'
 import { KEY_SOURCE_RULE } from '@quorumlite/transport'
 import {
   checkOption,
-  durationMsOf,
   OptionError,
-  parseDuration,
   rule,
   type OptionRule,
   type OptionRules,
@@ -17,7 +15,7 @@ import { locate } from './stores/store-location.ts'
 /** A node's `archive` option, which configures continuous backup. */
 export interface ArchiveSettings extends Pick<
   api.ArchiverOptions,
-  'url' | 'every' | 'ltxEvery' | 'keep' | 'verifyEvery' | 'credentials' | 'keys' | 'singleArchiver'
+  'url' | 'everyMs' | 'ltxEveryMs' | 'keepMs' | 'verifyEveryMs' | 'credentials' | 'keys' | 'singleArchiver'
 > {
   /**
    * What to do if nodes with empty data directories are about to bootstrap a cluster, but the URL
@@ -25,7 +23,7 @@ export interface ArchiveSettings extends Pick<
    *
    * - `'refuse'` (default): startup fails with ARCHIVE_IN_USE.
    * - `'restore'`: one node restores the latest state, and the others join it. The nodes first wait
-   *   until the previous cluster has shut down or has sent no heartbeat for `silenceTimeout`. They
+   *   until the previous cluster has shut down or has sent no heartbeat for `silenceTimeoutMs`. They
    *   also wait if the backup storage is unavailable. If the archive is empty, they bootstrap an
    *   empty cluster, unless `joinOnly` is set.
    * - `'start-anew'`: the nodes bootstrap an empty cluster, which is archived alongside the
@@ -48,14 +46,15 @@ export interface ArchiveSettings extends Pick<
    * cluster that did not shut down gracefully. Each node writes six heartbeats to the archive per
    * timeout period. A shorter timeout recovers a crashed service sooner. However, a running cluster
    * that cannot reach its backup storage for this long is presumed dead, and restoring it forks the
-   * history. Minimum: 1 s. Default: `'30s'`.
+   * history. Minimum: 1 s. Default: 30 s.
    */
-  readonly silenceTimeout?: api.Duration | undefined
-  /** How long a node waits on shutdown for its last commits to be archived. Default: `'10s'`. */
-  readonly closeTimeout?: api.Duration | undefined
+  readonly silenceTimeoutMs?: number | undefined
+  /** How long a node waits on shutdown for its last commits to be archived. Default: 10 s. */
+  readonly closeTimeoutMs?: number | undefined
 }
 
-export const DEFAULT_KEEP = '30d'
+const DAY_MS = 86_400_000
+export const DEFAULT_KEEP_MS: number = 30 * DAY_MS
 
 export interface Intervals {
   readonly everyMs: number
@@ -64,13 +63,13 @@ export interface Intervals {
   readonly verifyEveryMs: number
 }
 
-const interval = rule.where("a duration of at least 10 ms, such as '1s' or '5m'", (value) => {
-  return durationMsOf(value) >= 10 && durationMsOf(value) < Infinity
-})
-const keep = rule.where(
-  "a duration of at least 1 s, such as '30d', or 'forever'",
-  (value) => durationMsOf(value) >= 1_000,
-)
+const finiteMs = (min: number): OptionRule =>
+  rule.where(
+    `a finite number of milliseconds, at least ${min}`,
+    (value) => rule.number(min).accepts(value) && value !== Infinity,
+  )
+const interval = finiteMs(10)
+const keepMs = rule.milliseconds(1_000)
 const credentials: OptionRule = {
   ...rule.where('a function, or an object with accessKeyId and secretAccessKey', (value) => {
     const { accessKeyId, secretAccessKey } = Object(value) as Record<string, unknown>
@@ -99,16 +98,12 @@ const at = rule.where("a Date, a log position, or a string such as '10 minutes a
 })
 
 const { boolean, callback, signal, text } = rule
-const verifyEvery = rule.where(
-  "a duration of at least 10 ms, such as '1d', or 'never'",
-  (value) => value === 'never' || interval.accepts(value),
-)
 const ARCHIVER = {
   url,
-  every: interval,
-  ltxEvery: interval,
-  keep,
-  verifyEvery,
+  everyMs: interval,
+  ltxEveryMs: interval,
+  keepMs,
+  verifyEveryMs: rule.milliseconds(10),
   credentials,
   keys: KEY_SOURCE_RULE,
   singleArchiver: boolean,
@@ -117,11 +112,8 @@ const SETTINGS: OptionRules<ArchiveSettings> = {
   ...ARCHIVER,
   ifExists: rule.oneOf('refuse', 'restore', 'start-anew'),
   keepTokens: boolean,
-  silenceTimeout: rule.where(
-    "a duration of at least 1 s, such as '30s'",
-    (value) => interval.accepts(value) && durationMsOf(value) >= 1_000,
-  ),
-  closeTimeout: interval,
+  silenceTimeoutMs: finiteMs(1_000),
+  closeTimeoutMs: interval,
 }
 const STORE = {
   credentials,
@@ -163,7 +155,7 @@ export const RULES: Readonly<Record<Call, OptionRule>> = {
     ...STORE,
     ...PROGRESS,
     stale: boolean,
-    keep,
+    keepMs,
     quick: boolean,
     readFrom: rule.where("'leader', 'any' or a node ID", (value) => {
       return value === 'leader' || value === 'any' || Number.isSafeInteger(value)
@@ -181,7 +173,7 @@ export const RULES: Readonly<Record<Call, OptionRule>> = {
   readCluster: rule.object<api.ReadClusterOptions>({ ...RESTORE, scratchDirectory: text }),
   verify: rule.object<api.VerifyOptions>({ ...PROGRESS, timeline: text, scratchDirectory: text }),
   prune: rule.object<api.PruneOptions>({
-    keep: rule.required(keep),
+    keepMs: rule.required(keepMs),
     dryRun: boolean,
     timeline: text,
     signal,
@@ -210,20 +202,18 @@ export function checkArchiveOptions(settings: ArchiveSettings, name = 'archive')
 }
 
 /**
- * Returns the intervals of the settings in milliseconds, with defaults.
+ * Returns the intervals of the settings, with defaults.
  *
  * @throws OptionError
  */
 export function intervalsOf(settings: ArchiveSettings, prefix = ''): Intervals {
-  const everyMs = parseDuration(settings.every ?? '1s')
-  const ltxEveryMs = parseDuration(settings.ltxEvery ?? Math.max(everyMs, 60_000))
+  const { everyMs = 1_000, ltxEveryMs = Math.max(everyMs, 60_000) } = settings
   if (ltxEveryMs < everyMs)
-    throw new OptionError(`${prefix}ltxEvery`, `must be at least ${prefix}every (${everyMs} ms)`)
-  const { keep = DEFAULT_KEEP, verifyEvery = '1d' } = settings
-  const verifyEveryMs = verifyEvery === 'never' ? Infinity : parseDuration(verifyEvery)
-  return { everyMs, ltxEveryMs, keepMs: parseDuration(keep), verifyEveryMs }
+    throw new OptionError(`${prefix}ltxEveryMs`, `must be at least ${prefix}everyMs (${everyMs} ms)`)
+  const { keepMs = DEFAULT_KEEP_MS, verifyEveryMs = DAY_MS } = settings
+  return { everyMs, ltxEveryMs, keepMs, verifyEveryMs }
 }
 
-export function silenceTimeoutMsOf(settings: Pick<ArchiveSettings, 'silenceTimeout'>): number {
-  return parseDuration(settings.silenceTimeout ?? '30s')
+export function silenceTimeoutMsOf(settings: Pick<ArchiveSettings, 'silenceTimeoutMs'>): number {
+  return settings.silenceTimeoutMs ?? 30_000
 }

@@ -1,5 +1,5 @@
 import { AbortScope, systemClock, type Clock } from '@quorumlite/runtime'
-import { checkOptions, type OptionRule, parseDuration } from '@quorumlite/wire'
+import { checkOptions, type OptionRule } from '@quorumlite/wire'
 import type { Archive } from './api/archive.ts'
 import type { StoreOptions } from './api/options.ts'
 import type { ArchivedState, ArchivedTimeline, VerifyResult } from './api/results.ts'
@@ -115,8 +115,8 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
         }))
       }),
     prune: (given) =>
-      call(given, RULES.prune, async (stores, { keep, timeline, dryRun = false }) => {
-        const period = manualPeriod(clock.wallMs(), parseDuration(keep))
+      call(given, RULES.prune, async (stores, { keepMs, timeline, dryRun = false }) => {
+        const period = manualPeriod(clock.wallMs(), keepMs)
         let objects = 0
         const oldest: ArchivedState[] = []
         for (const store of await withTimeline(stores, timeline)) {

@@ -1,5 +1,5 @@
 // Packing moves the objects that no recent catalog needs into packs. It chooses them as retention
-// does with a `keep` of ten minutes, so the loose objects remain a complete archive of the recent
+// does with a `keepMs` of ten minutes, so the loose objects remain a complete archive of the recent
 // states. Writers list only those, and their work does not grow with the age of the archive.
 
 import { Layout } from './objects/object-layout.ts'

@@ -1,4 +1,4 @@
-// Decides which states are older than `keep`. No single reading of a clock decides that: neither the
+// Decides which states are older than `keepMs`. No single reading of a clock decides that: neither the
 // present one, nor one in the name of an object.
 
 import type { CatalogListing } from './objects/object-layout.ts'
@@ -30,12 +30,12 @@ interface Reading {
   readonly isCatalog: boolean
 }
 
-/** A timestamp is confirmed once this fraction of `keep` has elapsed: 30 hours for 30 days. */
+/** A timestamp is confirmed once this fraction of `keepMs` has elapsed: 30 hours for 30 days. */
 const CONFIRMATION_RATIO = 1 / 24
 const CONFIRMATION_MS_MIN = 5_000
 
 /**
- * The period for a manual prune or backup. Backups may be months apart, and a short `keep` must
+ * The period for a manual prune or backup. Backups may be months apart, and a short `keepMs` must
  * take effect immediately.
  */
 export function manualPeriod(nowMs: number, keepMs: number): Period {

@@ -1,7 +1,7 @@
 // Retention: deletes the objects that no state after a given time needs. Catalogs are deleted
 // first, so that an interruption leaves only objects that no catalog refers to. The next run
 // deletes those. The same objects are deleted whether they are loose or in packs. A history
-// counts as one with those that it follows, so `keep` holds across restores.
+// counts as one with those that it follows, so `keepMs` holds across restores.
 
 import assert from 'node:assert'
 import { unlessDamaged } from './api/archive-error.ts'

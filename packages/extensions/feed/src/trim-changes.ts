@@ -20,7 +20,7 @@ const TRIM_RULE = rule.object<TrimChangesOptions>({
 const NEWEST = { history: 0, number: 0, tag: 0, offset: undefined }
 
 /**
- * Deletes changes from the feed immediately, instead of waiting for `keep` to expire. This matters
+ * Deletes changes from the feed immediately, instead of waiting for `keepMs` to expire. This matters
  * for data erasure, because changes contain the values of deleted rows. See
  * docs/guides/erase-data.md.
  *

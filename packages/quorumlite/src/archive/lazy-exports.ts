@@ -35,7 +35,7 @@ export async function openArchive(url: string, options?: base.StoreOptions): Pro
  * archive after `drainMs`. Other backup storage failures are reported to `onStatus` and retried
  * indefinitely
  * @example
- * await runArchiver(client, { url: 's3://backups/shop', keep: '7d', signal })
+ * await runArchiver(client, { url: 's3://backups/shop', keepMs: 7 * 86_400_000, signal })
  */
 export async function runArchiver(client: Client, options: base.ArchiverOptions): Promise<void> {
   if (isFleet(client))

@@ -175,8 +175,8 @@ async function archiveWhileLeading(
   const {
     ifExists,
     keepTokens: _keepTokens,
-    closeTimeout: _closeTimeout,
-    silenceTimeout: _silenceTimeout,
+    closeTimeoutMs: _closeTimeout,
+    silenceTimeoutMs: _silenceTimeout,
     member: _member,
     ...settings
   } = archive

@@ -9,7 +9,7 @@ import type {
   NodeEvent,
   NodeOptions,
 } from '@quorumlite/node'
-import { parseDuration, QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import { keepRunning, runService } from '../services/run-service.ts'
 import { secretOf, type ServiceStop } from '../services/service.ts'
 import type { NodeArchiveOptions } from '../options/archive-options.ts'
@@ -18,7 +18,7 @@ import { BootstrapCheck, type StartOptions } from './bootstrap-check.ts'
 import type { ArchiverTask } from './leader-archiver.ts'
 import { checkRestart } from './restart-check.ts'
 
-const CLOSE_TIMEOUT = '10s'
+const CLOSE_TIMEOUT_MS = 10_000
 /**
  * Extra time, on top of the drain timeout, for the thread to finish a handover and close its
  * client.
@@ -87,7 +87,7 @@ export class NodeArchiver {
 
   /**
    * Waits until the archive has the commits of the node and those up to `position`, for at most the
-   * `closeTimeout` of the archive, and stops the thread. If the archive still lacks any, it reports
+   * `closeTimeoutMs` of the archive, and stops the thread. If the archive still lacks any, it reports
    * that as the event `archiveFailed`, and resolves with the error ARCHIVE_INCOMPLETE.
    */
   async close({ drainMs, ...stop }: ServiceStop): Promise<QuorumliteError | undefined> {
@@ -99,7 +99,7 @@ export class NodeArchiver {
     const { signal } = this.#stopping
     if (!signal.aborted) await node.endRemoteWrites(drainMs)
     const hasFailed = signal.aborted
-    const timeoutMs = parseDuration(this.#task.archive.closeTimeout ?? CLOSE_TIMEOUT)
+    const timeoutMs = this.#task.archive.closeTimeoutMs ?? CLOSE_TIMEOUT_MS
     this.#stopping.abort({ ...stop, drainMs: timeoutMs } satisfies ServiceStop)
     const error = (await ended) ?? (hasFailed ? toIncomplete(await node.failed) : undefined)
     await this.#bootstrapCheck.close()

@@ -7,7 +7,7 @@ import {
 import type { Client } from '@quorumlite/client'
 import { nodeRequestsOf } from '@quorumlite/client/internal'
 import { systemClock, type Timer } from '@quorumlite/runtime'
-import { type ArchiveReport, type ArchiveStatus, parseDuration } from '@quorumlite/wire'
+import type { ArchiveReport, ArchiveStatus } from '@quorumlite/wire'
 import { describeFailure } from './describe-failure.ts'
 
 const REPORT_MS = 1_000
@@ -28,7 +28,7 @@ export async function runReportingArchiver(
   const report = (): void => {
     timer = clock.setTimer(REPORT_MS, report)
     if (!latest || options.signal.aborted) return
-    const intervalMs = parseDuration(options.every ?? '1s')
+    const intervalMs = options.everyMs ?? 1_000
     // An archiver that hangs stops calling `onStatus`, so the time for which its status is overdue
     // is added to the lag.
     const overdueMs = Math.max(0, clock.nowMs() - latest.atMs - intervalMs - REPORT_MS)

@@ -36,7 +36,7 @@ class Chain {
   constructor(seed: number) {
     const random = (this.#random = new SeededRandom(seed))
     const service = (this.#service = new DisklessService(
-      { keep: random.pick(['20s', '30d']) },
+      { keepMs: random.pick([20_000, 30 * 86_400_000]) },
       seed,
     ))
     service.s3.latencyMs = () => 1 + random.next() * 8

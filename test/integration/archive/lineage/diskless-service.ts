@@ -50,9 +50,9 @@ export class DisklessService {
 
   constructor(settings: Settings = {}, seed: number = SEED) {
     this.settings = {
-      silenceTimeout: SILENCE_MS,
-      ltxEvery: '10s',
-      verifyEvery: 'never',
+      silenceTimeoutMs: SILENCE_MS,
+      ltxEveryMs: 10_000,
+      verifyEveryMs: Infinity,
       ...settings,
     }
     this.seed = seed
@@ -248,7 +248,7 @@ export class Instance {
     this.#heartbeat = new archives.Heartbeat(archives.heartbeatNameOf(info), this.#settings)
     void this.#heartbeat.run()
     this.#client = await cluster.connecting({ clock })
-    const { silenceTimeout: _, ...settings } = this.#settings
+    const { silenceTimeoutMs: _, ...settings } = this.#settings
     const onStatus = (status: ArchiverStatus): void => {
       this.status = status
       this.#archivedIndex = Math.max(this.#archivedIndex, status.range?.to.index ?? 0)

@@ -42,9 +42,9 @@ describe('an empty instance', () => {
   })
 
   test('waits for an idle one, also while the store takes no writes', async () => {
-    const service = new DisklessService({ ltxEvery: '1h' })
+    const service = new DisklessService({ ltxEveryMs: 3_600_000 })
     const old = await service.start()
-    const next = service.launch({ settings: { silenceTimeout: '1s' } })
+    const next = service.launch({ settings: { silenceTimeoutMs: 1_000 } })
     await service.wait(SILENCE_MS + 2_000)
     expect(next.reason).toContain('the old instance must stop before its replacement')
     service.s3.fault = ({ method }) => (method === 'PUT' ? '500' : undefined)
@@ -67,7 +67,7 @@ describe('an empty instance', () => {
   })
 
   test('starts after one that was killed at any of its uploads', async () => {
-    const service = new DisklessService({ silenceTimeout: '1s' })
+    const service = new DisklessService({ silenceTimeoutMs: 1_000 })
     await service.runJob()
     for (const step of [/claims/, /follows_/, /begun$/, /\.seg$/, /\.ltx$/, /\.json\.gz$/]) {
       const [instance, before] = [service.launch(), service.s3.created.length]
@@ -159,7 +159,7 @@ describe('histories without links, as release 0.5 has written them,', { tags: ['
     const service = new DisklessService()
     for (const hours of [0, 0, -2]) await service.runJob({ offsetMs: hours * HOUR_MS })
     deleteMarks(service)
-    const last = await service.start({ settings: { keep: '5s' } })
+    const last = await service.start({ settings: { keepMs: 5_000 } })
     expect(last.reason).toContain('no heartbeat for 25 s')
     expect(await last.values()).toEqual([1, 2, 3])
     await service.wait(40_000)
@@ -176,7 +176,7 @@ describe('histories without links, as release 0.5 has written them,', { tags: ['
 
 describe('retention', () => {
   test('lets the size level off over 50 starts', { tags: ['nightly'] }, async () => {
-    const service = new DisklessService({ keep: '30s' })
+    const service = new DisklessService({ keepMs: 30_000 })
     const first = await service.start()
     await first.write(500_000)
     await first.close()
@@ -199,7 +199,7 @@ describe('retention', () => {
   })
 
   test('deletes earlier histories, but not the other side of a fork', async () => {
-    const service = new DisklessService({ keep: '5s' })
+    const service = new DisklessService({ keepMs: 5_000 })
     const [old, next] = await fork(service)
     await old.close()
     await (await service.open()).choose(next.timeline)
@@ -212,7 +212,7 @@ describe('retention', () => {
   })
 
   test('can be killed while it deletes a history', async () => {
-    const service = new DisklessService({ keep: '5s' })
+    const service = new DisklessService({ keepMs: 5_000 })
     const { timeline } = await service.runJob()
     const second = await service.start()
     const left = (pattern: string): string[] =>
@@ -238,7 +238,7 @@ describe('retention', () => {
     }
     await service.runJob({ offsetMs: days * 24 * HOUR_MS })
     service.clock.shiftWall(days * 24 * HOUR_MS)
-    await (await service.open()).prune({ keep: '30d' })
+    await (await service.open()).prune({ keepMs: 30 * 86_400_000 })
     service.clock.shiftWall(-days * 24 * HOUR_MS)
     for (let i = 0; i < 2; i++) {
       service.clock.shiftWall(2 * 24 * HOUR_MS)

@@ -1,7 +1,7 @@
 import { clusterOf } from '@quorumlite/cluster'
 import type { DefineCommand } from '../../command-types.ts'
 import { connectBy, withConnection } from '../../connection-flags.ts'
-import { durationMs } from '../../option-parsers.ts'
+import { lifetime } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 
 export const define: DefineCommand = (command, io) => {
@@ -13,7 +13,7 @@ join the cluster:
 
 Until the token is used, you can list and revoke it with 'quorumlite tokens', where its principal
 is shown as (join).`)
-    .option('--expires <DURATION>', 'token lifetime, such as 10m or 1d (default: 1h)', durationMs)
+    .option('--expires <DURATION>', 'token lifetime, such as 10m or 1d (default: 1h)', lifetime)
     .action(async (options) => {
       const expiry = options.expires ? { expiresAt: new Date(Date.now() + options.expires) } : {}
       await using client = await connectBy(options)

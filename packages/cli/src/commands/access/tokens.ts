@@ -3,7 +3,7 @@ import { createPrivateFile } from '@quorumlite/transport'
 import { checkPrincipalName } from '@quorumlite/wire'
 import { usage, type CommandIo, type DefineCommand } from '../../command-types.ts'
 import { connectToAllBy, withConnection, type ConnectFlags } from '../../connection-flags.ts'
-import { checkedBy, durationMs } from '../../option-parsers.ts'
+import { checkedBy, lifetime } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 import { table } from '../../rendering/table-layout.ts'
 
@@ -14,7 +14,7 @@ to the token's principal. See 'quorumlite principals --help'.`)
     .option(
       '--expires <DURATION>',
       'token lifetime, such as 15m, 12h or 90d (default: valid until revoked)',
-      durationMs,
+      lifetime,
     )
     .option(
       '-o, --output <FILE>',

@@ -1,7 +1,7 @@
 import { clusterOf, type RolePolicy } from '@quorumlite/cluster'
 import type { DefineCommand } from '../../command-types.ts'
 import { connectBy, withConnection } from '../../connection-flags.ts'
-import { integer, oneOf } from '../../option-parsers.ts'
+import { durationFrom, integer, oneOf } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 import { describePolicy } from '../../reports/describe-policy.ts'
 
@@ -16,11 +16,11 @@ is stored in the cluster.`)
       (text) => (text === 'all' ? text : integer(0)(text)),
     )
     .option(
-      '--replace-after-ms <N>',
+      '--replace-after <DURATION>',
       'how long a node can be unresponsive before it is replaced',
-      integer(1),
+      durationFrom('1ms'),
     )
-    .action(async ({ voters, standbys, replaceAfterMs, ...options }) => {
+    .action(async ({ voters, standbys, replaceAfter: replaceAfterMs, ...options }) => {
       const changes: Partial<RolePolicy> = {
         ...(voters !== undefined && { voters }),
         ...(standbys !== undefined && { standbys }),

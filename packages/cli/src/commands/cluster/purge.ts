@@ -2,7 +2,7 @@ import { clusterOf, type MemberPurge, PurgeError } from '@quorumlite/cluster'
 import type { DefineCommand } from '../../command-types.ts'
 import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { counted, toJson } from '../../output.ts'
-import { durationMs } from '../../option-parsers.ts'
+import { durationFrom } from '../../option-parsers.ts'
 
 export const define: DefineCommand = (command, io, setExitCode) => {
   withConnection(command)
@@ -10,7 +10,7 @@ export const define: DefineCommand = (command, io, setExitCode) => {
 writes continue. In a fleet, this applies to all clusters. Exits with code 1 if any remaining member
 did not complete the purge, in which case it is safe to rerun the command. Erasing deleted rows,
 backups and copies requires additional steps: see docs/guides/erase-data.md.`)
-    .option('--wait <DURATION>', 'timeout for the entire purge (default: 10m)', durationMs)
+    .option('--wait <DURATION>', 'timeout for the entire purge (default: 10m)', durationFrom('1s', '36500d'))
     .action(async (options) => {
       await using client = await connectToAllBy(options)
       const onProgress = (members: readonly MemberPurge[]): void => {

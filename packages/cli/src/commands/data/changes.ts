@@ -18,13 +18,7 @@ import { describeBytes, QuorumliteError } from '@quorumlite/wire'
 import { type CommandIo, type DefineCommand, usage } from '../../command-types.ts'
 import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { counted, printableLines, toJson } from '../../output.ts'
-import {
-  commaSeparated,
-  databaseName,
-  duration,
-  integer,
-  repeatable,
-} from '../../option-parsers.ts'
+import { commaSeparated, databaseName, duration, durationFrom, repeatable } from '../../option-parsers.ts'
 import { table } from '../../rendering/table-layout.ts'
 import { parseSize } from '../../parse-size.ts'
 
@@ -75,9 +69,9 @@ subcommands to manage the feed and its webhooks. See docs/guides/changes.md.`)
       'maximum size of the changes captured per commit; larger commits produce a reload event (default: 64MiB)',
       size,
     )
-    .action(async (flags) => {
+    .action(async ({ keep: keepMs, ...flags }) => {
       await using db = await connect()
-      await enableChanges(db, flags)
+      await enableChanges(db, { ...flags, keepMs })
       done(`enabled the change feed for ${db.name}`, { enabled: true })
     })
   parent
@@ -124,13 +118,13 @@ subcommands to manage the feed and its webhooks. See docs/guides/changes.md.`)
     )
     .option('--header <NAME:VALUE>', 'additional request header; repeatable', repeatable)
     .option(
-      '--answer-ms <N>',
-      'how long to wait for the endpoint to respond (default: 15000)',
-      integer(1),
+      '--response-timeout <DURATION>',
+      'how long to wait for the endpoint to respond (default: 15s)',
+      durationFrom('1ms'),
     )
     .option('--body-bytes-max <SIZE>', 'request body size limit (default: 64KiB)', size)
     .action(
-      async (name, url, { signingSecret, header = [], answerMs: timeoutMs, bodyBytesMax }) => {
+      async (name, url, { signingSecret, header = [], responseTimeout: timeoutMs, bodyBytesMax }) => {
         const { after, reloadRows } = parent.opts()
         const secret = await readSigningSecrets(signingSecret)
         const headers = Object.fromEntries(header.map(toHeader))

@@ -23,7 +23,7 @@ export const define: DefineCommand = (command, io, setExitCode) => {
     .description(`Applies the pending migrations in DIRECTORY, running each file as one transaction.
 Use file names such as 001-create-accounts.sql, or the naming convention of another common migration
 tool. A file that was modified after it was applied is rejected. The timeout is one hour per file
-unless you pass --timeout-ms.
+unless you pass --timeout.
 
 With --all, a failure in one database does not stop the others, but the command exits with code 1.
 To resume after a failure or interruption, rerun the same command.`)
@@ -68,7 +68,7 @@ To resume after a failure or interruption, rerun the same command.`)
       if (prefix === '') throw usage('--prefix must not be empty')
       await using client = await connectToAllBy(flags, { database, signal: io.signal })
       const call = {
-        timeoutMs: flags.timeoutMs ?? MIGRATION_TIMEOUT_MS,
+        timeoutMs: flags.timeout ?? MIGRATION_TIMEOUT_MS,
         signal: io.signal,
         ...(baseline !== undefined && { baseline }),
         ...(migrationsTable && { migrationsTable }),

@@ -67,7 +67,7 @@ the time specified by --at.`)
         if (sql === undefined) setExitCode(await openShell(target, options, io))
         else await executeStatement(sql, target, options, io)
       }
-      const { archive: url, at, timeline, databaseId, timeoutMs } = options
+      const { archive: url, at, timeline, databaseId, timeout: timeoutMs } = options
       if (url === undefined) {
         if (options.archiveKeys) throw usage('--archive-keys requires --archive URL')
         if ((at ?? timeline ?? databaseId) === undefined)
@@ -138,7 +138,7 @@ function openShell(target: ConnectOptions, options: SqlFlags, io: CommandIo): Pr
     attach: attachOf(options),
     consistency: options.consistency,
     mode: options.json ? 'json' : options.mode,
-    timeoutMs: options.timeoutMs,
+    timeoutMs: options.timeout,
     timer: streams.input.isTTY === true,
     streams,
     err: io.err,

@@ -54,7 +54,7 @@ and token persist in DIR between runs; delete DIR to start over. SIGINT or SIGTE
         name: PRINCIPAL,
         listen: [`${HOST}:${port}`],
         http: { listen: `${HOST}:${httpPort}`, cors },
-        archive: { url: pathToFileURL(join(directory, 'archive')).href, keep: '7d' },
+        archive: { url: pathToFileURL(join(directory, 'archive')).href, keepMs: 7 * 86_400_000 },
         ...(functions !== undefined && { functions }),
         // `info` is muted to hide audit events, which the logger writes regardless of its level.
         logger: { ...log, info: () => undefined },

@@ -8,7 +8,7 @@ import { addressesOf, CONNECT_HELP, DATA_HELP } from '../../connection-flags.ts'
 import { createLogger } from '../../create-logger.ts'
 import { toHttpOptions, withHttpFlags } from '../../http-flags.ts'
 import { toJson } from '../../output.ts'
-import { commaSeparated, integer } from '../../option-parsers.ts'
+import { commaSeparated, durationFrom } from '../../option-parsers.ts'
 
 export const define: DefineCommand = (command, io) => {
   const declared = command
@@ -31,10 +31,9 @@ See docs/guides/http.md.`)
     )
     .option('--archive-keys <FILE>', KEYS_HELP, keyFile)
     .option(
-      '--drain-ms <N>',
-      'how long to wait for in-flight requests on shutdown',
-      integer(0),
-      5000,
+      '--drain-timeout <DURATION>',
+      'how long to wait for in-flight requests on shutdown (default: 5s)',
+      durationFrom('0s'),
     )
     .option('--json', 'write logs as one JSON object per line')
   withHttpFlags(declared).action(async (flags) => {
@@ -49,6 +48,6 @@ See docs/guides/http.md.`)
     })
     io.out(toJson({ started: true, url: server.url, pid: process.pid }))
     await whenAborted(io.signal)
-    await server.close({ drainMs: flags.drainMs })
+    await server.close({ drainMs: flags.drainTimeout ?? 5_000 })
   })
 }

@@ -3,7 +3,7 @@ import { json } from 'node:stream/consumers'
 import type { NodeHealth } from '@quorumlite/node'
 import { toHostPort, toMultiaddr } from '@quorumlite/transport'
 import { JSON_HELP, usage, type DefineCommand } from '../../command-types.ts'
-import { integer, oneOf } from '../../option-parsers.ts'
+import { durationFrom, oneOf } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 
 const CHECKS = ['live', 'ready', 'leader'] as const
@@ -14,12 +14,12 @@ export const define: DefineCommand = (command, io, setExitCode) => {
 with code 0 if the check passes, or 1 if it fails or the node does not respond.`)
     .argument('<ADDRESS>', "the node's --health address, as host:port")
     .argument('[CHECK]', CHECKS.join(', '), oneOf(CHECKS), 'ready')
-    .option('--timeout-ms <N>', 'how long to wait for a response', integer(1), 2_000)
+    .option('--timeout <DURATION>', 'how long to wait for a response (default: 2s)', durationFrom('1ms'))
     .option('--json', JSON_HELP)
     .action(async (address, check, options) => {
       const tcp = toHostPort(toMultiaddr(address))
       if (!tcp) throw usage(`ADDRESS must be host:port, not '${address}'`)
-      const signal = AbortSignal.timeout(options.timeoutMs)
+      const signal = AbortSignal.timeout(options.timeout ?? 2_000)
       const health = await new Promise<NodeHealth>((resolve, reject) => {
         const request = get({ ...tcp, path: `/${check}`, signal })
         request.on('response', (response) => resolve(json(response) as Promise<NodeHealth>))

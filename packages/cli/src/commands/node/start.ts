@@ -24,15 +24,10 @@ import { createLogger } from '../../create-logger.ts'
 import { applyEnvironment } from '../../environment.ts'
 import { toHttpOptions, withHttpFlags } from '../../http-flags.ts'
 import { usage, type DefineCommand } from '../../command-types.ts'
-import {
-  commaSeparated,
-  duration,
-  durationOrNever,
-  integer,
-  oneOf,
-  repeatable,
-} from '../../option-parsers.ts'
+import { commaSeparated, duration, durationFrom, durationOrNever, integer, oneOf, repeatable } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
+
+const DRAIN_MS = resolveStopOptions().drainMs
 
 type StartFlags = ReturnType<ReturnType<typeof declareOptions>['opts']>
 
@@ -77,7 +72,7 @@ export function readOptions(command: Command, print: (line: string) => void): St
   const options = command.opts() as StartFlags
   const { data: dataDir, peers, advertise = [], listen, size, health, secret, name } = options
   if (dataDir === undefined) throw usage('--data DIR is required')
-  const { joinToken: file, drainMs, fixedRole, functions } = options
+  const { joinToken: file, drainTimeout: drainMs = DRAIN_MS, fixedRole, functions } = options
   const joinToken = file === undefined ? process.env['QUORUMLITE_JOIN_TOKEN'] : { file }
   const logger = createLogger(options, { err: print })
   const open = withAbsolutePaths({
@@ -176,10 +171,9 @@ values with commas. Command-line options take precedence.`)
       oneOf(['standby', 'spare']),
     )
     .option(
-      '--drain-ms <N>',
-      'how long to wait for open transactions and reads on shutdown',
-      integer(0),
-      resolveStopOptions().drainMs,
+      '--drain-timeout <DURATION>',
+      `how long to wait for open transactions and reads on shutdown (default: ${DRAIN_MS / 1000}s)`,
+      durationFrom('0s'),
     )
     .option(
       '--leave-on-stop',
@@ -238,9 +232,9 @@ values with commas. Command-line options take precedence.`)
       integer(0),
     )
     .option(
-      '--slow-ms <N>',
-      'log statements that take at least this long, with their query plans (default: 100; 0 disables)',
-      integer(0),
+      '--slow-threshold <DURATION>',
+      'log statements that take at least this long, with their query plans (default: 100ms; 0s disables)',
+      durationFrom('0s'),
     )
     .option(
       '--limit <NAME=VALUE>',
@@ -310,14 +304,14 @@ function toFleetOptions(options: StartFlags): FleetOptions | undefined {
 
 function toArchiveOptions(options: StartFlags): ArchiveOptions | undefined {
   const settings = {
-    every: options.archiveEvery,
-    ltxEvery: options.archiveLtxEvery,
-    keep: options.archiveKeep,
-    verifyEvery: options.archiveVerifyEvery,
+    everyMs: options.archiveEvery,
+    ltxEveryMs: options.archiveLtxEvery,
+    keepMs: options.archiveKeep,
+    verifyEveryMs: options.archiveVerifyEvery,
     ifExists: options.archiveIfExists,
     keepTokens: options.archiveKeepTokens,
-    silenceTimeout: options.archiveSilenceTimeout,
-    closeTimeout: options.archiveCloseTimeout,
+    silenceTimeoutMs: options.archiveSilenceTimeout,
+    closeTimeoutMs: options.archiveCloseTimeout,
     keys: options.archiveKeys,
     singleArchiver: options.singleArchiver,
   }
@@ -327,7 +321,7 @@ function toArchiveOptions(options: StartFlags): ArchiveOptions | undefined {
 }
 
 function toLimits(options: StartFlags): LimitOptions {
-  const { memoryMib, checkpointMib, slowMs, diskReserveMib, scrubKib } = options
+  const { memoryMib, checkpointMib, slowThreshold: slowMs, diskReserveMib, scrubKib } = options
   const limits: LimitOptions = {
     ...(memoryMib !== undefined && { memoryBytesMax: memoryMib * MIB }),
     ...(checkpointMib !== undefined && { checkpointLogBytes: checkpointMib * MIB }),

@@ -104,7 +104,7 @@ ${URL_HELP}`)
     .action(async (url, { keep, timeline, dryRun, keys }) => {
       if (keep === undefined) throw usage('--keep DURATION is required')
       const archive = await openArchive(url, { keys })
-      const result = await archive.prune({ keep, timeline, dryRun, signal: io.signal })
+      const result = await archive.prune({ keepMs: keep, timeline, dryRun, signal: io.signal })
       const verb = dryRun ? 'would delete' : 'deleted'
       if (isJson()) return io.out(toJson(result))
       io.out(`${verb} ${counted(result.objects, 'object')}`)
@@ -181,7 +181,7 @@ still missing from the archive.`)
     .action(async (url, options) => {
       const { every, ltxEvery, keep, verifyEvery, keys, singleArchiver, startAnew } = options
       const { signal } = io
-      const archive = { url, every, ltxEvery, keep, verifyEvery, keys, singleArchiver }
+      const archive = { url, everyMs: every, ltxEveryMs: ltxEvery, keepMs: keep, verifyEveryMs: verifyEvery, keys, singleArchiver }
       checkArchiveOptions(archive)
       const settings = { ...(await connectOptions(options, signal)), waitForMajority: true, signal }
       // The command continues if the store is only down, since it may come back. It ends if the

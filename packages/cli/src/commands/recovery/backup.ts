@@ -34,7 +34,7 @@ ${URL_HELP}`)
     )
     .addOption(new Option('--every <DURATION>').hideHelp())
     .action(async (url, options) => {
-      const { node: readFrom, stale, timeoutMs, keys, quick, keep } = options
+      const { node: readFrom, stale, timeout: timeoutMs, keys, quick, keep: keepMs } = options
       if (options.every !== undefined)
         throw usage(
           "--every is no longer supported; use 'quorumlite archive run URL --keep DURATION' instead",
@@ -48,7 +48,7 @@ ${URL_HELP}`)
         timeoutMs,
         keys,
         quick,
-        keep,
+        keepMs,
       })
       const { databases, bytesWritten } = result
       if (options.json) return io.out(toJson({ ...result, databases: databases.length }))

@@ -1,4 +1,4 @@
-// Appends to the table of the change feed, and deletes the rows that exceed `keep` or `keepBytes`.
+// Appends to the table of the change feed, and deletes the rows that exceed `keepMs` or `keepBytes`.
 import {
   type CaptureSettings,
   CHANGES_TABLE,

@@ -1,13 +1,5 @@
-// Durations as users write them. Every option and flag that takes one parses it here, so that all
-// accept the same spellings. Only their ranges differ.
-
-import { QuorumliteError } from '../errors.ts'
-
-/**
- * A number of milliseconds, or a string such as `'500ms'`, `'90s'`, `'5min'`, `'1.5h'` or
- * `'7 days'`. Options that allow an unlimited duration also accept `'forever'`.
- */
-export type Duration = number | string
+// Durations as text, such as `500ms`, `90s`, `1.5h` or `7 days`. Command-line flags and restore
+// points parse them here, so that all accept the same spellings. Options take milliseconds.
 
 const UNITS: readonly (readonly [name: RegExp, ms: number])[] = [
   [/^(ms|milliseconds?)$/, 1],
@@ -21,23 +13,9 @@ const UNITS: readonly (readonly [name: RegExp, ms: number])[] = [
 /**
  * Returns the milliseconds of a duration: Infinity for `'forever'`, and NaN for anything invalid.
  */
-export function durationMsOf(duration: unknown): number {
-  if (typeof duration === 'number') return duration
+export function durationMsOf(duration: string): number {
   if (duration === 'forever') return Infinity
-  const match = typeof duration === 'string' && /^(\d+(?:\.\d+)?) ?([a-z]+)$/.exec(duration.trim())
+  const match = /^(\d+(?:\.\d+)?) ?([a-z]+)$/.exec(duration.trim())
   if (!match) return NaN
   return Number(match[1]) * (UNITS.find(([unit]) => unit.test(match[2]!))?.[1] ?? NaN)
-}
-
-/**
- * Works like `durationMsOf`, but refuses what is invalid.
- *
- * @throws QuorumliteError INVALID_ARGUMENT
- */
-export function parseDuration(duration: Duration): number {
-  const ms = durationMsOf(duration)
-  if (ms >= 0) return ms
-  throw new QuorumliteError('INVALID_ARGUMENT', `'${duration}' is not a valid duration`, {
-    hint: 'Use a number followed by a unit, such as 500ms, 1s, 5m, 12h or 30d.',
-  })
 }

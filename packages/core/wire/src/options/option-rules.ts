@@ -49,6 +49,11 @@ export function number(min: number): OptionRule {
   return where(`a number of at least ${min}`, (value) => typeof value === 'number' && value >= min)
 }
 
+/** A rule for a duration that may be unlimited. */
+export function milliseconds(min: number): OptionRule {
+  return where(`a number of milliseconds, at least ${min}, or Infinity`, number(min).accepts)
+}
+
 /** A rule for a number whose minimum follows from another option, which `origin` names. */
 export function atLeast(min: number, origin: string): OptionRule {
   return where(`at least ${origin} (${min})`, number(min).accepts)

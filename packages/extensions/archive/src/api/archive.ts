@@ -85,14 +85,14 @@ export interface Archive {
   verify(options?: VerifyOptions): Promise<VerifyResult>
 
   /**
-   * Deletes objects that are not required by any state within the retention period (`keep`), and
+   * Deletes objects that are not required by any state within the retention period (`keepMs`), and
    * compacts old objects into packs. An archiver does both automatically if it has delete
    * permission. It is safe to prune while archivers are running, and to retry after any failure.
    *
    * @throws OptionError if an option is unknown or invalid
    * @throws QuorumliteError the common errors listed under {@link Archive}
    * @example
-   * await archive.prune({ keep: '30d' })
+   * await archive.prune({ keepMs: 30 * 86_400_000 })
    */
   prune(options: PruneOptions): Promise<PruneResult>
 

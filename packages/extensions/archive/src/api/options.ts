@@ -1,9 +1,6 @@
 import type { ReadFrom } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
-import type { Duration } from '@quorumlite/wire'
 import type { ArchiveProgress, ArchiverStatus, RewriteProgress } from './results.ts'
-
-export type { Duration }
 
 /**
  * The target of a point-in-time recovery.
@@ -85,27 +82,27 @@ export interface ArchiverOptions extends StoreOptions, WriterOptions {
   readonly url: string
   /**
    * How often new commits are uploaded. This is the approximate recovery point objective (RPO) if
-   * all nodes are lost. Minimum: 10 ms. Default: `'1s'`.
+   * all nodes are lost. Minimum: 10 ms. Default: 1 second.
    */
-  readonly every?: Duration | undefined
+  readonly everyMs?: number | undefined
   /**
    * How often an LTX file is written for each modified database. A restore replays the commits made
    * after the last LTX file, whereas Litestream can only restore up to an LTX file. Each round
-   * triggers a checkpoint on the nodes. Must be at least `every`. Default: `'1m'`.
+   * triggers a checkpoint on the nodes. Must be at least `everyMs`. Default: 1 minute.
    */
-  readonly ltxEvery?: Duration | undefined
+  readonly ltxEveryMs?: number | undefined
   /**
    * The retention period for point-in-time recovery. After a value is overwritten, it remains in
-   * the archive for about 1.3 times this period. With `'forever'`, nothing is deleted. Default:
-   * `'30d'`.
+   * the archive for about 1.3 times this period. With `Infinity`, nothing is deleted. Default:
+   * 30 days.
    */
-  readonly keep?: Duration | undefined
+  readonly keepMs?: number | undefined
   /**
    * How often the archiver verifies every object required to restore the latest state, and rewrites
    * any that are corrupt. Each pass is throttled, and downloads roughly the compressed size of all
-   * databases. With `'never'`, each round still checks that files exist. Default: `'1d'`.
+   * databases. With `Infinity`, each round still checks that files exist. Default: 1 day.
    */
-  readonly verifyEvery?: Duration | undefined
+  readonly verifyEveryMs?: number | undefined
   /**
    * Acknowledges that the URL contains an unrelated cluster's history, or history that this cluster
    * lost when it was started from older copies of its disks. The acknowledgment is recorded in the
@@ -115,13 +112,13 @@ export interface ArchiverOptions extends StoreOptions, WriterOptions {
   readonly startAnew?: boolean | undefined
   /**
    * Returns the names of the heartbeats that the running nodes have written. If the store lacks one
-   * of them, the status has the error ARCHIVE_NOT_SHARED. It is called once in each `ltxEvery`.
+   * of them, the status has the error ARCHIVE_NOT_SHARED. It is called once in each `ltxEveryMs`.
    *
    * @internal
    */
   readonly sharedWith?: (() => Promise<readonly string[]> | readonly string[]) | undefined
   /**
-   * Called with the archiver's status once per `every` interval, and after each upload or failure.
+   * Called with the archiver's status once per `everyMs` interval, and after each upload or failure.
    */
   readonly onStatus?: ((status: ArchiverStatus) => void) | undefined
   /** Stops the archiver. */
@@ -145,7 +142,7 @@ export interface BackupOptions extends StoreOptions, ProgressOptions {
    * a database is taken, so that overwritten values are eventually removed from the archive.
    * Default: nothing is deleted.
    */
-  readonly keep?: Duration | undefined
+  readonly keepMs?: number | undefined
   /**
    * Only checks that each database's archived files exist, without downloading them. A modified
    * file then goes undetected until `Archive.verify` or a restore reads it.
@@ -211,7 +208,7 @@ export interface PruneOptions extends TimelineOptions {
    * reference point is capped at one hour after a timestamp that the archive recorded at least 1/24
    * of the period ago.
    */
-  readonly keep: Duration
+  readonly keepMs: number
   /** Counts the objects that would be deleted, without deleting them. */
   readonly dryRun?: boolean | undefined
   readonly signal?: AbortSignal | undefined

@@ -17,14 +17,14 @@ import { collect, mapAhead } from '../waiting.ts'
 
 export type HeartbeatOptions = StoreOptions &
   WriterOptions &
-  Pick<ArchiveSettings, 'url' | 'silenceTimeout'>
+  Pick<ArchiveSettings, 'url' | 'silenceTimeoutMs'>
 
 /** The content of a heartbeat. */
 export interface Beat {
   /** A random id of the writer. */
   readonly writer: string
   readonly count: number
-  /** The writer's `silenceTimeout`, because a reader's may be shorter. */
+  /** The writer's `silenceTimeoutMs`, because a reader's may be shorter. */
   readonly timeoutMs: number
   /** Set when the writer has shut down gracefully, to the ids of the members that its cluster had. */
   readonly closedAmong?: readonly number[] | undefined

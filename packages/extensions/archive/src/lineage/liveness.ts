@@ -11,7 +11,7 @@ export interface Liveness {
   readonly fingerprint: string
   /** The ids of the clusters that have not closed. */
   readonly unclosed: readonly string[]
-  /** The longest `silenceTimeout` of their nodes. */
+  /** The longest `silenceTimeoutMs` of their nodes. */
   readonly timeoutMs: number
   /**
    * Whether one of them may run without heartbeats, so that only the rounds of its archiver show it.

@@ -353,6 +353,6 @@ function lacksStart(moment: Moment): ArchiveError {
 
 function endsAt(end: Moment): ArchiveError {
   return new ArchiveError('NOT_IN_ARCHIVE', `the archive ends at ${describeMoment(end)}`, {
-    hint: 'Omit the time to restore the latest state. When there are no writes, the archiver extends the restorable time range only once per ltxEvery interval.',
+    hint: 'Omit the time to restore the latest state. When there are no writes, the archiver extends the restorable time range only once per ltxEveryMs interval.',
   })
 }

@@ -110,7 +110,7 @@ const EXPLANATIONS: readonly Explanation[] = [
   {
     codes: ['SlowDown', 429],
     cause: 'the object store is throttling requests',
-    hint: "Try again later. If the problem persists, raise the object store's rate limit, or increase the `every` and `ltxEvery` intervals.",
+    hint: "Try again later. If the problem persists, raise the object store's rate limit, or increase the `everyMs` and `ltxEveryMs` intervals.",
   },
   {
     codes: ['EntityTooLarge', 413],

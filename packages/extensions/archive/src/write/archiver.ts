@@ -43,7 +43,7 @@ const RETRY_BACKOFF = { firstMs: 100, maxMs: 5_000 }
 const FILES_PER_SECOND = 2
 const FILES_MIN = 8
 /**
- * Retention runs only this many times in each `keep` period, because it has to list the files of
+ * Retention runs only this many times in each `keepMs` period, because it has to list the files of
  * all databases.
  */
 const PRUNES_PER_KEEP = 24

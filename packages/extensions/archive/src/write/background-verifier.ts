@@ -12,7 +12,7 @@ import type { TimelineContext } from './timeline-context.ts'
 
 /**
  * The slowest pace of the background verification. A larger archive is read in half of
- * `verifyEvery`.
+ * `verifyEveryMs`.
  */
 const BYTES_PER_SECOND_MIN = 8 << 20
 /** When the verification is paced, the requests for one database count as this many bytes. */

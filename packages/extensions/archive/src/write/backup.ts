@@ -1,9 +1,9 @@
 import type { Catalog, Client, PageStreamOptions } from '@quorumlite/client'
 import { AbortScope, systemClock } from '@quorumlite/runtime'
-import { checkOptions, parseDuration } from '@quorumlite/wire'
+import { checkOptions } from '@quorumlite/wire'
 import type { BackupOptions } from '../api/options.ts'
 import type { BackupResult } from '../api/results.ts'
-import { DEFAULT_KEEP, RULES } from '../check-options.ts'
+import { DEFAULT_KEEP_MS, RULES } from '../check-options.ts'
 import type { ArchiveCatalog } from '../objects/catalog.ts'
 import { isTenant } from '../objects/lifetimes.ts'
 import type { Layout } from '../objects/object-layout.ts'
@@ -78,8 +78,8 @@ export async function backup(
       (error: unknown) => (error instanceof HistoryDiverged ? undefined : Promise.reject(error)),
     )
   } while (!catalog)
-  if (options.keep !== undefined) {
-    const period = manualPeriod(clock.wallMs(), parseDuration(options.keep))
+  if (options.keepMs !== undefined) {
+    const period = manualPeriod(clock.wallMs(), options.keepMs)
     await pruneTimeline(layout, period, { lineage: await Lineage.read(store) })
     await packTimeline(layout)
   }
@@ -132,7 +132,7 @@ async function writeInto(
 async function writeRound(
   context: TimelineContext,
   log: LogWriter,
-  { keep = DEFAULT_KEEP, quick, onProgress }: BackupOptions,
+  { keepMs = DEFAULT_KEEP_MS, quick, onProgress }: BackupOptions,
 ): Promise<ArchiveCatalog> {
   const rounds = new Rounds(context, log)
   const verifier = new Verifier(context, rounds)
@@ -140,7 +140,7 @@ async function writeRound(
   for (let repairs = 0; ;) {
     const catalog = await rounds.run({
       filesMax: Infinity,
-      keepMs: parseDuration(keep),
+      keepMs,
       onProgress,
     })
     if (!catalog) continue

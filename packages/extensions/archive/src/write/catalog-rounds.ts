@@ -33,8 +33,8 @@ export interface RoundOptions {
 const INCREMENTS_MAX = 500
 /**
  * A snapshot and its increments contain values that have been overwritten since. So a new snapshot
- * replaces them when the age of the first increment reaches this fraction of `keep`. Retention
- * deletes them after another `keep`.
+ * replaces them when the age of the first increment reaches this fraction of `keepMs`. Retention
+ * deletes them after another `keepMs`.
  */
 const SNAPSHOT_AGE_RATIO = 1 / 4
 

@@ -6,8 +6,6 @@ import {
   CAPTURE_BYTES_MAX,
   CAPTURE_BYTES_MIN,
   checkOptions,
-  type Duration,
-  durationMsOf,
   rule,
 } from '@quorumlite/wire'
 import { type Reader, readSettings } from './stored-cursors.ts'
@@ -20,9 +18,9 @@ export interface EnableChangesOptions extends OperationOptions {
   readonly tables?: readonly string[] | undefined
   /**
    * How long changes are retained, in milliseconds or as a string such as `90s` or `7 days`.
-   * Default: `24h`.
+   * Default: 24 hours.
    */
-  readonly keep?: Duration | undefined
+  readonly keepMs?: number | undefined
   /**
    * The maximum size of the retained changes, in bytes. It is capped at a quarter of the database's
    * size limit. Default: 512 MiB.
@@ -47,6 +45,7 @@ export interface ChangeSettings {
 }
 
 const MIB = 1024 * 1024
+const DAY_MS = 86_400_000
 
 const ENABLE_RULE = rule.object<EnableChangesOptions>({
   tables: {
@@ -54,10 +53,7 @@ const ENABLE_RULE = rule.object<EnableChangesOptions>({
     problemOf: (it) =>
       (it as unknown[]).length > 0 ? undefined : 'must not be empty: omit it to capture all tables',
   },
-  keep: rule.where(
-    "a number of milliseconds or a duration such as '24h'",
-    (it) => durationMsOf(it) >= 1,
-  ),
+  keepMs: rule.milliseconds(1),
   keepBytes: rule.integer(CAPTURE_BYTES_MIN),
   bytesMax: rule.integer(CAPTURE_BYTES_MIN, CAPTURE_BYTES_MAX),
   timeoutMs: rule.number(0),
@@ -75,15 +71,15 @@ const ENABLE_RULE = rule.object<EnableChangesOptions>({
  * @throws QuorumliteError INVALID_ARGUMENT if one of `tables` does not exist, or any error that a
  * write can throw
  * @example
- * await enableChanges(db, { tables: ['orders'], keep: '7d' })
+ * await enableChanges(db, { tables: ['orders'], keepMs: 7 * 86_400_000 })
  */
 export async function enableChanges(
   db: Database,
   options: EnableChangesOptions = {},
 ): Promise<void> {
   checkOptions(options, ENABLE_RULE)
-  const { tables = [], keep = '24h', keepBytes = 512 * MIB, bytesMax = 64 * MIB, ...call } = options
-  const keepMs = Math.min(Math.round(durationMsOf(keep)), Number.MAX_SAFE_INTEGER)
+  const { tables = [], keepMs: wantedMs = DAY_MS, keepBytes = 512 * MIB, bytesMax = 64 * MIB, ...call } = options
+  const keepMs = Math.min(Math.round(wantedMs), Number.MAX_SAFE_INTEGER)
   const settings = { tables, keepMs, keepBytes, bytesMax }
   const value = { database: db.name, settings }
   await sendCaptureRequest(db, { kind: 'configureChanges', value }, call)

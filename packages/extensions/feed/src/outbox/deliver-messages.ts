@@ -18,8 +18,6 @@ import { backoffMs, type Clock } from '@quorumlite/runtime'
 import {
   checkOption,
   checkOptions,
-  type Duration,
-  durationMsOf,
   QuorumliteError,
   rule,
 } from '@quorumlite/wire'
@@ -38,7 +36,7 @@ export interface MessageDeliveryOptions {
    * this, a message may be delivered twice. Default: `45 days`, which is longer than the archive's
    * default retention.
    */
-  readonly keep?: Duration | undefined
+  readonly keepMs?: number | undefined
   /**
    * Called with MESSAGE_PARKED when a message fails, with DELIVERY_DELAYED after each attempt that
    * will be retried, and with any error that stops delivery. By default, errors are passed to
@@ -79,8 +77,9 @@ export interface MessageDelivery extends AsyncDisposable {
 
 type Databases = Pick<Client, 'database' | 'databases'>
 
+const DEFAULT_KEEP_MS = 45 * 86_400_000
 const OPTIONS_RULE = rule.object<MessageDeliveryOptions>({
-  keep: rule.where("a duration of at least '1h'", (it) => durationMsOf(it) >= 3_600_000),
+  keepMs: rule.milliseconds(3_600_000),
   onError: rule.callback,
 })
 /**
@@ -159,7 +158,7 @@ class Delivery implements MessageDelivery {
     this.#parts = {
       database: (name) => inBackground(client.database(name)),
       handlers,
-      keepMs: Math.min(durationMsOf(options.keep ?? '45 days'), Number.MAX_SAFE_INTEGER),
+      keepMs: Math.min(options.keepMs ?? DEFAULT_KEEP_MS, Number.MAX_SAFE_INTEGER),
       onParked: (error) => this.#report(error, true),
     }
     this.#clock = originOf(client.database('main')).clock

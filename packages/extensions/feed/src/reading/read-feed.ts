@@ -84,7 +84,7 @@ export async function readFeedPage(
   if (!first && head.number >= next) {
     const message = `the change feed for database '${db.name}' no longer retains the changes after this cursor`
     throw new QuorumliteError('CURSOR_INVALID', message, {
-      hint: "Restart from a snapshot (`after: 'snapshot'` or `--after snapshot`). To let consumers fall further behind, increase the feed's `keep` setting.",
+      hint: "Restart from a snapshot (`after: 'snapshot'` or `--after snapshot`). To let consumers fall further behind, increase the feed's `keepMs` setting.",
     })
   }
   // The tag is taken from the next row where possible, because the cursor's own row may have been

@@ -62,7 +62,7 @@ export async function prepareDatabase(db: Database, synced: ReadonlySet<string>)
   existing.add(DEVICE_TABLE).add(REJECTED_TABLE)
   const tables = [...captured, ...missing].filter((it) => existing.has(it))
   if (missing.some((it) => existing.has(it)))
-    await enableChanges(db, { tables, keep: keepMs, keepBytes, bytesMax })
+    await enableChanges(db, { tables, keepMs, keepBytes, bytesMax })
   return [...synced].every((it) => existing.has(it))
 }
 

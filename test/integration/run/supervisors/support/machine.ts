@@ -67,7 +67,7 @@ export class Machine {
       ['--listen', `127.0.0.1:${node}`, '--forward-port', `${forward}`, '--app-port', `${app}`],
       ['--port', `127.0.0.1:${gate}`, '--health', `127.0.0.1:${health}`],
       // On a busy machine, a handover can take longer than the default.
-      ['--drain-ms', '30000', ...(this.#shared.flags ?? []), ...flags],
+      ['--drain-timeout', '30s', ...(this.#shared.flags ?? []), ...flags],
       ['--', 'node', service, this.directory],
     ].flat()
     const partition = beside('partition.cjs')
