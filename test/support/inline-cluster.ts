@@ -30,7 +30,7 @@ import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import { createSeededRandom, type Clock, type SeededRandom } from '@quorumlite/runtime'
 import {
   type Dialer,
-  generateSecret,
+  generateSecretFrom,
   type Transport,
   loadSecrets,
   SecretRing,
@@ -157,7 +157,7 @@ export class InlineCluster {
     this.clock = beside?.clock ?? options.clock ?? createVirtualClock()
     const random = createSeededRandom(options.seed)
     this.#random = beside ? random.fork(prefix) : random
-    this.key = beside?.key ?? new TextEncoder().encode(generateSecret(this.#random.fork('key')))
+    this.key = beside?.key ?? new TextEncoder().encode(generateSecretFrom(this.#random.fork('key')))
     this.network =
       beside?.network ??
       createSimulatedNetwork({ clock: this.clock, random: this.#random.fork('network') })

@@ -7,8 +7,8 @@ import { fleetStateOf } from '@quorumlite/client/internal'
  * the leader and retries requests during a failover.
  *
  * If the cluster is part of a fleet, the fleet code is loaded on demand, and the client can access
- * the databases in every cluster. A fleet client does not support `position`, `commits` or `pages`,
- * because they are specific to one cluster. See docs/guides/fleet.md.
+ * the databases in every cluster. A fleet client does not support `position`, because it is
+ * specific to one cluster. See docs/guides/fleet.md.
  *
  * @throws OptionError; QuorumliteError UNAVAILABLE if no node responds in time,
  * AUTHENTICATION_FAILED, WRONG_CLUSTER, ABORTED

@@ -32,7 +32,7 @@ export {
   addSecret,
   createSecretFile,
   fingerprintOf,
-  generateSecret,
+  generateSecret, generateSecretFrom,
   loadSecret,
   loadSecrets,
   retireSecret,

@@ -119,7 +119,7 @@ const STORE = {
   credentials,
   keys: KEY_SOURCE_RULE,
   fetch: callback,
-  clock: rule.withMethods('setTimer'),
+  clock: rule.internal(rule.withMethods('setTimer')),
 }
 const PROGRESS = { onProgress: callback, signal }
 const RESTORE = { ...PROGRESS, timeline: text, at }
@@ -146,7 +146,7 @@ export const RULES: Readonly<Record<Call, OptionRule>> = {
     ...STORE,
     ...ARCHIVER,
     startAnew: boolean,
-    sharedWith: callback,
+    sharedWith: rule.internal(callback),
     onStatus: callback,
     signal: rule.required(signal),
     drainMs: rule.number(0),

@@ -38,7 +38,11 @@ export interface ChangesOptions {
    * maintain a copy of the data. Default: true.
    */
   readonly reloadRows?: boolean | undefined
-  /** The maximum number of rows copied per batch during a snapshot or reload. Default: 4096. */
+  /**
+   * The maximum number of rows copied per batch during a snapshot or reload. Default: 4096.
+   *
+   * @internal
+   */
   readonly snapshotRows?: number | undefined
   /**
    * Narrows the stream, for the handler of @quorumlite/sync.
@@ -103,8 +107,8 @@ const RULES: OptionRules<ChangesOptions> = {
   follow: rule.boolean,
   exactlyOnce: rule.boolean,
   reloadRows: rule.boolean,
-  snapshotRows: rule.integer(1, 1_000_000),
-  selection: rule.where('an object', (it) => typeof it === 'object'),
+  snapshotRows: rule.internal(rule.integer(1, 1_000_000)),
+  selection: rule.internal(rule.where('an object', (it) => typeof it === 'object')),
   integers: rule.oneOf('mixed', 'bigint'),
   lossless: rule.boolean,
   readFrom: rule.where(

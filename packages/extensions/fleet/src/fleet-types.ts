@@ -15,8 +15,8 @@ import type { Plan } from './controller/current-plan.ts'
  * the database, even while the database is being moved.
  *
  * `members`, `leaderId`, `status` and `metrics` describe the first cluster that the client
- * connected to. A fleet has no `position`, and `commits` and `pages` throw INVALID_ARGUMENT. Use
- * {@link cluster} to access them on a specific cluster.
+ * connected to. A fleet has no `position`. Use {@link cluster} to get the position of a specific
+ * cluster.
  *
  * @example
  * await fleet.copyDatabase('template', 'tenant-7')

@@ -168,7 +168,7 @@ const ADDRESSES_RULE: OptionRule = rule.where(
 export const GATEWAY_RULES: OptionRules<GatewayOptions> = {
   ...SETTINGS_RULES,
   addresses: rule.required(ADDRESSES_RULE),
-  createTransport: rule.callback,
+  createTransport: rule.internal(rule.callback),
 }
 
 export function limitsOf({ limits = {} }: GatewaySettings): GatewayLimits {

@@ -108,6 +108,16 @@ test('a logger needs all methods', async () => {
   expect(await refusal('open', { logger: { info() {} } })).toMatchObject({ option: 'logger' })
 })
 
+test.each<[keyof typeof CALLS, object]>([
+  ['open', { thread: 'inline' }],
+  ['open', { timing: { tickM: 1 } }],
+  ['open', { clock: 1 }],
+  ['connect', { transports: 1 }],
+])('%s refuses %j without suggesting an internal option', async (call, options) => {
+  const { nearest } = (await refusal(call, options)) as { nearest: string }
+  expect(nearest).not.toMatch(/^(threads|timing.tickMs|client.clock|transport)$/)
+})
+
 test('the error has name, value, range and the nearest name', async () => {
   const error = await refusal('open', { limits: { memoryBytesMaxx: 1 } })
   const expected = 'an integer from 33554432 to 4294967296'

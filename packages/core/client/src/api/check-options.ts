@@ -20,7 +20,7 @@ const isId = rule.integer(1).accepts
 export const CLIENT_RULES: OptionRules<ClientOptions> = {
   timeoutMs: rule.number(1),
   waitForMajority: rule.boolean,
-  outcomeGraceMs: rule.number(0),
+  outcomeGraceMs: rule.internal(rule.number(0)),
   integers: rule.oneOf('number', 'bigint', 'mixed'),
   rowsBytesMax: rule.number(1),
   concurrent: rule.boolean,
@@ -28,8 +28,8 @@ export const CLIENT_RULES: OptionRules<ClientOptions> = {
   paramsInErrors: rule.boolean,
   tracing: rule.boolean,
   signal: rule.signal,
-  clock: rule.withMethods('nowMs', 'setTimer'),
-  random: rule.withMethods('next', 'bytes'),
+  clock: rule.internal(rule.withMethods('nowMs', 'setTimer')),
+  random: rule.internal(rule.withMethods('next', 'bytes')),
 }
 
 export const CONNECT_RULE: OptionRule = rule.object<ConnectOptions>({
@@ -38,7 +38,7 @@ export const CONNECT_RULE: OptionRule = rule.object<ConnectOptions>({
   secret: KEY_SOURCE_RULE,
   token: KEY_SOURCE_RULE,
   database: DATABASE_NAME_RULE,
-  transport: rule.withMethods('open', 'close'),
+  transport: rule.internal(rule.withMethods('open', 'close')),
 })
 
 export const POSITION_RULE: OptionRule = rule.where(
@@ -61,7 +61,7 @@ const CALL_RULES: Readonly<Record<string, OptionRule>> = {
     (it) => it === 'leader' || it === 'any' || isId(it),
   ),
   attach: { ...rule.anyObject, isRequired: false },
-  window: rule.integer(1, CHUNK_CREDIT_MAX),
+  window: rule.internal(rule.integer(1, CHUNK_CREDIT_MAX)),
   commit: rule.oneOf('all', 'chunk'),
   chunkRows: rule.integer(1),
   onCommit: rule.callback,
@@ -70,7 +70,7 @@ const CALL_RULES: Readonly<Record<string, OptionRule>> = {
   drainMs: rule.number(0),
   values: rule.boolean,
   columnTypes: rule.boolean,
-  tables: rule.boolean,
+  tables: rule.internal(rule.boolean),
   readOnly: rule.boolean,
   long: rule.boolean,
   concurrent: rule.boolean,

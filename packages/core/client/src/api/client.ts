@@ -139,25 +139,16 @@ export interface Client extends Database, AsyncDisposable {
    *
    * @throws QuorumliteError INVALID_ARGUMENT or OptionError for invalid options. See
    * {@link CommitStream} for errors that occur during iteration.
-   * @example
-   * for await (const notice of client.commits({ database: 'shop', pages: false })) {
-   *   if (notice.kind === 'changed') console.log('the shop has changed')
-   * }
+   * @internal
    */
   commits(options: CommitStreamOptions & { readonly pages: false }): CommitStream<CommitNotice>
   /**
    * Opens a continuous stream of the cluster's commits, including the changed pages. With
    * `pages: false`, the stream contains only notices.
    *
-   * The pages expose a storage format, so these events may change in a minor release.
-   *
    * @throws QuorumliteError INVALID_ARGUMENT or OptionError for invalid options. See
    * {@link CommitStream} for errors that occur during iteration.
-   * @experimental
-   * @example
-   * for await (const event of client.commits({ database: 'shop' })) {
-   *   console.log(event.kind, event.position)
-   * }
+   * @internal
    */
   commits(options?: CommitStreamOptions & { readonly pages?: true }): CommitStream
   /**
@@ -166,18 +157,9 @@ export interface Client extends Database, AsyncDisposable {
    * that follow the stream's position. Writers are not blocked. Requires the `admin` role on all
    * databases, or on the database specified by the `database` option.
    *
-   * The pages expose a storage format, so this method may change in a minor release.
-   *
    * @throws QuorumliteError INVALID_ARGUMENT or OptionError for invalid options; StreamError during
    * iteration
-   * @experimental
-   * @example
-   * await using stream = client.pages({ database: 'shop' })
-   * const { position } = await stream.catalog()
-   * for await (const { database, pages } of stream) console.log(database.name, pages.length)
-   * for await (const event of client.commits({ database: 'shop', after: position })) {
-   *   console.log(event.kind, event.position)
-   * }
+   * @internal
    */
   pages(options?: PageStreamOptions): PageStream
 

@@ -36,6 +36,8 @@ export interface ConnectOptions {
   /**
    * How long the client waits for the outcome of a timed-out write before throwing OUTCOME_UNKNOWN.
    * It then keeps trying to determine the outcome in the background. Default: 3000 ms.
+   *
+   * @internal
    */
   readonly outcomeGraceMs?: number
   /**
@@ -167,7 +169,11 @@ export interface QueryOptions extends OperationOptions, ReadOptions, AttachOptio
 }
 
 export interface DescribeOptions extends OperationOptions, ReadOptions, AttachOptions {
-  /** Adds `tables` to the description: the tables that the result of a query depends on. */
+  /**
+   * Adds `tables` to the description: the tables that the result of a query depends on.
+   *
+   * @internal
+   */
   readonly tables?: boolean
 }
 
@@ -182,6 +188,8 @@ export interface ChunkedReadOptions extends ReadOptions {
   /**
    * The number of chunks, each up to 256 KiB, that the node may send ahead of the reader. They are
    * buffered in memory. Range: 1 to 64. Default: 8.
+   *
+   * @internal
    */
   readonly window?: number
 }

@@ -30,9 +30,11 @@ export interface RaftTiming {
   /**
    * The node's timer interval. Each tick wakes an idle node. Default: 100, or `heartbeatMs` if that
    * is lower.
+   *
+   * @internal
    */
   readonly tickMs: number
-  /** The leader's heartbeat interval, as a multiple of `tickMs`. */
+  /** The leader's heartbeat interval. Values above 100 are rounded to a multiple of 100. Default: 100. */
   readonly heartbeatMs: number
   /**
    * The election timeout. If a follower stops hearing from the leader, it starts an election within
@@ -85,6 +87,8 @@ export interface NodeOptions extends AddressOptions {
   /**
    * Where the node runs. The default, `workers`, uses worker threads. `inline` runs everything in
    * the calling thread, and is meant for tests.
+   *
+   * @internal
    */
   readonly threads?: 'workers' | 'inline'
   /**
@@ -165,6 +169,8 @@ export interface NodeOptions extends AddressOptions {
    * Returns additional metrics for this process, keyed by full metric name. The `/metrics` endpoint
    * at the `health` address calls this function for each request, and serves the result along with
    * the node's own metrics.
+   *
+   * @internal
    */
   readonly extraMetrics?: () => Metrics
 }
@@ -232,14 +238,14 @@ export const NODE_RULES: OptionRules<NodeOptions> = {
   secret: KEY_SOURCE_RULE,
   joinToken: KEY_SOURCE_RULE,
   keyGeneration: rule.integer(FIRST_KEY_GENERATION),
-  threads: rule.oneOf('workers', 'inline'),
+  threads: rule.internal(rule.oneOf('workers', 'inline')),
   readerThreads: rule.integer(0, READER_THREADS_MAX),
   functions: rule.where('the path or file URL of a module', (it) =>
     typeof it === 'string' ? it !== '' : Object(it).protocol === 'file:',
   ),
   readLeases: rule.boolean,
   timing: rule.object<RaftTiming>({
-    tickMs: INTERVAL_RULE,
+    tickMs: rule.internal(INTERVAL_RULE),
     heartbeatMs: INTERVAL_RULE,
     electionTimeoutMs: INTERVAL_RULE,
   }),
@@ -251,7 +257,7 @@ export const NODE_RULES: OptionRules<NodeOptions> = {
   logger: rule.withMethods(...LOG_LEVELS),
   metrics: rule.boolean,
   exposeUsage: rule.boolean,
-  extraMetrics: rule.callback,
+  extraMetrics: rule.internal(rule.callback),
 }
 
 /** Checks the options, and adds the defaults for this machine. @throws OptionError */

@@ -22,7 +22,12 @@ const FINGERPRINT_CHARS = 12
  * @example
  * await fs.promises.writeFile('cluster.secret', generateSecret(), { mode: 0o600, flag: 'wx' })
  */
-export function generateSecret(random: Random = systemRandom): string {
+export function generateSecret(): string {
+  return generateSecretFrom(systemRandom)
+}
+
+/** As `generateSecret`, for simulations, whose randomness is seeded. */
+export function generateSecretFrom(random: Random): string {
   return generateKey(SECRET, random)
 }
 

@@ -97,14 +97,16 @@ function wrongValue(name: string, value: unknown, { expected, isSecret }: Option
 type NamedRule = readonly [name: string, rule: OptionRule]
 
 /**
- * Lists all known options by their full names. It includes nested ones, since a correct name may
+ * Lists all public options by their full names. It includes nested ones, since a correct name may
  * have been given at the wrong level.
  */
 function optionsOf(prefix: string, fields: Rules): NamedRule[] {
-  return Object.entries(fields).flatMap(([name, rule]): NamedRule[] => [
-    [prefix + name, rule],
-    ...optionsOf(`${prefix}${name}.`, rule.fields ?? {}),
-  ])
+  return Object.entries(fields)
+    .filter(([, rule]) => !rule.isInternal)
+    .flatMap(([name, rule]): NamedRule[] => [
+      [prefix + name, rule],
+      ...optionsOf(`${prefix}${name}.`, rule.fields ?? {}),
+    ])
 }
 
 function nearestTo(name: string, known: readonly NamedRule[]): NamedRule {

@@ -11,6 +11,8 @@ export interface OptionRule {
   readonly isRequired?: boolean
   /** If true, errors do not show the value. */
   readonly isSecret?: boolean
+  /** If true, errors do not suggest the option. */
+  readonly isInternal?: boolean
   /** For an array: the rule for each item. */
   readonly items?: OptionRule
   /** For an object: the rule for each field. Other fields are refused. */
@@ -31,6 +33,14 @@ export function where(expected: string, accepts: OptionRule['accepts']): OptionR
 
 export function required(optional: OptionRule): OptionRule {
   return { ...optional, isRequired: true }
+}
+
+/**
+ * A rule for an option that only our own packages and tests pass. Its field must also have the
+ * `internal` tag, which removes it from the published types and the API reference.
+ */
+export function internal(visible: OptionRule): OptionRule {
+  return { ...visible, isInternal: true }
 }
 
 /** A rule for integers from `min` to `max`. It accepts Infinity only if `max` is Infinity. */
