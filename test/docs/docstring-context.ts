@@ -27,7 +27,7 @@ declare global {
   const node: core.Quorumlite
   const ql: core.Quorumlite
   const replica: core.ReadReplica
-  const sqlite3: core.WaSqliteApi
+  const sqlite3: core.WaSqlite['sqlite3']
   const sync: DuckDBSync
   const synced: SyncedDatabase<typeof mutations>
   const tx: core.Transaction

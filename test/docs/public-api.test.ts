@@ -50,9 +50,9 @@ test('the published types compile without their internal members', () => {
   expect(problems).toEqual([])
 })
 
-test("'quorumlite' exports at most 100 names, types included", () => {
+test("'quorumlite' exports at most 75 names, types included", () => {
   expect(names.get('quorumlite')).toEqual(expect.arrayContaining(['open', 'Database']))
-  expect(names.get('quorumlite')!.length).toBeLessThanOrEqual(100)
+  expect(names.get('quorumlite')!.length).toBeLessThanOrEqual(75)
 })
 
 test('no name is exported by two entry points, except for the adapters and sync', () => {

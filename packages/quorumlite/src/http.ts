@@ -5,17 +5,4 @@
  * @module quorumlite/http
  */
 
-export {
-  createGateway,
-  type Gateway,
-  type GatewayArchive,
-  type GatewayLimits,
-  type GatewayLogger,
-  type GatewayOptions,
-  type GatewayServer,
-  type GatewaySettings,
-  type ListenOptions,
-  type ServeGatewayOptions,
-  serveGateway,
-  type TlsOptions,
-} from '@quorumlite/http'
+export { createGateway, type Gateway, type GatewayLimits, type GatewayOptions, type GatewayServer, type ServeGatewayOptions, serveGateway } from '@quorumlite/http'

@@ -9,7 +9,7 @@ import { clusterOf } from '@quorumlite/cluster'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { Budget } from '@quorumlite/runtime'
 import { generateToken } from '@quorumlite/transport'
-import { createGateway, type GatewaySettings, serveGateway } from 'quorumlite/http'
+import { createGateway, type GatewayOptions, serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type ClientOptions, WebSocket } from 'ws'
 import {
@@ -96,7 +96,7 @@ class Peer {
 }
 
 /** Starts another gateway of the node, and exposes its budget. */
-async function serve(settings: GatewaySettings = {}) {
+async function serve(settings: Partial<GatewayOptions> = {}) {
   const { addresses } = fixture.ql.node
   const server = await serveGateway({ ...settings, addresses, listen: '127.0.0.1:0' })
   onTestFinished(() => server.close({ drainMs: 0 }))

@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm'
 import { clusterOf } from '@quorumlite/cluster'
 import { PageStoreError } from '@quorumlite/sqlite'
 import type { AccessRole } from '@quorumlite/wire'
-import { openReadReplica, type ReadReplicaOptions, type ReadReplicaProgress } from 'quorumlite'
+import { openReadReplica, type ReadReplicaOptions } from 'quorumlite'
 import { afterEach, expect, test, vi } from 'vitest'
 import { DatabaseCopy } from '../../../packages/quorumlite/src/read-replica/database-copy.ts'
 import { Replicator } from '../../../packages/quorumlite/src/read-replica/replicator.ts'
@@ -44,7 +44,7 @@ async function setUp(nodes = 1, limits: InlineNodeOptions['limits'] = {}) {
 test('it has the API of db.local, with functions, and reports its progress', async () => {
   const { cluster, reader, write } = await setUp()
   await write(rows(200, 3_000))
-  const progress: ReadReplicaProgress[] = []
+  const progress: { bytes: number; bytesTotal: number }[] = []
   const functions = new URL('../../support/sql-functions.js', import.meta.url)
   const started = vi.spyOn(Replicator.prototype, 'open')
   const opening = openReadReplica(reader, 'main', {

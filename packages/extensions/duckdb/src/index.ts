@@ -4,16 +4,5 @@
  * @module quorumlite/duckdb
  */
 
-export type {
-  DuckDBAppenderLike,
-  DuckDBConnectionLike,
-  DuckDBInstanceLike,
-} from './duckdb-connection.ts'
-export type {
-  DuckDBSync,
-  DuckDBSyncOptions,
-  DuckDBSyncStatus,
-  DuckDBSyncWarning,
-  DuckDBWaitOptions,
-} from './sync-options.ts'
+export type { DuckDBSync, DuckDBSyncOptions, DuckDBSyncStatus, DuckDBSyncWarning } from './sync-options.ts'
 export { syncToDuckDB } from './sync-to-duckdb.ts'

@@ -5,15 +5,8 @@
  */
 
 export { inMigration } from './in-migration.ts'
-export { type KnexOptions, knexOptions } from './knex.ts'
-export { type SequelizeOptions, sequelizeOptions } from './sequelize.ts'
+export { knexOptions } from './knex.ts'
+export { sequelizeOptions } from './sequelize.ts'
 export { createSqlite3, type Sqlite3Options } from './sqlite3/module.ts'
-export type {
-  Sqlite3Callback,
-  Sqlite3Database,
-  Sqlite3Method,
-  Sqlite3Module,
-  Sqlite3RunResult,
-  Sqlite3Statement,
-} from './sqlite3/types.ts'
+export type { Sqlite3Database, Sqlite3Module, Sqlite3Statement } from './sqlite3/types.ts'
 export { createDataSource } from './typeorm.ts'

@@ -5,4 +5,3 @@
  */
 
 export { PrismaQuorumlite, type PrismaQuorumliteOptions } from './adapter.ts'
-export type { TimestampFormat } from './values.ts'

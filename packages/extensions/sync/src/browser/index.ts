@@ -5,4 +5,3 @@
  */
 
 export { type BrowserSyncOptions, openSynced } from './open-synced.ts'
-export type { WorkerHandle } from './tab-worker.ts'

@@ -5,4 +5,4 @@
  */
 
 export { createSyncHandler, type SyncHandler } from './create-sync-handler.ts'
-export type { AuthorizeContext, SyncAccess, SyncHandlerOptions } from './options.ts'
+export type { SyncAccess, SyncHandlerOptions } from './options.ts'
