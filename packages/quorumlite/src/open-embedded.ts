@@ -12,7 +12,7 @@ import {
   resolveStopOptions,
   type StopOptions,
 } from '@quorumlite/node'
-import { createIdentity, type Dialer } from '@quorumlite/transport'
+import { createIdentity, type Dialer, formatAddress } from '@quorumlite/transport'
 import { QuorumliteError, spareRefusal } from '@quorumlite/wire'
 import { DatabaseHandles } from './database-handles.ts'
 import type { FleetNode } from './fleet/prepare-fleet-node.ts'
@@ -126,7 +126,8 @@ export class QuorumliteHandle implements Quorumlite {
   }
 
   get node(): NodeInfo {
-    return this.#node.info
+    const { info } = this.#node
+    return { ...info, addresses: info.addresses.map(formatAddress) }
   }
 
   get http(): Quorumlite['http'] {

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { openArchive } from '@quorumlite/archive'
 import { connect } from '@quorumlite/client'
 import { changes, enableChanges, liveQuery } from '@quorumlite/feed'
-import { openLibp2pTransport } from '@quorumlite/transport'
+import { openLibp2pTransport, toMultiaddr } from '@quorumlite/transport'
 import { open } from 'quorumlite'
 import { afterAll, expect, test } from 'vitest'
 
@@ -42,7 +42,7 @@ const CALLS: Record<string, (signal: AbortSignal, i: number) => Promise<unknown>
   'change feeds': (signal) => readAll(changes(db, { signal })),
   'calls of an archive': async (signal) => (await openArchive(directory)).list({ signal }),
   // All dials of one client share a signal.
-  dials: (signal) => transport.open(addresses[0]!, '/unknown/1', { signal }),
+  dials: (signal) => transport.open(toMultiaddr(addresses[0]!), '/unknown/1', { signal }),
   connects: (signal) =>
     connect({ addresses, secret, transport, signal }).then((client) => client.close()),
 }

@@ -4,7 +4,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { resolveNodeOptions, type NodeOptions } from '@quorumlite/node'
-import { formatAddress, toHostPort } from '@quorumlite/transport'
+import { formatAddress } from '@quorumlite/transport'
 import { freeAddresses, open, type OpenOptions, generateSecret } from 'quorumlite'
 import { afterAll, expect, test } from 'vitest'
 
@@ -31,7 +31,8 @@ test('a port once chosen is kept, unless another process has taken it', async ()
       bootstrap: true,
       threads: 'inline',
     })
-    return toHostPort(ql.node.addresses[0]!)!.port
+    const [, port] = /^127\.0\.0\.1:(\d+)$/.exec(ql.node.addresses[0]!)!
+    return Number(port)
   }
   const port = await start()
   expect(await start()).toBe(port)
@@ -43,7 +44,7 @@ test('a port once chosen is kept, unless another process has taken it', async ()
 test('nodes on all interfaces are known by their entries, and open waits for the others', async () => {
   const peers = (await freeAddresses(3)).map((each) => each.replace('127.0.0.1', 'localhost'))
   const all = peers.map((entry, i): OpenOptions => {
-    const listen = [entry.replace('localhost', '0.0.0.0')]
+    const listen = [entry.replace('localhost', i === 0 ? '' : '0.0.0.0')]
     return { dataDir: join(directory, `${i}`), peers, secret, listen, threads: 'inline' }
   })
   await expectWait(all[0]!, 'not all peers are reachable')
@@ -73,6 +74,7 @@ test('by default a node listens on all interfaces, at the port of its peers', ()
 })
 
 test.each<[Partial<NodeOptions>, string]>([
+  [{ peers: [':4100'] }, "peers[0] must be host:port or a TCP multiaddr, not ':4100'"],
   [{ peers: ['db-0'] }, "peers[0] must be host:port or a TCP multiaddr, not 'db-0'"],
   [{ peers: ['db-0:70000'] }, 'must be host:port'],
   [{ peers: 'a:1,b:1' as never }, 'must be an array'],

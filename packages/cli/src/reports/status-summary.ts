@@ -1,4 +1,5 @@
 import type { ClusterStatus, FaultTolerance, NodeReport } from '@quorumlite/cluster'
+import { formatAddress, withoutPeer } from '@quorumlite/transport'
 import type { SqlValue } from '@quorumlite/wire'
 import { counted, printable } from '../output.ts'
 import { displayWidth, fit } from '../rendering/display-width.ts'
@@ -145,7 +146,10 @@ function listNodes({ nodes, leaderId }: ClusterStatus, rowsMax: number): string 
   const shown = new Set(nodes.toSorted((a, b) => rank(a) - rank(b)).slice(0, count))
   const rows = nodes
     .filter((node) => shown.has(node))
-    .map((node) => [...describeMember(node), node.member.addresses[0]?.split('/p2p/')[0] ?? ''])
+    .map((node) => [
+      ...describeMember(node),
+      formatAddress(withoutPeer(node.member.addresses[0] ?? '')),
+    ])
   const text = table([...MEMBER_COLUMNS, 'address'], rows, { width: SCREEN_COLUMNS })
   return count < nodes.length ? `${text}\nand ${counted(nodes.length - count, 'more node')}` : text
 }

@@ -12,12 +12,13 @@ export interface HostPort {
 }
 
 /**
- * Converts `db-1:4100`, `10.0.0.1:4100` or `[::1]:4100`. A multiaddr is returned unchanged.
+ * Converts `db-1:4100`, `10.0.0.1:4100` or `[::1]:4100`, and `:4100` for all interfaces. A multiaddr
+ * is returned unchanged.
  *
  * @throws QuorumliteError INVALID_ARGUMENT
  */
 export function toMultiaddr(address: string): string {
-  const multiaddr = parseAddress(address)
+  const multiaddr = parseAddress(withHost(address))
   if (multiaddr !== undefined) return multiaddr
   throw new QuorumliteError('INVALID_ARGUMENT', `'${address}' is not a valid address`, {
     hint: 'Addresses look like db-1:4100, 10.0.0.1:4100, [::1]:4100 or /ip4/10.0.0.1/tcp/4100.',
@@ -35,6 +36,16 @@ export const ADDRESS_RULE: OptionRule = rule.where('host:port or a TCP multiaddr
   if (!tcp || tcp.port > PORT_MAX) return false
   return hasHostName(address) || address.startsWith(fromHostPort(tcp))
 })
+
+/** Validates an address to listen on, which may omit the host. */
+export const LISTEN_ADDRESS_RULE: OptionRule = rule.where(
+  'host:port, :port or a TCP multiaddr',
+  (value) => ADDRESS_RULE.accepts(withHost(value)),
+)
+
+function withHost(address: unknown): unknown {
+  return typeof address === 'string' && /^:\d+$/.test(address) ? `0.0.0.0${address}` : address
+}
 
 function parseAddress(address: unknown): string | undefined {
   if (typeof address !== 'string') return undefined
@@ -56,7 +67,7 @@ export function toHostPort(address: string): HostPort | undefined {
   return host === undefined ? undefined : { host, port: Number(port) }
 }
 
-/** Formats a multiaddr for messages: a TCP address as `host:port`, any other unchanged. */
+/** Formats a multiaddr for messages and results: a TCP address as `host:port`, any other unchanged. */
 export function formatAddress(address: string): string {
   const tcp = toHostPort(address)
   if (!tcp) return address

@@ -1,4 +1,5 @@
 import type { Deadline } from '@quorumlite/client/internal'
+import { formatAddress } from '@quorumlite/transport'
 import { type FleetCluster, isServing, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import { type Copy, hasCode, type Listing } from './clusters/cluster-link.ts'
 import { ANSWER_MS, type Clusters } from './clusters/clusters.ts'
@@ -79,7 +80,8 @@ export function describeMove(cluster: string, copy: Copy): MoveStatus | undefine
 }
 
 function describeCluster(cluster: FleetCluster, listing: Listing | undefined): FleetClusterStatus {
-  const { name, addresses, timeline } = cluster
+  const { name, timeline } = cluster
+  const addresses = cluster.addresses.map(formatAddress)
   let state = cluster.state as FleetClusterStatus['state']
   if (listing?.isFenced) state = 'fenced'
   else if (timeline === '' && state !== 'drained') state = 'joining'

@@ -26,7 +26,7 @@ import {
   resolvePurgeOptions,
 } from '@quorumlite/cluster'
 import { replaceCommitWatch } from '@quorumlite/feed'
-import { ADDRESS_RULE } from '@quorumlite/transport'
+import { ADDRESS_RULE, formatAddress } from '@quorumlite/transport'
 import {
   type AccessChange,
   type AccessList,
@@ -278,7 +278,12 @@ export class FleetClient extends RemoteClient implements Fleet {
     const addresses =
       clusters.describe(link.name)?.addresses ?? link.client.members.flatMap((it) => it.addresses)
     const isPinned = copy.placement.pinned ?? false
-    return { cluster: link.name, addresses, isLocal: link.name === ownCluster, isPinned }
+    return {
+      cluster: link.name,
+      addresses: addresses.map(formatAddress),
+      isLocal: link.name === ownCluster,
+      isPinned,
+    }
   }
 
   async move(name: string, cluster: string, options: MoveOptions = {}): Promise<void> {

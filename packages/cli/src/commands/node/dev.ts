@@ -105,7 +105,7 @@ interface Settings {
 
 function toSettings({ http, node }: Quorumlite, token: string, tokenFile: string): Settings {
   const { url } = http!
-  const address = `${HOST}:${/\/tcp\/(\d+)/.exec(node.addresses[0]!)![1]}`
+  const address = node.addresses[0]!
   return { console: `${url}/console/#token=${token}`, url, address, token, tokenFile }
 }
 

@@ -158,7 +158,7 @@ function describeNode(
   const { nodeId, clusterId, addresses } = ql.node
   const { peers = [], listen = [], size = peers.length } = options
   const [advertised = { host: '127.0.0.1', port: 0 }] = addresses.flatMap(
-    (it) => toHostPort(it) ?? [],
+    (it) => toHostPort(toMultiaddr(it)) ?? [],
   )
   const [listening] = listen.flatMap((it) => toHostPort(toMultiaddr(it)) ?? [])
   const allInterfaces = advertised.host.includes(':') ? '::' : '0.0.0.0'

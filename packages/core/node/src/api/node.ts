@@ -151,7 +151,10 @@ export interface NodeHealth {
 export interface NodeInfo {
   readonly nodeId: number
   readonly peerId: string
-  /** The addresses of the node, as multiaddrs that end with `/p2p/` and its peer id. */
+  /**
+   * The addresses of the node. `open` reports them as `host:port`. Internally, they are multiaddrs
+   * that end with `/p2p/` and the peer ID.
+   */
   readonly addresses: readonly string[]
   /** The cluster ID, in hexadecimal. */
   readonly clusterId: string

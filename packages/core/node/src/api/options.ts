@@ -1,5 +1,10 @@
 import type { FunctionModule } from '@quorumlite/sql'
-import { type KeySource, ADDRESS_RULE, KEY_SOURCE_RULE } from '@quorumlite/transport'
+import {
+  type KeySource,
+  ADDRESS_RULE,
+  KEY_SOURCE_RULE,
+  LISTEN_ADDRESS_RULE,
+} from '@quorumlite/transport'
 import {
   type FixedRole,
   checkOption,
@@ -227,7 +232,7 @@ export const NODE_RULES: OptionRules<NodeOptions> = {
   size: rule.integer(1, MEMBERS_MAX),
   joinOnly: rule.boolean,
   bootstrap: rule.boolean,
-  listen: rule.array(ADDRESS_RULE),
+  listen: rule.array(LISTEN_ADDRESS_RULE),
   advertise: rule.array(ADDRESS_RULE),
   fixedRole: rule.oneOf('standby', 'spare'),
   failureDomain: rule.where(
@@ -250,7 +255,7 @@ export const NODE_RULES: OptionRules<NodeOptions> = {
     electionTimeoutMs: INTERVAL_RULE,
   }),
   limits: LIMITS_RULE,
-  health: ADDRESS_RULE,
+  health: LISTEN_ADDRESS_RULE,
   signal: rule.signal,
   onWaiting: rule.callback,
   onEvent: rule.callback,
