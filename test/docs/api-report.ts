@@ -19,6 +19,15 @@ export function printApiReport(api: PublicApi): Map<string, string> {
   return files
 }
 
+/** The fields of all types in the report. Their types omit `readonly`, `undefined` and `null`. */
+export function fieldsOf(report: ReadonlyMap<string, string>): { name: string; type: string }[] {
+  const fields = [...report.values()].join('').matchAll(/^ +(?:readonly )?(\w+)\??: (.*?);?$/gm)
+  return [...fields].map(([, name, type]) => ({
+    name: name!,
+    type: type!.replaceAll(/readonly | \| (undefined|null)/g, ''),
+  }))
+}
+
 function printSummary(api: PublicApi): string {
   const optionTypes = api.symbols.filter(({ symbol }) => OPTION_TYPE.test(symbol.name))
   // A field that several types inherit counts once.

@@ -49,7 +49,7 @@ declare global {
   const DatabaseSync: new (path: string, options: object) => ChangesetTarget
   const DuckDBInstance: typeof import('@duckdb/node-api').DuckDBInstance
   const v: typeof import('valibot')
-  const Worker: new (url: URL, options: { type: 'module' }) => import('quorumlite/sync/browser').WorkerHandle
+  const Worker: new (url: URL, options: { type: 'module' }) => ReturnType<import('quorumlite/sync/browser').BrowserSyncOptions['worker']>
   const Kysely: typeof import('kysely').Kysely
   const createKnex: (config: object) => { migrate: { latest(): Promise<unknown> } }
   const knex: ReturnType<typeof createKnex>

@@ -1,9 +1,10 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { globSync } from 'tinyglobby'
 import ts from 'typescript'
-import { ROOT } from '../architecture/sources.ts'
-import { printApiReport } from './api-report.ts'
+import { read, ROOT } from '../architecture/sources.ts'
+import { fieldsOf, printApiReport } from './api-report.ts'
 import { CONTEXT, DRIZZLE_CONTEXT } from './docstring-context.ts'
 import { compile, type Example } from './examples.ts'
 import { isOurs, type PublicDeclaration, readPublicApi } from './public-api.ts'
@@ -13,9 +14,14 @@ const { names, declarations } = api
 const report = printApiReport(api)
 const REPORT_DIRECTORY = join(ROOT, 'packages/quorumlite/api')
 
+/** Names that suggest a duration. They must also end in Ms. */
+const DURATION_NAME =
+  /(^(keep|age|lag|ttl|wait)|Age|Lag|[tT]imeout|[iI]nterval|[eE]very|[dD]elay|[dD]uration|[pP]eriod|[gG]race|[eE]xpiry|Limit|[sS]econds|Secs|[mM]inutes|[hH]ours|[dD]ays|Millis)(Max|Min)?$/
+const ADDRESS_NAME = /([aA]ddress(es)?|^(listen|advertise|peers|home|health))$/
+
 /** Users never call these methods: quorumlite or an ORM calls them, on objects that users pass. */
 const NOT_CALLED_BY_USERS =
-  /^(ChangesetTarget|DuckDB\w+Like|GatewayArchive|GatewayLogger|ImportFile|PrismaQuorumlite|QuorumliteDialect|Random|Real|Sqlite3\w+|WorkerHandle)\./
+  /^(ChangesetTarget|DuckDB\w+Like|GatewayArchive|GatewayLogger|ImportFile|PrismaQuorumlite|QuorumliteDialect|Real|Sqlite3\w+|WorkerHandle)\./
 
 /** Adds the imports of our names. A name of two packages, like `migrate`, is taken from the example's own. */
 function withImports(code: string, { entryPoint }: PublicDeclaration): string {
@@ -43,7 +49,9 @@ test('the API report has no file for a removed entry point', () => {
 test('the published types compile without their internal members', () => {
   const files = api.program.getSourceFiles().filter(isOurs)
   expect(files.length).toBeGreaterThan(100)
-  expect(files.filter(({ text }) => text.includes('@internal')).map((it) => it.fileName)).toEqual([])
+  expect(files.filter(({ text }) => text.includes('@internal')).map((it) => it.fileName)).toEqual(
+    [],
+  )
   const problems = files
     .flatMap((file) => api.program.getSemanticDiagnostics(file))
     .map((it) => `${it.file?.fileName}: ${ts.flattenDiagnosticMessageText(it.messageText, ' ')}`)
@@ -55,8 +63,44 @@ test("'quorumlite' exports at most 75 names, types included", () => {
   expect(names.get('quorumlite')!.length).toBeLessThanOrEqual(75)
 })
 
-test('no name is exported by two entry points, except for the adapters and sync', () => {
-  const all = [...names].flatMap(([from, each]) => (/\/(orms|sync)/.test(from) ? [] : each))
+test('every duration is a number of milliseconds, in a field that ends in Ms', () => {
+  const fields = fieldsOf(report)
+  expect(fields).toContainEqual({ name: 'keepMs', type: 'number' })
+  const exceptions = fields.filter(({ name, type }) =>
+    name.endsWith('Ms')
+      ? !/^(number|bigint)$/.test(type)
+      : DURATION_NAME.test(name) && /\b(number|string|Duration)\b/.test(type),
+  )
+  expect(exceptions).toEqual([])
+})
+
+test('every address is a string, and no option takes a separate host or port', () => {
+  // A node's status also has a field named `peers`, with the state of replication to each.
+  const fields = fieldsOf(report).filter(({ type }) => type !== 'PeerStatus[]')
+  expect(fields).toContainEqual({ name: 'peers', type: 'string[]' })
+  const exceptions = fields.filter(
+    ({ name, type }) =>
+      /(^|[a-z](?=[A-Z]))([hH]ost|[hH]ostname|[pP]ort)$/.test(name) ||
+      (ADDRESS_NAME.test(name) && !/^string(\[\])?( \| \(\(\) => string\[\]\))?$/.test(type)),
+  )
+  expect(exceptions).toEqual([])
+})
+
+test('an option has an internal rule if and only if it has the internal tag', () => {
+  const sources = globSync('packages/**/src/**/*.ts', { cwd: ROOT, ignore: '**/node_modules' }).map(
+    read,
+  )
+  const namesIn = (pattern: RegExp): Set<string | undefined> =>
+    new Set(sources.flatMap((text) => [...text.matchAll(pattern)].map(([, name]) => name)))
+  const tagged = namesIn(/@internal\s+\*\/\s+readonly (\w+)\??:/g)
+  // This is a field of a storage backend, not an option.
+  tagged.delete('allowsTakeover')
+  expect(tagged).toContain('clock')
+  expect(namesIn(/(\w+): rule\.internal\(/g)).toEqual(tagged)
+})
+
+test('no name is exported by two entry points, except for the client, the adapters and sync', () => {
+  const all = [...names].flatMap(([from, each]) => (/\/(client|orms|sync)/.test(from) ? [] : each))
   expect(all.filter((name, i) => all.indexOf(name) !== i)).toEqual([])
 })
 

@@ -65,6 +65,8 @@ export function readPublicApi(): PublicApi {
     const target = resolve(symbol)
     for (const node of target.declarations ?? []) {
       if (ts.isSourceFile(node) || !isOurs(node)) continue
+      // A protocol message has a codec with the same name, which is not public.
+      if (ts.isVariableDeclaration(node) && target.flags & ts.SymbolFlags.Interface) continue
       if (statementOf(node) && !reachedFrom.has(target)) reachedFrom.set(target, entryPoint)
       visit(node, entryPoint)
     }
@@ -98,7 +100,9 @@ export function readPublicApi(): PublicApi {
   }
   const symbols = [...reachedFrom].map(([symbol, entryPoint]) => ({
     symbol,
-    statements: symbol.declarations!.flatMap((node) => statementOf(node) ?? []),
+    statements: symbol
+      .declarations!.filter((node) => seen.has(node))
+      .flatMap((node) => statementOf(node) ?? []),
     entryPoints: exportedFrom.get(symbol) ?? [entryPoint],
     isExported: exportedFrom.has(symbol),
   }))
