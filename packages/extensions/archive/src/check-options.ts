@@ -2,20 +2,21 @@
 
 import { isDate } from 'node:util/types'
 import { KEY_SOURCE_RULE } from '@quorumlite/transport'
-import {
-  checkOption,
-  OptionError,
-  rule,
-  type OptionRule,
-  type OptionRules,
-} from '@quorumlite/wire'
+import { checkOption, OptionError, rule, type OptionRule, type OptionRules } from '@quorumlite/wire'
 import type * as api from './api/options.ts'
 import { locate } from './stores/store-location.ts'
 
 /** A node's `archive` option, which configures continuous backup. */
 export interface ArchiveSettings extends Pick<
   api.ArchiverOptions,
-  'url' | 'everyMs' | 'ltxEveryMs' | 'keepMs' | 'verifyEveryMs' | 'credentials' | 'keys' | 'singleArchiver'
+  | 'url'
+  | 'everyMs'
+  | 'ltxEveryMs'
+  | 'keepMs'
+  | 'verifyEveryMs'
+  | 'credentials'
+  | 'keys'
+  | 'singleArchiver'
 > {
   /**
    * What to do if nodes with empty data directories are about to bootstrap a cluster, but the URL
@@ -118,7 +119,7 @@ const SETTINGS: OptionRules<ArchiveSettings> = {
 const STORE = {
   credentials,
   keys: KEY_SOURCE_RULE,
-  fetch: callback,
+  fetch: rule.internal(callback),
   clock: rule.internal(rule.withMethods('setTimer')),
 }
 const PROGRESS = { onProgress: callback, signal }
@@ -209,7 +210,10 @@ export function checkArchiveOptions(settings: ArchiveSettings, name = 'archive')
 export function intervalsOf(settings: ArchiveSettings, prefix = ''): Intervals {
   const { everyMs = 1_000, ltxEveryMs = Math.max(everyMs, 60_000) } = settings
   if (ltxEveryMs < everyMs)
-    throw new OptionError(`${prefix}ltxEveryMs`, `must be at least ${prefix}everyMs (${everyMs} ms)`)
+    throw new OptionError(
+      `${prefix}ltxEveryMs`,
+      `must be at least ${prefix}everyMs (${everyMs} ms)`,
+    )
   const { keepMs = DEFAULT_KEEP_MS, verifyEveryMs = DAY_MS } = settings
   return { everyMs, ltxEveryMs, keepMs, verifyEveryMs }
 }

@@ -3,7 +3,6 @@ import type { SqlClient } from '@quorumlite/sql'
 import type { DiskQueue } from '@quorumlite/storage'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeEventListener, StalledPart } from '../api/events.ts'
-import type { RaftTiming } from '../api/options.ts'
 
 /**
  * A node is stalled after this many election timeouts without progress. The number is this high
@@ -52,7 +51,7 @@ export interface StallDetectorOptions {
    */
   readonly steps: Int32Array | undefined
   readonly readApplyProgress: () => ApplyProgress
-  readonly timing: Pick<RaftTiming, 'tickMs' | 'electionTimeoutMs'>
+  readonly timing: { readonly tickMs: number; readonly electionTimeoutMs: number }
   readonly onEvent: NodeEventListener
 }
 

@@ -46,6 +46,8 @@ export interface StoreOptions {
   /**
    * The `fetch` implementation for S3 requests. The default honors `HTTPS_PROXY`, `HTTP_PROXY` and
    * `NO_PROXY`.
+   *
+   * @internal
    */
   readonly fetch?: ((url: string, init: RequestInit) => Promise<Response>) | undefined
   /**
