@@ -54,7 +54,11 @@ export function withCredentials(
       '-s, --secret <FILE>',
       "cluster secret file (default: $QUORUMLITE_SECRET_FILE, then cluster.secret in the node's data directory)",
     )
-    .option('--timeout <DURATION>', `request timeout (default: ${TIMEOUT_MS / 1000}s)`, durationFrom('1ms'))
+    .option(
+      '--timeout <DURATION>',
+      `request timeout (default: ${TIMEOUT_MS / 1000}s)`,
+      durationFrom('1ms'),
+    )
     .optionsGroup('Options:')
 }
 

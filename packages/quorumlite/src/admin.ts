@@ -6,9 +6,29 @@
  */
 
 export type { ExportStream, ImportFile, ImportOptions } from '@quorumlite/client'
-export { type Activity, type Cluster, type ClusterAccess, type ClusterActivity, type ClusterStatus, type CreatedToken, type MemberPurge, openCluster, type PrincipalInfo, PurgeError, type RolePolicy, type TokenInfo } from '@quorumlite/cluster'
+export {
+  type Activity,
+  type Cluster,
+  type ClusterAccess,
+  type ClusterActivity,
+  type ClusterStatus,
+  type CreatedToken,
+  type MemberPurge,
+  openCluster,
+  type PrincipalInfo,
+  PurgeError,
+  type RolePolicy,
+  type TokenInfo,
+} from '@quorumlite/cluster'
 export { dryRunMigrations, type DryRunOptions, type DryRunResult } from '@quorumlite/migrations'
-export { type AuditEvent, recover, type RecoverOptions, type RecoverResult, type RecoveryPlan, setDataAside } from '@quorumlite/node'
+export {
+  type AuditEvent,
+  recover,
+  type RecoverOptions,
+  type RecoverResult,
+  type RecoveryPlan,
+  setDataAside,
+} from '@quorumlite/node'
 export { addSecret, retireSecret } from '@quorumlite/transport'
 export type { AccessRole, NodeMetrics, Role } from '@quorumlite/wire'
 export { readDatabaseFile } from './load/read-database-file.ts'

@@ -7,7 +7,20 @@
  */
 
 export { addArchiveKey } from '@quorumlite/archive'
-export { type ArchivedTimeline, ArchiveError, type ArchiverOptions, type ArchiverStatus, type BackupOptions, type BackupResult, type PruneResult, type RestoredDatabase, type RestorePoint, type S3Credentials, type StoreOptions, type VerifyResult } from '@quorumlite/archive'
+export {
+  type ArchivedTimeline,
+  ArchiveError,
+  type ArchiverOptions,
+  type ArchiverStatus,
+  type BackupOptions,
+  type BackupResult,
+  type PruneResult,
+  type RestoredDatabase,
+  type RestorePoint,
+  type S3Credentials,
+  type StoreOptions,
+  type VerifyResult,
+} from '@quorumlite/archive'
 export type { ArchiveStatus } from '@quorumlite/wire'
 export type { Archive } from './archive/archive-types.ts'
 export { backup, openArchive, runArchiver } from './archive/lazy-exports.ts'

@@ -5,4 +5,12 @@
  * @module quorumlite/http
  */
 
-export { createGateway, type Gateway, type GatewayLimits, type GatewayOptions, type GatewayServer, type ServeGatewayOptions, serveGateway } from '@quorumlite/http'
+export {
+  createGateway,
+  type Gateway,
+  type GatewayLimits,
+  type GatewayOptions,
+  type GatewayServer,
+  type ServeGatewayOptions,
+  serveGateway,
+} from '@quorumlite/http'

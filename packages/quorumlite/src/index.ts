@@ -6,9 +6,59 @@
  * @module quorumlite
  */
 
-export { type BeginOptions, type Client, type ClientOptions, type ConnectOptions, type ConsistencyLevel, type Database, type DatabaseInfo, type ExecuteManyOptions, type ExecuteManyResult, type ExecuteOptions, type ExecuteResult, type OpenTransaction, type OperationOptions, OutcomeUnknownError, type QueryOptions, type Real, real, type Row, type Rows, type RowStream, sql, type SqlStatement, type StatementDescription, type StatementInput, StreamError, type StreamOptions, type Transaction, type TransactionOptions, WriteError, type WriteHandle, type WriteOutcome } from '@quorumlite/client'
-export { migrate, migrateAll, type MigrateAllOptions, type MigrateAllResult, type MigrateOptions, type MigrateResult, type Migration, type MigrationSource } from '@quorumlite/migrations'
-export type { LimitOptions, Logger, NodeEvent, NodeHealth, NodeInfo, SqlAggregate, SqlFunction, StopOptions } from '@quorumlite/node'
+export {
+  type BeginOptions,
+  type Client,
+  type ClientOptions,
+  type ConnectOptions,
+  type ConsistencyLevel,
+  type Database,
+  type DatabaseInfo,
+  type ExecuteManyOptions,
+  type ExecuteManyResult,
+  type ExecuteOptions,
+  type ExecuteResult,
+  type OpenTransaction,
+  type OperationOptions,
+  OutcomeUnknownError,
+  type QueryOptions,
+  type Real,
+  real,
+  type Row,
+  type Rows,
+  type RowStream,
+  sql,
+  type SqlStatement,
+  type StatementDescription,
+  type StatementInput,
+  StreamError,
+  type StreamOptions,
+  type Transaction,
+  type TransactionOptions,
+  WriteError,
+  type WriteHandle,
+  type WriteOutcome,
+} from '@quorumlite/client'
+export {
+  migrate,
+  migrateAll,
+  type MigrateAllOptions,
+  type MigrateAllResult,
+  type MigrateOptions,
+  type MigrateResult,
+  type Migration,
+  type MigrationSource,
+} from '@quorumlite/migrations'
+export type {
+  LimitOptions,
+  Logger,
+  NodeEvent,
+  NodeHealth,
+  NodeInfo,
+  SqlAggregate,
+  SqlFunction,
+  StopOptions,
+} from '@quorumlite/node'
 export { generateSecret } from '@quorumlite/transport'
 export {
   type ErrorCode,

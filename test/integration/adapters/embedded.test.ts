@@ -88,14 +88,7 @@ test('the migrate command applies a directory, after a dry run that does not', a
     '1-a.sql': '\uFEFFcreate table a (n)',
     'README.md': 'not SQL',
   })
-  const connection = [
-    '-c',
-    nodes[0]!.node.addresses[0]!,
-    '-s',
-    secret.file,
-    '--timeout',
-    '120s',
-  ]
+  const connection = ['-c', nodes[0]!.node.addresses[0]!, '-s', secret.file, '--timeout', '120s']
   const run = async (option: string) =>
     (
       await promisify(execFile)(process.execPath, [

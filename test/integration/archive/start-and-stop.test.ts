@@ -120,7 +120,10 @@ test('three nodes stop one by one, all refuse after the loss of their disks, and
   const startAll = (archive: Partial<ArchiveOptions>): Promise<Quorumlite>[] =>
     peers.map((address, i) => {
       const dataDir = join(service.dataDir, String(i))
-      return service.start({ everyMs: 3_600_000, ...archive }, { dataDir, peers, listen: [address] })
+      return service.start(
+        { everyMs: 3_600_000, ...archive },
+        { dataDir, peers, listen: [address] },
+      )
     })
   const first = await Promise.all(startAll({}))
   for (const [i, ql] of first.entries()) {

@@ -46,12 +46,7 @@ async function feedOf(db: Database): Promise<string[]> {
 test('settings have defaults, and wrong ones change nothing', async () => {
   expect(await cluster.run(changeSettings(client))).toBeUndefined()
   await cluster.run(enableChanges(client, { keepMs: 5_400_000 }))
-  for (const wrong of [
-    { keepMs: 0 },
-    { tables: [] },
-    { tables: ['u'] },
-    { bytesMax: 2 ** 30 },
-  ]) {
+  for (const wrong of [{ keepMs: 0 }, { tables: [] }, { tables: ['u'] }, { bytesMax: 2 ** 30 }]) {
     await expect(cluster.run(enableChanges(client, wrong))).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
     })

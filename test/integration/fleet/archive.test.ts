@@ -115,7 +115,13 @@ test('a backup, the retirement of a key and a decryption cover all clusters', as
 test('the archive of a drained cluster is deleted when it is older than keep', async () => {
   const { world, fleet, run, create, s3, write } = await setUp()
   const stop = new AbortController()
-  const options = { url: s3.url, ...s3.options, clock: world.clock, ltxEveryMs: 2_000, keepMs: 60_000 }
+  const options = {
+    url: s3.url,
+    ...s3.options,
+    clock: world.clock,
+    ltxEveryMs: 2_000,
+    keepMs: 60_000,
+  }
   const archiving = runFleetArchiver(fleet, { ...options, signal: stop.signal })
   await create('a', 'c2')
   await write('a')

@@ -24,7 +24,18 @@ test(
   async () => {
     const [listen = '', health = ''] = await freeAddresses(2)
     const dataDir = join(directory, 'process')
-    const args = ['-d', dataDir, '-b', '-l', listen, '--health', health, '--slow-threshold', '5ms', '--json']
+    const args = [
+      '-d',
+      dataDir,
+      '-b',
+      '-l',
+      listen,
+      '--health',
+      health,
+      '--slow-threshold',
+      '5ms',
+      '--json',
+    ]
     const functions = join(import.meta.dirname, '../../support/sql-functions.js')
     const child = spawn(process.execPath, [CLI, 'start', ...args, '--functions', functions])
     onTestFinished(() => void child.kill('SIGKILL'))

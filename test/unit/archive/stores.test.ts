@@ -174,14 +174,14 @@ describe('S3', () => {
   })
 })
 
-test.each([
+test.each<[object, RegExp]>([
   [{ url: 'https://bucket/a' }, /archive.url must be s3:/],
   [{ url: '/a', everyMs: '1s' }, /archive.everyMs must be a finite number of milliseconds/],
-    [{ url: '/a', keep: '7d' }, /archive.keep is unknown; the closest match is archive.keepMs/],
+  [{ url: '/a', keep: '7d' }, /archive.keep is unknown; the closest match is archive.keepMs/],
   [{ url: '/a', everyMs: 5_000, ltxEveryMs: 1_000 }, /archive.ltxEveryMs must be at least/],
   [{ url: '/a', keepMs: 30 }, /archive.keepMs must be a number of milliseconds, at least 1000/],
 ])('the settings %o are refused', (settings, message) => {
-  expect(() => checkArchiveOptions(settings)).toThrow(message)
+  expect(() => checkArchiveOptions(settings as never)).toThrow(message)
 })
 
 test('a restore point is read from a text', () => {

@@ -1,6 +1,6 @@
 import { PRODUCT_VERSION } from '@quorumlite/node'
 import { generateSecret } from '@quorumlite/transport'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { COMMANDS } from '../../../packages/cli/src/commands/index.ts'
 import { quorumlite } from '../../support/command-line.ts'
 
@@ -110,6 +110,14 @@ test.each([
   const secret = generateSecret()
   const error = await refusal(line + secret)
   for (const part of [secret.slice(4, 12), secret.slice(-8)]) expect(error).not.toContain(part)
+})
+
+test('the environment variable of a renamed flag is refused', async () => {
+  vi.stubEnv('QUORUMLITE_DRAIN_MS', '5000')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  expect(await refusal('start')).toContain(
+    'QUORUMLITE_DRAIN_MS was replaced by QUORUMLITE_DRAIN_TIMEOUT',
+  )
 })
 
 test('--json also applies to a refusal', async () => {

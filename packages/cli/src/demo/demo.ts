@@ -35,7 +35,11 @@ orders and restores them from the continuous backup. Exits with code 0 if every 
       '--load <FILE>',
       'load an SQLite file or SQL script instead of the sample shop database',
     )
-    .option('--duration <DURATION>', 'write orders for at least this long (default: 12s)', durationFrom('0s'))
+    .option(
+      '--duration <DURATION>',
+      'write orders for at least this long (default: 12s)',
+      durationFrom('0s'),
+    )
     .option('--seed <N>', 'random seed for the sample shop database', integer(0, 2 ** 32 - 1), 42)
     .option('--keep', 'leave the cluster running and print connection instructions')
     .addOption(

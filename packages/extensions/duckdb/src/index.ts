@@ -4,5 +4,10 @@
  * @module quorumlite/duckdb
  */
 
-export type { DuckDBSync, DuckDBSyncOptions, DuckDBSyncStatus, DuckDBSyncWarning } from './sync-options.ts'
+export type {
+  DuckDBSync,
+  DuckDBSyncOptions,
+  DuckDBSyncStatus,
+  DuckDBSyncWarning,
+} from './sync-options.ts'
 export { syncToDuckDB } from './sync-to-duckdb.ts'

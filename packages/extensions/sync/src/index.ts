@@ -6,7 +6,26 @@
  */
 
 export type { SyncOptions } from './api/device.ts'
-export { type CheckedMutation, defineMutations, mutation, type MutationContext, type MutationFunction, type Mutations, type MutationTransaction, type Row, type SqlValue } from './api/mutations.ts'
+export {
+  type CheckedMutation,
+  defineMutations,
+  mutation,
+  type MutationContext,
+  type MutationFunction,
+  type Mutations,
+  type MutationTransaction,
+  type Row,
+  type SqlValue,
+} from './api/mutations.ts'
 export type { DeviceStorage } from './api/storage.ts'
 export { SyncError, type SyncErrorCode, type SyncProblem } from './api/sync-error.ts'
-export type { LiveResult, LiveRows, Outcome, PendingMutation, QueuedMutation, Rejection, SyncedDatabase, SyncStatus } from './api/synced-database.ts'
+export type {
+  LiveResult,
+  LiveRows,
+  Outcome,
+  PendingMutation,
+  QueuedMutation,
+  Rejection,
+  SyncedDatabase,
+  SyncStatus,
+} from './api/synced-database.ts'

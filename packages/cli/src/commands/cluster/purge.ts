@@ -10,7 +10,11 @@ export const define: DefineCommand = (command, io, setExitCode) => {
 writes continue. In a fleet, this applies to all clusters. Exits with code 1 if any remaining member
 did not complete the purge, in which case it is safe to rerun the command. Erasing deleted rows,
 backups and copies requires additional steps: see docs/guides/erase-data.md.`)
-    .option('--wait <DURATION>', 'timeout for the entire purge (default: 10m)', durationFrom('1s', '36500d'))
+    .option(
+      '--wait <DURATION>',
+      'timeout for the entire purge (default: 10m)',
+      durationFrom('1s', '36500d'),
+    )
     .action(async (options) => {
       await using client = await connectToAllBy(options)
       const onProgress = (members: readonly MemberPurge[]): void => {

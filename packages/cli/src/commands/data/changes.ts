@@ -18,7 +18,13 @@ import { describeBytes, QuorumliteError } from '@quorumlite/wire'
 import { type CommandIo, type DefineCommand, usage } from '../../command-types.ts'
 import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { counted, printableLines, toJson } from '../../output.ts'
-import { commaSeparated, databaseName, duration, durationFrom, repeatable } from '../../option-parsers.ts'
+import {
+  commaSeparated,
+  databaseName,
+  duration,
+  durationFrom,
+  repeatable,
+} from '../../option-parsers.ts'
 import { table } from '../../rendering/table-layout.ts'
 import { parseSize } from '../../parse-size.ts'
 
@@ -124,7 +130,11 @@ subcommands to manage the feed and its webhooks. See docs/guides/changes.md.`)
     )
     .option('--body-bytes-max <SIZE>', 'request body size limit (default: 64KiB)', size)
     .action(
-      async (name, url, { signingSecret, header = [], responseTimeout: timeoutMs, bodyBytesMax }) => {
+      async (
+        name,
+        url,
+        { signingSecret, header = [], responseTimeout: timeoutMs, bodyBytesMax },
+      ) => {
         const { after, reloadRows } = parent.opts()
         const secret = await readSigningSecrets(signingSecret)
         const headers = Object.fromEntries(header.map(toHeader))

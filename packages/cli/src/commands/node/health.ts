@@ -14,7 +14,11 @@ export const define: DefineCommand = (command, io, setExitCode) => {
 with code 0 if the check passes, or 1 if it fails or the node does not respond.`)
     .argument('<ADDRESS>', "the node's --health address, as host:port")
     .argument('[CHECK]', CHECKS.join(', '), oneOf(CHECKS), 'ready')
-    .option('--timeout <DURATION>', 'how long to wait for a response (default: 2s)', durationFrom('1ms'))
+    .option(
+      '--timeout <DURATION>',
+      'how long to wait for a response (default: 2s)',
+      durationFrom('1ms'),
+    )
     .option('--json', JSON_HELP)
     .action(async (address, check, options) => {
       const tcp = toHostPort(toMultiaddr(address))

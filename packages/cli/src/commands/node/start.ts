@@ -24,7 +24,15 @@ import { createLogger } from '../../create-logger.ts'
 import { applyEnvironment } from '../../environment.ts'
 import { toHttpOptions, withHttpFlags } from '../../http-flags.ts'
 import { usage, type DefineCommand } from '../../command-types.ts'
-import { commaSeparated, duration, durationFrom, durationOrNever, integer, oneOf, repeatable } from '../../option-parsers.ts'
+import {
+  commaSeparated,
+  duration,
+  durationFrom,
+  durationOrNever,
+  integer,
+  oneOf,
+  repeatable,
+} from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 
 const DRAIN_MS = resolveStopOptions().drainMs

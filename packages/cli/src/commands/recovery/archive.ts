@@ -181,7 +181,15 @@ still missing from the archive.`)
     .action(async (url, options) => {
       const { every, ltxEvery, keep, verifyEvery, keys, singleArchiver, startAnew } = options
       const { signal } = io
-      const archive = { url, everyMs: every, ltxEveryMs: ltxEvery, keepMs: keep, verifyEveryMs: verifyEvery, keys, singleArchiver }
+      const archive = {
+        url,
+        everyMs: every,
+        ltxEveryMs: ltxEvery,
+        keepMs: keep,
+        verifyEveryMs: verifyEvery,
+        keys,
+        singleArchiver,
+      }
       checkArchiveOptions(archive)
       const settings = { ...(await connectOptions(options, signal)), waitForMajority: true, signal }
       // The command continues if the store is only down, since it may come back. It ends if the

@@ -2,12 +2,7 @@
 
 import type { Database, OperationOptions, QueryOptions } from '@quorumlite/client'
 import { sendCaptureRequest } from '@quorumlite/client/internal'
-import {
-  CAPTURE_BYTES_MAX,
-  CAPTURE_BYTES_MIN,
-  checkOptions,
-  rule,
-} from '@quorumlite/wire'
+import { CAPTURE_BYTES_MAX, CAPTURE_BYTES_MIN, checkOptions, rule } from '@quorumlite/wire'
 import { type Reader, readSettings } from './stored-cursors.ts'
 
 export interface EnableChangesOptions extends OperationOptions {
@@ -78,7 +73,13 @@ export async function enableChanges(
   options: EnableChangesOptions = {},
 ): Promise<void> {
   checkOptions(options, ENABLE_RULE)
-  const { tables = [], keepMs: wantedMs = DAY_MS, keepBytes = 512 * MIB, bytesMax = 64 * MIB, ...call } = options
+  const {
+    tables = [],
+    keepMs: wantedMs = DAY_MS,
+    keepBytes = 512 * MIB,
+    bytesMax = 64 * MIB,
+    ...call
+  } = options
   const keepMs = Math.min(Math.round(wantedMs), Number.MAX_SAFE_INTEGER)
   const settings = { tables, keepMs, keepBytes, bytesMax }
   const value = { database: db.name, settings }

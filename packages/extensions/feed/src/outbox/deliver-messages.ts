@@ -15,12 +15,7 @@ import {
   requireAllDatabases,
 } from '@quorumlite/client/internal'
 import { backoffMs, type Clock } from '@quorumlite/runtime'
-import {
-  checkOption,
-  checkOptions,
-  QuorumliteError,
-  rule,
-} from '@quorumlite/wire'
+import { checkOption, checkOptions, QuorumliteError, rule } from '@quorumlite/wire'
 import { watchAllCommits } from '../commit-watch.ts'
 import {
   countWaiting,
