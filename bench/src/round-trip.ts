@@ -1,8 +1,7 @@
 // `--round-trip`: the benchmark runs again in a network namespace whose loopback has a delay.
 
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { UsageError } from './arguments.ts'
 
 const SCRIPT = fileURLToPath(new URL('../round-trip/with-round-trip.sh', import.meta.url))
@@ -16,7 +15,10 @@ export async function runWithRoundTrip(roundTripMs: number): Promise<number> {
     throw new UsageError('--round-trip needs Linux and root, because it makes a network namespace')
   const microseconds = String(Math.round(roundTripMs * 1000))
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
-  const child = spawn('bash', [SCRIPT, microseconds, ...command], { stdio: 'inherit' })
-  const [code] = (await once(child, 'exit')) as [number | null]
-  return code ?? 1
+  const child = new Subprocess(['bash', SCRIPT, microseconds, ...command], {
+    output: 'inherit',
+    killSignal: 'SIGTERM',
+  })
+  const status = await child.exited
+  return typeof status === 'number' ? status : 1
 }

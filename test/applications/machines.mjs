@@ -2,19 +2,21 @@
 // Each is a process with its own home directory, in which `data` is the directory of the program.
 
 import assert from 'node:assert/strict'
-import { execFile, execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
-import { promisify } from 'node:util'
+import { runCommand } from '@quorumlite/harness/command-line'
+import { Subprocess } from '@quorumlite/harness/subprocess'
+import { nodeAddresses, supervisorArguments, supervisorMetric } from '@quorumlite/harness/supervised-machines'
+import { until } from '@quorumlite/harness/wait'
 import { generateSecret } from 'quorumlite'
 import { send } from './http.mjs'
 
-const CLI = join(import.meta.dirname, '../../packages/cli/bin/quorumlite.js')
-const PEERS = [0, 1, 2].map((index) => `127.0.0.1:${4100 + index}`)
-const WAIT_MS = 300_000
+/** Each trial has its own network namespace, so the ports are fixed. */
+const PORTS = [0, 1, 2].map((i) => ({ node: 4100 + i, health: 4200 + i, gate: 8000 + i, app: 3000 + i }))
+const PEERS = nodeAddresses(PORTS)
+export const PATIENTLY = { timeout: 300_000, interval: 200 }
 
 export class Machine {
   /** Whether a load balancer would send requests to this machine. */
@@ -43,32 +45,26 @@ export class Machine {
       PORT: String(this.appPort),
       ...app.env?.(this),
     }
-    const log = openSync(`${home}.log`, 'a')
-    const [program, ...args] = this.command
-    const stdio = ['ignore', log, log]
-    this.#child = spawn(program, args, { cwd: home, env, stdio, detached: true })
-    closeSync(log)
-    await until(`${home} is ready`, () => this.isReady())
+    const output = { file: `${home}.log` }
+    this.#child = new Subprocess(this.command, { cwd: home, env, output, group: true })
+    await until(() => this.isReady(), `${home} to become ready`, PATIENTLY)
     this.isUp = true
   }
 
   isReady() {
-    assert(this.#isRunning(), `the process of ${this.home} has ended`)
+    assert(this.#child?.running, `the process of ${this.home} has ended`)
     return succeeds(this.get(this.app.readyPath))
   }
 
   async stop() {
-    assert(this.#isRunning(), `the process of ${this.home} has ended`)
+    assert(this.#child?.running, `the process of ${this.home} has ended`)
     this.isUp = false
-    this.#child.kill('SIGTERM')
-    await once(this.#child, 'exit')
+    await this.#child.stop()
   }
 
   async kill() {
     this.isUp = false
-    if (!this.#isRunning()) return
-    process.kill(-this.#child.pid, 'SIGKILL')
-    await once(this.#child, 'exit')
+    await this.#child?.kill()
   }
 
   get(path, headers) {
@@ -78,37 +74,28 @@ export class Machine {
   post(path, body, headers) {
     return send('POST', this.url + path, headers, body)
   }
-
-  #isRunning() {
-    return this.#child?.exitCode === null && this.#child.signalCode === null
-  }
 }
 
 class SupervisedMachine extends Machine {
-  #health
+  #ports
 
   constructor(app, scratch, index) {
-    super(app, join(scratch, `machine-${index}`), 3000 + index)
-    const gate = `127.0.0.1:${8000 + index}`
-    this.url = `http://${gate}`
-    this.#health = `127.0.0.1:${4200 + index}`
-    this.command = [
-      [process.execPath, CLI, 'run', ...(app.flags ?? [])],
-      ['--dir', 'data', '--port', gate, '--app-port', String(this.appPort)],
-      ['--data', 'node', '--peers', PEERS.join(','), '--secret', join(scratch, 'secret')],
-      ['--listen', PEERS[index], '--health', this.#health],
-      ['--', ...this.command],
-    ].flat()
+    const ports = PORTS[index]
+    super(app, join(scratch, `machine-${index}`), ports.app)
+    this.url = `http://127.0.0.1:${ports.gate}`
+    this.#ports = ports
+    const secretFile = join(scratch, 'secret')
+    const machine = { ports, peers: PORTS, secretFile, directory: 'data', dataDir: 'node' }
+    this.command = [process.execPath, ...supervisorArguments(machine, this.command, app.flags)]
   }
 
   /** A node that replaces a lost one is ready when it has the vote, so that the next may be lost. */
   async isReady() {
-    return (await super.isReady()) && succeeds(send('GET', `http://${this.#health}/ready`))
+    return (await super.isReady()) && succeeds(send('GET', `http://127.0.0.1:${this.#ports.health}/ready`))
   }
 
   async isServing() {
-    const { bytes } = await send('GET', `http://${this.#health}/metrics`)
-    return /^quorumlite_run_serving(\{.*\})? 1$/m.test(bytes.toString())
+    return (await supervisorMetric(this.#ports, 'serving')) === 1
   }
 
   /** Kills the machine, and deletes the files of both the program and the node. */
@@ -133,11 +120,12 @@ export class Cluster {
   }
 
   primary() {
-    return until('a machine serves', async () => {
+    const find = async () => {
       for (const machine of this.machines.filter(({ isUp }) => isUp))
         if ((await machine.isServing()) && (await machine.isReady())) return machine
       return undefined
-    })
+    }
+    return until(find, 'a machine to serve', PATIENTLY)
   }
 
   /** Destroys the primary, and starts it empty. Returns for how many ms the program was away. */
@@ -152,8 +140,7 @@ export class Cluster {
   }
 
   async export(directory) {
-    const args = ['program', 'export', directory, '-c', PEERS.join(','), '-s', this.#secret]
-    await promisify(execFile)(process.execPath, [CLI, ...args])
+    await runCommand('program', 'export', directory, '-c', PEERS.join(','), '-s', this.#secret)
   }
 }
 
@@ -161,15 +148,6 @@ export class Cluster {
 export function query(file, sql) {
   const args = ['-json', '-cmd', '.timeout 30000', `file:${file}?mode=rw`, sql]
   return JSON.parse(execFileSync('sqlite3', args, { encoding: 'utf8', maxBuffer: 1 << 28 }) || '[]')
-}
-
-/** Returns the first result of `condition` that is truthy. */
-export async function until(description, condition) {
-  for (const endMs = Date.now() + WAIT_MS; Date.now() < endMs; await pause(200)) {
-    const result = await condition()
-    if (result) return result
-  }
-  throw new Error(`timed out waiting until ${description}`)
 }
 
 function succeeds(promise) {

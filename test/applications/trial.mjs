@@ -5,8 +5,9 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { until } from '@quorumlite/harness/wait'
 import { Ledger } from './ledger.mjs'
-import { Cluster, Machine, query, until } from './machines.mjs'
+import { Cluster, Machine, PATIENTLY, query } from './machines.mjs'
 
 const LOSSES = 5
 const USERS_PER_GATE = 2
@@ -163,7 +164,7 @@ async function underLoad(ledger, disturb) {
   }
   const target = ledger.acknowledged.size + WRITES_PER_GATE * cluster.machines.length
   const users = Array.from({ length: USERS_PER_GATE }, () => cluster.machines.map(user)).flat()
-  await until('the load has begun', () => ledger.acknowledged.size >= target)
+  await until(() => ledger.acknowledged.size >= target, 'the load to begin', PATIENTLY)
   const result = await disturb().finally(() => (isOver = true))
   await Promise.all(users)
   if (errors.length > 0)

@@ -1,10 +1,10 @@
 // Regenerates docs/console.png: `node test/browser/console-picture.mjs`, after a build. It watches
 // `quorumlite demo --console` through one failover, which takes a minute. It needs `chromium`.
 
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
+import { MAIN } from '@quorumlite/harness/command-line'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { chromium } from 'playwright-core'
 
 const root = join(import.meta.dirname, '../..')
@@ -12,19 +12,12 @@ const executablePath = execFileSync('which', ['chromium'], { encoding: 'utf8' })
 const browser = await chromium.launch({ executablePath, args: ['--disable-gpu'] })
 const page = await browser.newPage({ viewport: { width: 1360, height: 676 }, bypassCSP: true })
 
-const cli = join(root, 'packages/cli/dist/main.js')
-const demo = spawn(process.execPath, [cli, 'demo', '--console'], {
-  stdio: ['ignore', 'pipe', 'inherit'],
-})
-const exited = once(demo, 'exit')
+const demo = Subprocess.node([MAIN, 'demo', '--console'], { killSignal: 'SIGINT' })
 try {
-  for await (const line of createInterface({ input: demo.stdout })) {
-    const link = /http:\S+#token=\S+/.exec(line)?.[0]
-    if (link) await page.goto(link)
-    // The demo prints this when the leader that it has killed is back.
-    if (line.includes('writes so far')) break
-  }
-  demo.stdout.resume()
+  const [link] = await demo.waitForOutput(/http:\S+#token=\S+(?=\s)/)
+  await page.goto(link)
+  // The demo prints this when the leader that it has killed is back.
+  await demo.waitForOutput(/writes so far/)
   await page.getByText('Healthy', { exact: true }).waitFor()
   // The charts should also show some seconds with all three nodes.
   await page.waitForTimeout(8000)
@@ -35,6 +28,5 @@ try {
     style: `tr > :nth-child(${headings.indexOf('Version') + 1}) { display: none }`,
   })
 } finally {
-  demo.kill('SIGINT')
-  await Promise.all([exited, browser.close()])
+  await Promise.all([demo.stop('SIGINT'), browser.close()])
 }

@@ -1,12 +1,11 @@
 // Browsers that run as they do for a user. Playwright keeps all tabs of Chromium visible, so that none
 // can be frozen, and it cannot drive Firefox ESR. This speaks the DevTools protocol and WebDriver BiDi.
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { expect } from 'vitest'
 import { WebSocket } from 'ws'
 
@@ -31,15 +30,10 @@ export async function launchPlainBrowser(program: string): Promise<PlainBrowser>
   const own = isFirefox
     ? ['--profile', profile]
     : ['--no-sandbox', '--disable-gpu', `--user-data-dir=${profile}`]
-  const child = spawn(program, ['--headless', '--remote-debugging-port=0', ...own], {
-    stdio: ['ignore', 'ignore', 'pipe'],
-    detached: true,
-  })
-  let address: string | undefined
-  for await (const line of createInterface(child.stderr))
-    if ((address = /ws:\S+/.exec(line)?.[0])) break
-  child.stderr.resume()
-  const send = await connect(isFirefox ? `${address}/session` : address!)
+  const command = [program, '--headless', '--remote-debugging-port=0', ...own]
+  const child = new Subprocess(command, { group: true })
+  const [address] = await child.waitForOutput(/ws:\S+(?=\s)/, 'stderr')
+  const send = await connect(isFirefox ? `${address}/session` : address)
   if (isFirefox) await send('session.new', { capabilities: {} })
   return {
     async open(url) {
@@ -52,8 +46,8 @@ export async function launchPlainBrowser(program: string): Promise<PlainBrowser>
       return { ...tab, until }
     },
     async [Symbol.asyncDispose]() {
-      process.kill(-child.pid!, 'SIGKILL')
-      await once(child, 'close')
+      await child.kill()
+      await child.closed
       rmSync(profile, { recursive: true, force: true })
     },
   }

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
-import { execFileSync, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { createInterface } from 'node:readline'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 
 export const ROOT = join(import.meta.dirname, '../..')
 const TIMEOUT_MS = 300_000
@@ -95,25 +94,21 @@ export class Project {
   }
 
   /** Runs a server until `work` ends. `work` gets a function that waits for the next line of output that matches a pattern. */
-  async serve(command, work) {
-    const child = spawn(`${command} 2>&1`, { ...this.#options, detached: true })
-    const closed = once(child, 'close')
-    const signal = AbortSignal.timeout(TIMEOUT_MS)
-    const lines = createInterface({ input: child.stdout, signal })[Symbol.asyncIterator]()
-    let output = ''
+  async serve(script, work) {
+    const command = ['sh', '-c', `exec 2>&1; ${script}`]
+    const child = new Subprocess(command, { cwd: this.directory, env: ENVIRONMENT, group: true })
+    const timer = setTimeout(() => void child.kill(), TIMEOUT_MS)
     try {
       await work(async (pattern) => {
         for (;;) {
-          const { value, done } = await lines.next()
-          assert.ok(!done, `expected ${pattern} of ${command}\n${output}`)
-          output += `${value}\n`
-          if (pattern.test(value)) return value
+          const line = await child.nextLine()
+          if (pattern.test(line)) return line
         }
       })
     } finally {
-      if (child.pid && child.exitCode === null) process.kill(-child.pid, 'SIGKILL')
-      child.stdout.resume()
-      await closed
+      clearTimeout(timer)
+      await child.kill()
+      await child.closed
     }
   }
 

@@ -1,15 +1,13 @@
 // The control plane of Kubernetes on loopback: etcd, the API server, the controller manager and the
 // scheduler. It has no kubelet, so pods are created and placed but never run.
 
-import { spawn, type ChildProcess } from 'node:child_process'
 import { generateKeyPairSync, randomUUID } from 'node:crypto'
-import { once } from 'node:events'
-import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { endWithUs } from '@quorumlite/harness/leftovers'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
+import { untilSucceeds } from '@quorumlite/harness/wait'
 import { freeAddresses } from 'quorumlite'
-import { vi } from 'vitest'
 import { run } from './tools.ts'
 
 export const CONTROL_PLANE_PROGRAMS = [
@@ -19,7 +17,7 @@ export const CONTROL_PLANE_PROGRAMS = [
   'kube-scheduler',
 ]
 
-/** The options of `expect.poll` and `vi.waitFor`. Each attempt starts a process. */
+/** The options of `expect.poll` and `untilSucceeds`. Each attempt starts a process. */
 export const PATIENTLY = { timeout: 180_000, interval: 500 }
 
 const CONTROLLERS = [
@@ -43,15 +41,12 @@ export async function startControlPlane(): Promise<ControlPlane> {
   writeCredentials(directory, api)
   // The programs get no other variables, so that they find neither a proxy nor a real cluster.
   const env = { PATH: process.env['PATH'], HOME: directory, KUBECONFIG: join(directory, 'config') }
-  const children = new Map<string, ChildProcess>()
+  const children = new Map<string, Subprocess>()
   const logOf = (program: string): string => join(directory, `${program}.log`)
 
   const start = (program: string, args: readonly string[]): void => {
-    const log = openSync(logOf(program), 'w')
-    const child = spawn(program, args, { cwd: directory, env, stdio: ['ignore', log, log] })
-    closeSync(log)
-    endWithUs(child)
-    children.set(program, child)
+    const output = { file: logOf(program) }
+    children.set(program, new Subprocess([program, ...args], { cwd: directory, env, output }))
   }
   const plane: ControlPlane = {
     run: (program, ...args) => run(program, args, { env }),
@@ -61,9 +56,7 @@ export async function startControlPlane(): Promise<ControlPlane> {
       await plane.run('kubectl', 'create', '--filename', file, ...(path ? ['--raw', path] : []))
     },
     async [Symbol.asyncDispose]() {
-      for (const child of [...children.values()].toReversed()) {
-        if (child.kill('SIGKILL')) await once(child, 'exit')
-      }
+      for (const child of [...children.values()].toReversed()) await child.kill()
       removeDirectory(directory)
     },
   }
@@ -77,7 +70,7 @@ export async function startControlPlane(): Promise<ControlPlane> {
       `--initial-advertise-peer-urls=http://${etcdPeer}`,
       `--initial-cluster=default=http://${etcdPeer}`,
     ])
-    await vi.waitFor(async () => (await fetch(`http://${etcd}/health`)).text(), PATIENTLY)
+    await untilSucceeds(async () => (await fetch(`http://${etcd}/health`)).text(), PATIENTLY)
     start('kube-apiserver', [
       `--etcd-servers=http://${etcd}`,
       '--bind-address=127.0.0.1',
@@ -95,12 +88,12 @@ export async function startControlPlane(): Promise<ControlPlane> {
       '--service-account-signing-key-file=accounts.key',
       '--service-cluster-ip-range=10.96.0.0/24',
     ])
-    await vi.waitFor(() => plane.run('kubectl', 'get', '--raw=/readyz'), PATIENTLY)
+    await untilSucceeds(() => plane.run('kubectl', 'get', '--raw=/readyz'), PATIENTLY)
     const asClient = ['--kubeconfig=config', '--secure-port=0', '--leader-elect=false']
     start('kube-controller-manager', [...asClient, `--controllers=${CONTROLLERS.join()}`])
     start('kube-scheduler', asClient)
     // This account shows that the controllers run.
-    await vi.waitFor(() => plane.run('kubectl', 'get', 'serviceaccount', 'default'), PATIENTLY)
+    await untilSucceeds(() => plane.run('kubectl', 'get', 'serviceaccount', 'default'), PATIENTLY)
     return plane
   } catch (cause) {
     const logs = [...children.keys()].map(

@@ -1,7 +1,8 @@
 // Installs and upgrades the chart in a real control plane. pods.test.ts runs what the pods run.
 
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { untilSucceeds } from '@quorumlite/harness/wait'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import {
   CONTROL_PLANE_PROGRAMS,
   PATIENTLY,
@@ -35,7 +36,7 @@ describe.skipIf(!areInstalled('helm', 'kubectl', ...CONTROL_PLANE_PROGRAMS))('Ku
     plane = await startControlPlane()
     const definition = join(import.meta.dirname, 'service-monitor-definition.yaml')
     await plane.run('kubectl', 'apply', '--filename', definition)
-    await vi.waitFor(() => plane.run('kubectl', 'get', 'servicemonitors'), PATIENTLY)
+    await untilSucceeds(() => plane.run('kubectl', 'get', 'servicemonitors'), PATIENTLY)
   }, 900_000)
 
   afterAll(() => plane?.[Symbol.asyncDispose]())
@@ -73,7 +74,7 @@ describe.skipIf(!areInstalled('helm', 'kubectl', ...CONTROL_PLANE_PROGRAMS))('Ku
       )
       await kubectl('label', 'namespace', namespace, ...levels)
       // A pod without a security context is refused, which shows that the level is enforced.
-      await vi.waitFor(async () => {
+      await untilSucceeds(async () => {
         const attempt = kubectl('run', 'unrestricted', '--image=none', '--dry-run=server')
         await expect(attempt).rejects.toThrow('violates PodSecurity')
       }, PATIENTLY)
@@ -164,7 +165,7 @@ describe.skipIf(!areInstalled('helm', 'kubectl', ...CONTROL_PLANE_PROGRAMS))('Ku
 
     for (const pod of pods) await kubectl('patch', 'pod', pod, ...MARK_AS_READY)
     // The eviction is refused until the controller has seen that all pods are ready.
-    await vi.waitFor(() => evict('db-0'), PATIENTLY)
+    await untilSucceeds(() => evict('db-0'), PATIENTLY)
     await expect(evict('db-1')).rejects.toThrow("would violate the pod's disruption budget")
   }, 900_000)
 })

@@ -5,13 +5,12 @@
 // - The network of a pod is one loopback address, which replaces 0.0.0.0. Only Linux has many.
 // - cluster-dns.cjs answers for the name of the headless Service, and for those of its pods.
 
-import { spawn, type ChildProcess } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { chmodSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { endWithUs } from '@quorumlite/harness/leftovers'
-import { vi } from 'vitest'
+import { type ExitStatus, Subprocess } from '@quorumlite/harness/subprocess'
+import { until } from '@quorumlite/harness/wait'
 import { read, ROOT } from '../architecture/sources.ts'
 import { run } from './tools.ts'
 
@@ -60,9 +59,7 @@ export interface Pod {
   readonly name: string
   readonly ip: string
   readonly env: NodeJS.ProcessEnv
-  readonly process: ChildProcess
-  /** Resolves with the exit code, or with the signal that has ended the process. */
-  readonly exited: Promise<number | string | null>
+  readonly process: Subprocess
 }
 
 /** Kubernetes gives the files of a Secret this mode, unless the volume has another. */
@@ -72,7 +69,7 @@ const PROBE_WAIT_MS = 90_000
 export class LocalPods implements AsyncDisposable {
   /** The pods that run, by their ordinal. */
   readonly running = new Map<number, Pod>()
-  /** What the pods have printed, with the name of the pod before each piece. */
+  /** What the pods have printed, with the name of the pod before each line. */
   readonly log: string[] = []
   #options: LocalPodsOptions
   /** The ports are fixed, so the addresses are random: two runs on one machine must not collide. */
@@ -135,25 +132,23 @@ export class LocalPods implements AsyncDisposable {
       env[variable] = key ? sources[key] : localize(value)
     }
 
-    const [program, ...args] = commandOf(this.#container, read(dockerfile)).map(localize)
+    const command = commandOf(this.#container, read(dockerfile)).map(localize)
     this.#publishAddresses({ name, ip })
-    const child = spawn(program!, args, { cwd: join(ROOT, dirname(dockerfile)), env })
-    endWithUs(child)
-    for (const output of [child.stdout, child.stderr])
-      output.on('data', (text: Buffer) => this.log.push(`${name}: ${text.toString()}`))
-    const exited = new Promise<number | string | null>((resolve) =>
-      child.once('exit', (code, signal) => resolve(code ?? signal)),
-    )
-    const pod = { name, ip, env, process: child, exited }
+    const child = new Subprocess(command, {
+      cwd: join(ROOT, dirname(dockerfile)),
+      env,
+      onLine: (line) => this.log.push(`${name}: ${line}\n`),
+    })
+    const pod = { name, ip, env, process: child }
     this.running.set(ordinal, pod)
     return pod
   }
 
   /** Stops a pod as a kubelet does, and returns its exit code. */
-  async stop(ordinal: number, signal: NodeJS.Signals = 'SIGTERM'): Pod['exited'] {
+  async stop(ordinal: number, signal: NodeJS.Signals = 'SIGTERM'): Promise<ExitStatus> {
     const pod = this.running.get(ordinal)!
-    pod.process.kill(signal)
-    const code = await pod.exited
+    pod.process.signal(signal)
+    const code = await pod.process.exited
     this.running.delete(ordinal)
     this.#publishAddresses()
     return code
@@ -197,21 +192,15 @@ export class LocalPods implements AsyncDisposable {
 
   /** Waits until a probe passes. It throws at once if the process of the pod ends. */
   async untilPasses(pod: Pod, probe: Probe): Promise<void> {
-    await vi.waitUntil(
-      () => {
-        const code = pod.process.exitCode ?? pod.process.signalCode
-        if (code !== null) throw new Error(`${pod.name} has exited with ${code}`)
-        return this.passes(pod, probe)
-      },
-      { timeout: PROBE_WAIT_MS },
-    )
+    const passes = (): Promise<boolean> => {
+      if (!pod.process.running) throw new Error(`${pod.name} has exited with ${pod.process.status}`)
+      return this.passes(pod, probe)
+    }
+    await until(passes, `the ${probe} of ${pod.name}`, { timeout: PROBE_WAIT_MS })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const pod of this.running.values()) {
-      pod.process.kill('SIGKILL')
-      await pod.exited
-    }
+    for (const pod of this.running.values()) await pod.process.kill()
   }
 
   #baseEnvironment(): NodeJS.ProcessEnv {

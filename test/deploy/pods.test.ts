@@ -2,11 +2,9 @@
 //
 // @module-tag linux
 
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { CAN_RUN_PODS, GATEWAY_NAME, prepareRelease } from './local-release.ts'
 import { post } from './post.ts'
@@ -126,8 +124,12 @@ function startLoad(call: (count: number) => Promise<unknown>): Load {
 /** Starts driver-load.js with the environment of a pod, so that it finds the name of the Service. */
 function startDriverLoad(env: NodeJS.ProcessEnv): Load {
   const script = join(import.meta.dirname, 'driver-load.js')
-  const child = spawn(process.execPath, [script, 'db:4100'], { env })
-  onTestFinished(() => void child.kill('SIGKILL'))
+  const child = Subprocess.node([script, 'db:4100'], {
+    env,
+    stdin: true,
+    onLine: (_, stream) => void (stream === 'stdout' && load.acknowledged++),
+  })
+  onTestFinished(() => child.kill())
   const load = {
     acknowledged: 0,
     failure: undefined as unknown,
@@ -136,12 +138,7 @@ function startDriverLoad(env: NodeJS.ProcessEnv): Load {
       return ended
     },
   }
-  createInterface({ input: child.stdout }).on('line', () => load.acknowledged++)
-  const ended: Promise<void> = Promise.all([text(child.stderr), once(child, 'close')]).then(
-    ([errors]) => {
-      if (child.exitCode !== 0) load.failure = new Error(`the driver has failed: ${errors}`)
-    },
-  )
+  const ended: Promise<void> = child.succeeded().catch((error) => void (load.failure = error))
   return load
 }
 

@@ -2,6 +2,7 @@ import { chmodSync } from 'node:fs'
 import { join } from 'node:path'
 import { NodeSubprocess } from '@quorumlite/harness/node-subprocess'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { until } from '@quorumlite/harness/wait'
 import { freeAddresses } from 'quorumlite'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
@@ -57,7 +58,7 @@ test('the nodes of systemd and Compose are live while they wait, and ready when 
 
   const first = start(0)
   const refused = `${peers[2]}: the connection was refused`
-  await cluster.until(
+  await until(
     async () => (await (await get(0, READY))?.text())?.includes(refused) === true,
     'reason for the wait',
   )
@@ -67,11 +68,11 @@ test('the nodes of systemd and Compose are live while they wait, and ready when 
   expect(await get(0, '/other')).toMatchObject({ status: 404 })
 
   await Promise.all([first, start(1), start(2)])
-  await cluster.until(async () => (await statuses(READY)) === '200,200,200', 'ready nodes')
-  await cluster.until(async () => (await statuses('/leader')) === '200,503,503', 'single leader')
-  await cluster.until(async () => (await runHealthCheck(0)) === 0, 'passing health check')
+  await until(async () => (await statuses(READY)) === '200,200,200', 'ready nodes')
+  await until(async () => (await statuses('/leader')) === '200,503,503', 'single leader')
+  await until(async () => (await runHealthCheck(0)) === 0, 'passing health check')
 
   await Promise.all([1, 2].map((i) => cluster.nodes[i]!.kill()))
-  await cluster.until(async () => (await get(0, READY))?.status === 503, 'loss of readiness')
+  await until(async () => (await get(0, READY))?.status === 503, 'loss of readiness')
   expect(await get(0, LIVE)).toMatchObject({ status: 200 })
 }, 180_000)

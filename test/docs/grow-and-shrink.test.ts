@@ -7,9 +7,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
+import { untilSucceeds } from '@quorumlite/harness/wait'
 import { freeAddresses } from 'quorumlite'
 import { openArchive } from 'quorumlite/archive'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import type { CommandIo } from '../../packages/cli/src/command-types.ts'
 import { runCommand } from '../../packages/cli/src/run-command.ts'
 import { read } from '../architecture/sources.ts'
@@ -69,7 +70,7 @@ class Machines {
     await this.nodes[i]?.stop()
     const own = `--data /var/lib/app/${i} --name db-${i} --listen db-${i}:4100`
     const node = (this.nodes[i] = this.run(command.replace('--data /var/lib/app', own)))
-    await vi.waitFor(() => expect(node.lines.join('\n')).toContain('the node is ready'), WAIT)
+    await untilSucceeds(() => expect(node.lines.join('\n')).toContain('the node is ready'), WAIT)
   }
 
   async expectVoters(count: number): Promise<void> {
@@ -103,14 +104,14 @@ test('a cluster grows, shrinks and grows again, and tools outlive its restarts',
   const backups = machines.run(`archive run ${CONNECTION} /var/lib/app/backups`)
   const expectArchived = async (a: number): Promise<void> => {
     const archive = await openArchive(join(directory, 'backups'))
-    await vi.waitFor(async () => {
+    await untilSucceeds(async () => {
       using past = await archive.open('main')
       expect(past.get('select a from t')).toEqual({ a })
     }, WAIT)
   }
   const expectNew = async ({ lines }: Running, pattern: RegExp): Promise<void> => {
     lines.length = 0
-    await vi.waitFor(() => expect(lines.join('\n')).toMatch(pattern), WAIT)
+    await untilSucceeds(() => expect(lines.join('\n')).toMatch(pattern), WAIT)
   }
   await expectNew(top, /"leader"/)
   await expectArchived(4711)

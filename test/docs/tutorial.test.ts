@@ -3,13 +3,14 @@
 //
 // @module-tag posix
 
-import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { execFile, spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { Subprocess } from '@quorumlite/harness/subprocess'
+import { untilSucceeds } from '@quorumlite/harness/wait'
 import { freeAddresses } from 'quorumlite'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { ROOT } from '../architecture/sources.ts'
 import { fencesOf } from './markdown.ts'
 
@@ -23,16 +24,10 @@ const REPEATED = /^npx quorumlite (status|sql --archive) /
 /** The blocks that install packages are left out. test/consumers checks how to install. */
 const INSTALLS = /^npm (ci|install)\b/m
 
-interface Service {
-  readonly child: ChildProcess
-  readonly exited: Promise<unknown>
-  output: string
-}
-
 /** The project of the reader, with a terminal for each machine and one for all other commands. */
 class Project {
   readonly #directory: string
-  readonly #services = new Map<string, Service>()
+  readonly #services = new Map<string, Subprocess>()
   readonly #env = { ...process.env, no_proxy: '*' }
 
   constructor() {
@@ -55,22 +50,15 @@ class Project {
 
   /** Presses Ctrl-C in the terminal of the machine if its service runs, and starts it again. */
   async start(machine: string, command: string): Promise<void> {
-    const previous = this.#services.get(machine)
-    if (previous?.child.kill('SIGINT')) await previous.exited
+    await this.#services.get(machine)?.stop('SIGINT')
     const options = { cwd: this.#directory, env: this.#env }
-    const child = spawn('bash', ['-c', `exec env ${command}`], options)
-    const service: Service = { child, exited: once(child, 'exit'), output: '' }
+    const service = new Subprocess(['bash', '-c', `exec env ${command}`], options)
     this.#services.set(machine, service)
-    for (const stream of [child.stdout, child.stderr])
-      stream.on('data', (data) => (service.output += String(data)))
-    await vi.waitFor(() => expect(service.output).toContain(`machine ${machine} is ready`), WAIT)
+    await service.waitForOutput(new RegExp(`machine ${machine} is ready`))
   }
 
   async close(): Promise<void> {
-    for (const { child, exited } of this.#services.values()) {
-      child.kill('SIGKILL')
-      await exited
-    }
+    for (const service of this.#services.values()) await service.kill()
     rmSync(this.#directory, { recursive: true })
   }
 }
@@ -100,7 +88,7 @@ test.skipIf(spawnSync('curl', ['--version']).error)('the tutorial works step by 
     if (shown) comparisons++
     const machine = START.exec(code)?.[1]
     if (machine) await project.start(machine, code)
-    else if (REPEATED.test(code)) await vi.waitFor(() => runAndCompare(code, shown, line), WAIT)
+    else if (REPEATED.test(code)) await untilSucceeds(() => runAndCompare(code, shown, line), WAIT)
     else await runAndCompare(code, shown, line)
   }
   expect(comparisons).toBe(fences.filter(({ language }) => language === 'text').length)

@@ -1,12 +1,12 @@
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
+import { Subprocess } from '@quorumlite/harness/subprocess'
+import { untilSucceeds } from '@quorumlite/harness/wait'
 import { freeAddresses } from 'quorumlite'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 
 const SUPERVISOR = fileURLToPath(
   new URL('../../examples/fastify-kysely/supervisor.js', import.meta.url),
@@ -19,7 +19,7 @@ test('each seat is sold once while all three processes are killed in turn', asyn
   let requestCount = 0
   /** Tries one process after the other, as a load balancer does. */
   const request = (method: string, path: string, body?: object) =>
-    vi.waitFor(async () => {
+    untilSucceeds(async () => {
       const json = body && {
         body: JSON.stringify(body),
         headers: { 'content-type': 'application/json' },
@@ -72,20 +72,20 @@ async function startService(): Promise<Map<number, string>> {
     PEERS: (await freeAddresses(3)).join(),
     PORTS: '0,0,0',
   }
-  const supervisor = spawn(process.execPath, [SUPERVISOR], {
-    env,
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
-  const exited = once(supervisor, 'exit')
-  onTestFinished(async () => {
-    supervisor.kill()
-    await exited
-    rmSync(directory, { recursive: true })
-  })
   const urls = new Map<number, string>()
-  createInterface({ input: supervisor.stdout }).on('line', (line) => {
-    const [, pid, url] = /^process (\d+) listening on (.+)$/.exec(line)!
-    urls.set(Number(pid), url!)
+  const supervisor = Subprocess.node([SUPERVISOR], {
+    env,
+    output: 'inherit-stderr',
+    // The supervisor has to stop its own children.
+    killSignal: 'SIGTERM',
+    onLine(line) {
+      const [, pid, url] = /^process (\d+) listening on (.+)$/.exec(line)!
+      urls.set(Number(pid), url!)
+    },
+  })
+  onTestFinished(async () => {
+    await supervisor.stop()
+    rmSync(directory, { recursive: true })
   })
   await expect.poll(() => urls.size, PATIENTLY).toBe(3)
   return urls

@@ -44,7 +44,7 @@ describe('the clustered ticket list', () => {
   }, START_TIMEOUT_MS)
 
   afterAll(async () => {
-    await Promise.all(services.map((service) => service.end('SIGKILL')))
+    await Promise.all(services.map((service) => service.kill()))
     rmSync(directory, { recursive: true, force: true })
   })
 
@@ -87,7 +87,7 @@ describe('the clustered ticket list', () => {
     const killed = services.findIndex(({ ready }) => ready.nodeId === leader)
     const victim = services[killed]!
     const survivors = services.filter((service) => service !== victim)
-    await victim.end('SIGKILL')
+    await victim.kill()
     const created: unknown[] = []
     for (let n = 0; n < 10; n++) {
       const service = survivors[n % survivors.length]!
@@ -108,7 +108,7 @@ describe('the clustered ticket list', () => {
     const leader = await leaderId(observer)
     const leaving = services.findIndex(({ ready }) => ready.nodeId === leader)
     const others = services.filter((_, i) => i !== leaving)
-    expect(await services[leaving]!.end('SIGTERM')).toBe(0)
+    expect(await services[leaving]!.stop()).toBe(0)
     const response = await others[0]!.request('POST', '/tickets', { title: 'after the shutdown' })
     expect(response.status).toBe(201)
     expect(await leaderId(others[0]!)).not.toBe(leader)

@@ -3,12 +3,11 @@
 //
 // @module-tag posix
 
-import { spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { spawnSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import type { Browser } from 'playwright-core'
 import { freeAddresses } from 'quorumlite'
 import { afterAll, expect, test } from 'vitest'
@@ -124,12 +123,12 @@ async function startNginx(
     .replace(/include \S+sites-enabled.*/, paths.join('') + site)
   writeFileSync(join(prefix, 'nginx.conf'), config)
   const args = ['-e', 'stderr', '-c', join(prefix, 'nginx.conf'), '-g', 'daemon off;']
-  const child = spawn('/usr/sbin/nginx', args, { stdio: 'inherit' })
+  const child = new Subprocess(['/usr/sbin/nginx', ...args], { output: 'inherit', killSignal: 'SIGTERM' })
   const url = `http://${address}`
   await expect.poll(() => fetch(url).then(({ status }) => status)).toBe(200)
   return {
     url,
-    [Symbol.asyncDispose]: async () => void (child.kill() && (await once(child, 'exit'))),
+    [Symbol.asyncDispose]: () => child.kill(),
   }
 }
 
@@ -158,7 +157,7 @@ interface Service extends AsyncDisposable {
 }
 
 async function startService(): Promise<Service> {
-  const child = spawn('npm', ['start', '--silent'], {
+  const child = new Subprocess(['npm', 'start', '--silent'], {
     cwd: join(ROOT, 'examples/offline'),
     env: {
       ...process.env,
@@ -166,25 +165,19 @@ async function startService(): Promise<Service> {
       DATA_DIR: mkdtempSync(join(directory, 'data-')),
       PORT: '0',
     },
-    stdio: ['ignore', 'pipe', 'inherit'],
-    detached: true,
+    output: 'inherit-stderr',
+    group: true,
+    killSignal: 'SIGTERM',
   })
-  const closed = once(child, 'close')
-  const signalAll = (signal: NodeJS.Signals): boolean => process.kill(-child.pid!, signal)
-  for await (const line of createInterface({ input: child.stdout })) {
-    child.stdout.resume()
-    return {
-      url: /http:[^?]+(?=\/\?)/.exec(line)![0],
-      async pause(work) {
-        signalAll('SIGSTOP')
-        await work().finally(() => signalAll('SIGCONT'))
-      },
-      async [Symbol.asyncDispose]() {
-        signalAll('SIGTERM')
-        child.stdout.resume()
-        await closed
-      },
-    }
+  return {
+    url: /http:[^?]+(?=\/\?)/.exec(await child.nextLine())![0],
+    async pause(work) {
+      child.freeze()
+      await work().finally(() => child.resume())
+    },
+    async [Symbol.asyncDispose]() {
+      await child.kill()
+      await child.closed
+    },
   }
-  throw new Error('the example did not start')
 }

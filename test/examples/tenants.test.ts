@@ -1,10 +1,9 @@
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { freeAddresses } from 'quorumlite'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { CHROMIUM, ConsoleTab, launchChromium } from '../browser/console-tab.ts'
@@ -100,12 +99,11 @@ interface Service {
 
 async function startService(): Promise<Service> {
   const env = { ...process.env, DATA_DIR: directory, PEERS: peers, PORTS: '0,0,0' }
-  const parent = spawn(process.execPath, [START], { env, stdio: ['ignore', 'pipe', 'inherit'] })
-  const exited = once(parent, 'exit')
+  const parent = Subprocess.node([START], { env, output: 'inherit-stderr', killSignal: 'SIGTERM' })
   const processes = []
-  for await (const line of createInterface({ input: parent.stdout })) {
-    const [, pid, url] = /^process (\d+) listening on (.+)$/.exec(line)!
-    if (processes.push({ pid: Number(pid), url: url! }) === 3) break
+  while (processes.length < 3) {
+    const [, pid, url] = /^process (\d+) listening on (.+)$/.exec(await parent.nextLine())!
+    processes.push({ pid: Number(pid), url: url! })
   }
-  return { processes, stop: () => (parent.kill(), exited) }
+  return { processes, stop: () => parent.stop() }
 }

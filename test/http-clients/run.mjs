@@ -7,16 +7,17 @@
 // QUORUMLITE_CLIENTS_DIR names a directory in which the clients stay installed.
 
 import assert from 'node:assert/strict'
-import { spawn, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { Subprocess } from '@quorumlite/harness/subprocess'
+import { until } from '@quorumlite/harness/wait'
 import { changes, enableChanges } from 'quorumlite/changes'
 import { serveGateway } from 'quorumlite/http'
 
@@ -169,14 +170,14 @@ async function runBehindNginx(_, client) {
     `${user} daemon off; master_process off; pid pid; events {} http { access_log off; ${paths.join(' ')} ${site} }`,
   )
   await once(probe.close(), 'close')
-  const nginx = spawn('nginx', ['-p', directory, '-c', 'nginx.conf', '-e', 'stderr'], {
-    stdio: 'inherit',
+  const nginx = new Subprocess(['nginx', '-p', directory, '-c', 'nginx.conf', '-e', 'stderr'], {
+    output: 'inherit',
   })
   try {
-    while (!(await fetch(`${url}/health`).catch(() => undefined))) {
-      assert.equal(nginx.exitCode, null)
-      await pause(20)
-    }
+    await until(() => {
+      assert(nginx.running)
+      return fetch(`${url}/health`).catch(() => undefined)
+    }, 'nginx to start')
     for (const [name, gatewayUrl, check] of [
       ['rqlite', url, nodeTest('rqlite')[1]],
       ['go', url, () => run('go/clients')],
@@ -186,7 +187,7 @@ async function runBehindNginx(_, client) {
       await through(gatewayUrl, check)
     }
   } finally {
-    nginx.kill()
+    await nginx.stop()
     await gateway.close()
   }
 }
@@ -217,7 +218,6 @@ async function runExamples() {
   }
 }
 
-async function run(command, ...args) {
-  const [code] = await once(spawn(command, args, { cwd: project, env, stdio: 'inherit' }), 'exit')
-  if (code !== 0) throw new Error(`${command} ${args.join(' ')} has ended with ${code}`)
+function run(...command) {
+  return new Subprocess(command, { cwd: project, env, output: 'inherit' }).succeeded()
 }

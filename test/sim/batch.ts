@@ -1,6 +1,7 @@
 // Runs many seeds in several processes. If a process hangs or exits, only its current seeds are lost.
 
-import { type ChildProcess, fork } from 'node:child_process'
+import { join } from 'node:path'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import type { Chunk, ChunkResult, Failure } from './chunk.ts'
 import { Coverage } from './coverage.ts'
 import type { Layer } from './layer.ts'
@@ -77,18 +78,13 @@ class Batch {
   /** Runs chunks in a child process, and starts another one if it fails. */
   async work(): Promise<void> {
     while (this.#hasMore()) {
-      const child = fork(new URL('./worker.js', import.meta.url), [this.#options.layer.name], {
-        execArgv: NODE_FLAGS,
-      })
-      try {
-        await answerOf(child, this.#options.layer.seedLimitMs)
-        while (this.#hasMore()) {
-          if (!(await this.#runOne(child))) {
-            break
-          }
+      const worker = join(import.meta.dirname, 'worker.js')
+      await using child = Subprocess.fork([...NODE_FLAGS, worker, this.#options.layer.name])
+      await answerOf(child, this.#options.layer.seedLimitMs)
+      while (this.#hasMore()) {
+        if (!(await this.#runOne(child))) {
+          break
         }
-      } finally {
-        child.kill('SIGKILL')
       }
     }
   }
@@ -103,7 +99,7 @@ class Batch {
   }
 
   /** False if the process failed. */
-  async #runOne(child: ChildProcess): Promise<boolean> {
+  async #runOne(child: Subprocess): Promise<boolean> {
     const { first, seeds, layer } = this.#options
     const count = Math.min(this.#chunkSeeds, first + seeds - this.#next)
     const chunk: Chunk = { first: this.#next, seeds: count, batchFirst: first }
@@ -143,23 +139,12 @@ class Batch {
 }
 
 /** Resolves with the next message of the process. */
-function answerOf(child: ChildProcess, limitMs: number): Promise<unknown> {
+function answerOf(child: Subprocess, limitMs: number): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => finish(new Error(`no answer in ${limitMs / 1000} s`)), limitMs)
-    const onMessage = (message: unknown): void => finish(undefined, message)
-    const onExit = (code: number | null, signal: string | null): void =>
-      finish(new Error(`its process ended with ${code ?? signal}`))
-    const finish = (error: Error | undefined, message?: unknown): void => {
-      clearTimeout(timer)
-      child.off('message', onMessage)
-      child.off('exit', onExit)
-      if (error) {
-        reject(error)
-      } else {
-        resolve(message)
-      }
-    }
-    child.once('message', onMessage)
-    child.once('exit', onExit)
+    const timer = setTimeout(() => reject(new Error(`no answer in ${limitMs / 1000} s`)), limitMs)
+    void child
+      .nextMessage()
+      .then(resolve, reject)
+      .finally(() => clearTimeout(timer))
   })
 }

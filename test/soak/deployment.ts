@@ -1,11 +1,9 @@
 // The instances of the service, and the faults that strike them.
 
-import { type ChildProcess, fork } from 'node:child_process'
-import { closeSync, openSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { endWithUs } from '@quorumlite/harness/leftovers'
 import type { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { freeAddresses } from 'quorumlite'
 import type { SeededRandom } from '../sim/random.ts'
@@ -25,7 +23,7 @@ export class Instance {
   readonly dataDir: string
   readonly #journal: Journal
   readonly #calls = new Map<number, (message: ServiceMessage) => void>()
-  #child!: ChildProcess
+  #child!: Subprocess
   #ended = Promise.resolve()
   /** How the process is meant to end: with this signal or exit code. */
   #expectedEnd: string | number | undefined
@@ -42,29 +40,23 @@ export class Instance {
   async start(shared: Omit<ServiceSettings, 'dataDir' | 'listen'>): Promise<void> {
     const journal = this.#journal
     const settings: ServiceSettings = { ...shared, dataDir: this.dataDir, listen: [this.address] }
-    const output = openSync(join(journal.directory, `${this.name}.log`), 'a')
-    const child = fork(SERVICE_PROCESS, [JSON.stringify(settings)], {
-      stdio: ['ignore', output, output, 'ipc'],
+    const reports = ['--report-on-signal', `--report-directory=${journal.directory}`]
+    const child = Subprocess.fork([...reports, SERVICE_PROCESS, JSON.stringify(settings)], {
+      output: { file: join(journal.directory, `${this.name}.log`) },
       // Ctrl-C is meant only for the soak.
-      detached: true,
-      execArgv: ['--report-on-signal', `--report-directory=${journal.directory}`],
+      group: true,
     })
-    closeSync(output)
-    endWithUs((this.#child = child))
+    this.#child = child
     journal.note(`${this.name} starts as process ${child.pid} at ${this.address}`)
     this.#expectedEnd = undefined
-    child.on('message', (message: ServiceMessage) => {
+    child.onMessage((message: ServiceMessage) => {
       if ('id' in message) this.#calls.get(message.id)?.(message)
       else journal.fail(`${message.work} of ${this.name}`, message.problem)
     })
-    this.#ended = new Promise((resolve) => {
-      child.once('close', (code, signal) => {
-        this.urls = undefined
-        if ((signal ?? code) !== this.#expectedEnd)
-          journal.violate(`${this.name} has ended with ${signal ?? code}`)
-        for (const [id, answer] of this.#calls) answer({ id, problem: KILLED })
-        resolve()
-      })
+    this.#ended = child.closed.then((status) => {
+      this.urls = undefined
+      if (status !== this.#expectedEnd) journal.violate(`${this.name} has ended with ${status}`)
+      for (const [id, answer] of this.#calls) answer({ id, problem: KILLED })
     })
     await this.#inTime('start', this.#answerTo(0))
   }
@@ -79,22 +71,22 @@ export class Instance {
     ...[argument]: Parameters<Requests[Name]>
   ): ReturnType<Requests[Name]> {
     const id = ++this.#lastId
-    const answer = this.#child.connected ? this.#answerTo(id) : Promise.reject(KILLED)
-    this.#child.send({ id, name, argument }, () => undefined)
+    const answer = this.#child.running ? this.#answerTo(id) : Promise.reject(KILLED)
+    this.#child.send({ id, name, argument })
     return answer as ReturnType<Requests[Name]>
   }
 
   end(signal: 'SIGKILL' | 'SIGTERM'): Promise<unknown> {
     this.urls = undefined
     this.#expectedEnd = signal === 'SIGTERM' ? 0 : signal
-    this.#child.kill(signal)
+    this.#child.signal(signal)
     return this.#inTime('stop', this.#ended)
   }
 
   async freeze(durationMs: number): Promise<void> {
-    this.#child.kill('SIGSTOP')
+    this.#child.freeze()
     await pause(durationMs)
-    this.#child.kill('SIGCONT')
+    this.#child.resume()
   }
 
   #answerTo(id: number): Promise<unknown> {
@@ -112,7 +104,7 @@ export class Instance {
     const done = new AbortController()
     const hang = async (): Promise<never> => {
       await pause(TIMEOUT_MS, undefined, done)
-      this.#child.kill('SIGUSR2')
+      this.#child.signal('SIGUSR2')
       await pause(5000)
       throw new Error(`the ${what} of ${this.name} has not ended within ${TIMEOUT_MS / 1000} s`)
     }

@@ -2,6 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
+import { until } from '@quorumlite/harness/wait'
 import type { SyncedDatabase } from '@quorumlite/sync'
 import { memory, openSynced } from '@quorumlite/sync/node'
 import { type Client, connect, type QuorumliteError } from 'quorumlite'
@@ -288,9 +289,13 @@ export class Workload {
   }
 
   async #until(condition: () => boolean | Promise<boolean>, describe: () => string): Promise<void> {
-    for (const endMs = performance.now() + TIMEOUT_MS; !(await condition()); await pause(100))
-      if (performance.now() > endMs) throw new Error(describe())
-      else if (this.#journal.violations.length > 0) throw new Error('the run ends early')
+    const check = async (): Promise<boolean> => {
+      if (await condition()) return true
+      if (this.#journal.violations.length > 0) throw new Error('the run ends early')
+      return false
+    }
+    const what = (): string => `a check to pass: ${describe()}`
+    await until(check, what, { timeout: TIMEOUT_MS, interval: 100 })
   }
 
   async #inTime<T>(work: Promise<T>, subject: string): Promise<T> {

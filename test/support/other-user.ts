@@ -1,8 +1,7 @@
 // A process that has no access to a directory, and attacks its abstract sockets.
 
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { readFileSync, statSync } from 'node:fs'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { onTestFinished } from 'vitest'
 
 /** The options of `spawn` for the user nobody. Only root can change the user. */
@@ -30,15 +29,8 @@ export async function attack(kind: keyof typeof ATTACKS, names: readonly string[
     process.on('disconnect', process.exit)
     for (const path of ${JSON.stringify(names.map((name) => `\0${name}`))}) ${ATTACKS[kind]}
     process.send('done')`
-  const child = spawn(process.execPath, ['--input-type=module', '--eval', program], {
-    ...AS_OTHER_USER,
-    cwd: '/',
-    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-  })
-  const exited = once(child, 'exit')
-  onTestFinished(async () => {
-    child.kill('SIGKILL')
-    await exited
-  })
-  await once(child, 'message')
+  const args = ['--input-type=module', '--eval', program]
+  const child = Subprocess.fork(args, { ...AS_OTHER_USER, cwd: '/' })
+  onTestFinished(() => child.kill())
+  await child.nextMessage()
 }

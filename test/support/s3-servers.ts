@@ -1,17 +1,16 @@
 // Real S3 servers on loopback, each with one empty bucket. The programs are taken from PATH:
 // micromamba create -p DIR -c conda-forge minio-server seaweedfs rclone
 
-import { spawn, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
-import { once } from 'node:events'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { S3Credentials } from '@quorumlite/archive'
-import { endWithUs } from '@quorumlite/harness/leftovers'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
+import { untilSucceeds } from '@quorumlite/harness/wait'
 import aws4 from 'aws4'
 import { freeAddresses } from 'quorumlite'
-import { vi } from 'vitest'
 
 export interface S3Server extends AsyncDisposable {
   readonly credentials: S3Credentials
@@ -60,10 +59,9 @@ async function start(
   // A new master of SeaweedFS waits 15 s before it creates a second volume.
   const oneVolume = { WEED_MASTER_VOLUME_GROWTH_COPY_1: '1' }
   const env = { PATH: process.env['PATH'], HOME: directory, TMPDIR: directory, ...oneVolume }
-  const child = spawn(program, args, { cwd: directory, env, stdio: 'ignore' })
-  endWithUs(child)
+  const child = new Subprocess([program, ...args], { cwd: directory, env })
   const stop = async (): Promise<void> => {
-    if (child.kill('SIGKILL')) await once(child, 'exit')
+    await child.kill()
     removeDirectory(directory)
   }
   const put = async (path: string, body: string): Promise<void> => {
@@ -76,9 +74,9 @@ async function start(
     if (!response.ok && response.status !== 409) throw new Error(`${program}: ${text}`)
   }
   try {
-    await vi.waitFor(() => put('/bucket', ''), { timeout: 120_000, interval: 100 })
+    await untilSucceeds(() => put('/bucket', ''), { timeout: 120_000, interval: 100 })
     // SeaweedFS answers before it has a volume for objects.
-    await vi.waitFor(() => put('/bucket/ready', 'yes'), { timeout: 120_000, interval: 100 })
+    await untilSucceeds(() => put('/bucket/ready', 'yes'), { timeout: 120_000, interval: 100 })
   } catch (error) {
     await stop()
     throw error

@@ -1,11 +1,12 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { untilSucceeds } from '@quorumlite/harness/wait'
 import { createSecretFile } from '@quorumlite/transport'
 import type { AccessRole } from '@quorumlite/wire'
 import { freeAddresses, open, type OpenOptions, type Quorumlite } from 'quorumlite'
 import type { Fleet, FleetOptions } from 'quorumlite/fleet'
-import { expect, vi } from 'vitest'
+import { expect } from 'vitest'
 
 /** A fleet of real clusters of one node, each with a gateway. Unless told otherwise, all run in this thread. */
 export class ServedFleet implements AsyncDisposable {
@@ -73,7 +74,7 @@ export class ServedFleet implements AsyncDisposable {
   async untilServing(clusters: number): Promise<void> {
     const serving = async (): Promise<number> =>
       (await this.fleet.overview()).clusters.filter(({ state }) => state === 'serving').length
-    await vi.waitFor(async () => expect(await serving()).toBe(clusters), 60_000)
+    await untilSucceeds(async () => expect(await serving()).toBe(clusters))
   }
 
   /** Creates a database in a cluster, without pinning it there. */

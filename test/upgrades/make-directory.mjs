@@ -17,9 +17,9 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join, resolve } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { brotliCompressSync } from 'node:zlib'
+import { until } from '@quorumlite/harness/wait'
 
 assert(process.argv[2], 'the argument is a built checkout of the release')
 const load = (name, file = 'index') =>
@@ -69,7 +69,7 @@ await enableChanges(client, { tables: ['notes'] })
 for await (const batch of changes(client, { follow: false })) cursor = batch.cursor
 const indexes = [await leaveResult('in the checkpoint')]
 await client.execute("insert into filler values (printf('%.*c', 200000, 'a'))")
-while ((await status()).storage.checkpoints === 0) await pause(10)
+await until(async () => (await status()).storage.checkpoints > 0, 'a checkpoint')
 
 indexes.push(await leaveResult('in the log'))
 await client.execute("insert into filler values (printf('%.*c', 40000, 'b'))")

@@ -9,6 +9,7 @@ import { promisify } from 'node:util'
 import { type Client, connect } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { until } from '@quorumlite/harness/wait'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { addSecret } from '@quorumlite/transport'
 import { CLUSTER_VERSION, formatsOf, type NodeStatus } from '@quorumlite/wire'
@@ -253,11 +254,11 @@ function lead(i: number): Promise<void> {
         () => true,
         () => false,
       )
-  return cluster.until(transfer, `leadership of node ${idOf(i)}`)
+  return until(transfer, `leadership of node ${idOf(i)}`)
 }
 
 function untilAll(condition: (status: NodeStatus) => boolean): Promise<void> {
-  return cluster.until(async () => {
+  return until(async () => {
     const { nodes } = await clusterOf(client).status()
     return nodes.every(({ status }) => status && condition(status))
   }, String(condition))
@@ -268,7 +269,7 @@ async function writeCheckpoint(i: number): Promise<number> {
   const { position } = await client.execute(
     'create table if not exists filler (id integer primary key, v)',
   )
-  await cluster.until(async () => {
+  await until(async () => {
     await client.execute('replace into filler values (1, randomblob(300000))')
     return (await client.status(idOf(i))).checkpointIndex >= position.index
   }, 'checkpoint')

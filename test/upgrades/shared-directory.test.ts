@@ -2,8 +2,7 @@
 //
 // @module-tag posix
 
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { open } from 'quorumlite'
 import { setDataAside } from 'quorumlite/admin'
 import { expect, onTestFinished, test } from 'vitest'
@@ -19,18 +18,10 @@ test.runIf(release)('each release is a guest of the other, and takes its node ov
       const { db } = await open(${JSON.stringify(options)})
       await db.transaction((tx) => tx.execute('${sql}'))
       process.send('written')`
-    const child = spawn(process.execPath, ['--input-type=module', '--eval', program], {
-      cwd: release,
-      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-    })
-    const exited = once(child, 'exit')
-    const kill = async (): Promise<void> => {
-      child.kill('SIGKILL')
-      await exited
-    }
-    onTestFinished(kill)
-    expect(await Promise.race([once(child, 'message'), exited])).toContain('written')
-    return { kill }
+    const child = Subprocess.fork(['--input-type=module', '--eval', program], { cwd: release })
+    onTestFinished(() => child.kill())
+    expect(await child.nextMessage()).toBe('written')
+    return child
   }
   const old = await startOld('create table t (v)')
   await expect(setDataAside(options.dataDir)).rejects.toMatchObject({ code: 'STORAGE_LOCKED' })

@@ -1,10 +1,8 @@
-import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
-import { endWithUs } from '@quorumlite/harness/leftovers'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import type {
   ServiceFigures,
   ServiceQuestion,
@@ -25,7 +23,7 @@ export class Service implements AsyncDisposable {
   readonly ready: ServiceReady
   /** With the cluster secret. */
   readonly client: Client
-  readonly #child: ChildProcess
+  readonly #child: Subprocess
 
   static async start(size: number, hasOwnServer: boolean): Promise<Service> {
     const cluster = await ProcessCluster.prepare(size)
@@ -38,10 +36,9 @@ export class Service implements AsyncDisposable {
       secretFile,
       hasOwnServer,
     }
-    const child = fork(SERVICE_PROCESS, [JSON.stringify(settings)], { execArgv: ['--expose-gc'] })
-    endWithUs(child)
+    const child = Subprocess.fork(['--expose-gc', SERVICE_PROCESS, JSON.stringify(settings)])
     const others = peers.slice(0, last).map((_, i) => cluster.startNode(i))
-    const [ready] = await Promise.all([answerOf<ServiceReady>(child), ...others])
+    const [ready] = await Promise.all([child.nextMessage<ServiceReady>(), ...others])
     const client = await cluster.connect({ addresses: ready.addresses })
     if ((await client.waitForLeader()) !== ready.nodeId)
       await clusterOf(client).transferLeadership(ready.nodeId)
@@ -56,7 +53,7 @@ export class Service implements AsyncDisposable {
     cluster: ProcessCluster,
     ready: ServiceReady,
     client: Client,
-    child: ChildProcess,
+    child: Subprocess,
   ) {
     this.cluster = cluster
     this.ready = ready
@@ -65,7 +62,7 @@ export class Service implements AsyncDisposable {
   }
 
   get pid(): number {
-    return this.#child.pid!
+    return this.#child.pid
   }
 
   /** Each of another principal. */
@@ -89,24 +86,12 @@ export class Service implements AsyncDisposable {
   }
 
   ask(question: ServiceQuestion): Promise<ServiceFigures> {
-    this.#child.send(question)
-    return answerOf(this.#child)
+    return this.#child.ask(question)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.client.close()
-    if (this.#child.kill('SIGKILL')) await once(this.#child, 'exit')
+    await this.#child.kill()
     await this.cluster[Symbol.asyncDispose]()
   }
-}
-
-function answerOf<T>(child: ChildProcess): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onExit = (): void => reject(new Error('the service has ended'))
-    if (!child.connected) return onExit()
-    child.once('exit', onExit).once('message', (message) => {
-      child.off('exit', onExit)
-      resolve(message as T)
-    })
-  })
 }

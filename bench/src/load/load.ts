@@ -1,6 +1,5 @@
-import { fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { endWithUs } from '@quorumlite/harness/leftovers'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 
 export interface LoadSettings {
   readonly addresses: readonly string[]
@@ -48,27 +47,21 @@ export function runLoad(settings: LoadSettings, events: LoadEvents = {}): Promis
  * Runs a module of this directory in a new process with these settings, and returns its result. The
  * process has ended when this resolves.
  */
-export function runForked<Summary>(
+export async function runForked<Summary>(
   module: string,
   settings: unknown,
   onBegan?: () => void,
 ): Promise<Summary> {
-  const child = fork(module, [JSON.stringify(settings)])
-  endWithUs(child)
-  return new Promise((resolve, reject) => {
-    let outcome: LoadMessage | undefined
-    child.on('message', (message: LoadMessage) => {
-      if (message.kind === 'began') onBegan?.()
-      else outcome = message
-    })
-    child.once('error', (cause) => reject(new Error('the load cannot be started', { cause })))
-    child.once('close', (code, signal) => {
-      if (outcome?.kind === 'done') resolve(outcome.summary as Summary)
-      else if (outcome?.kind === 'failed') reject(new Error(`the load failed: ${outcome.reason}`))
-      else
-        reject(new Error(`the load ended early, ${signal ? `by ${signal}` : `with code ${code}`}`))
-    })
+  const child = Subprocess.fork([...process.execArgv, module, JSON.stringify(settings)])
+  let outcome: LoadMessage | undefined
+  child.onMessage((message: LoadMessage) => {
+    if (message.kind === 'began') onBegan?.()
+    else outcome = message
   })
+  const status = await child.closed
+  if (outcome?.kind === 'done') return outcome.summary as Summary
+  if (outcome?.kind === 'failed') throw new Error(`the load failed: ${outcome.reason}`)
+  throw child.error(`exited early with ${status}`)
 }
 
 /** The counterpart of `runForked`: runs `work` with the settings, and sends its result. */

@@ -1,9 +1,8 @@
 // The parent's side of service-process.ts.
 
-import { fork, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { endWithUs } from '@quorumlite/harness/leftovers'
 import { NODE_FLAGS } from '@quorumlite/harness/node-subprocess'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import type { Metrics } from '@quorumlite/wire'
 import type { ConnectOptions, OpenOptions } from 'quorumlite'
 import type { WorkloadContext } from './loads/workload.ts'
@@ -65,8 +64,7 @@ export interface Reply {
 }
 
 export class Service implements AsyncDisposable {
-  readonly #child: ChildProcess
-  readonly #ended: Promise<string>
+  readonly #child: Subprocess
   readonly #waiting = new Map<number, (reply: Reply) => void>()
   #nextId = 0
 
@@ -75,19 +73,14 @@ export class Service implements AsyncDisposable {
    * @param wrapper a command that replaces itself with its arguments
    */
   constructor(execArgv: readonly string[] = [], wrapper: readonly string[] = []) {
-    const [execPath, ...args] = [...wrapper, process.execPath, ...execArgv]
     const module = fileURLToPath(new URL('service-process.js', import.meta.url))
-    const child = (this.#child = fork(module, { execPath, execArgv: args }))
-    endWithUs(child)
-    child.on('message', (reply: Reply) => this.#waiting.get(reply.id)!(reply))
-    this.#ended = new Promise((resolve) => {
-      child.on('error', ({ message }) => resolve(`its process failed: ${message}`))
-      child.once('exit', (code, signal) => resolve(`its process ended with ${signal ?? code}`))
-    })
+    const command = [...wrapper, process.execPath, ...execArgv, module]
+    this.#child = new Subprocess(command, { ipc: true, output: 'inherit' })
+    this.#child.onMessage((reply: Reply) => this.#waiting.get(reply.id)!(reply))
   }
 
   get pid(): number {
-    return this.#child.pid!
+    return this.#child.pid
   }
 
   async call<Name extends keyof Commands>(
@@ -97,7 +90,7 @@ export class Service implements AsyncDisposable {
     const id = this.#nextId++
     const { result, failure } = await new Promise<Reply>((resolve) => {
       this.#waiting.set(id, resolve)
-      void this.#ended.then((reason) => resolve({ id, failure: reason }))
+      void this.#child.exited.then((it) => resolve({ id, failure: `its process exited with ${it}` }))
       this.#child.send({ id, name, argument } satisfies Command)
     })
     this.#waiting.delete(id)
@@ -109,13 +102,12 @@ export class Service implements AsyncDisposable {
   async stop(): Promise<void> {
     await this.call('close', undefined)
     this.#child.disconnect()
-    await this.#ended
+    await this.#child.exited
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     // A killed process writes no profile.
-    if (NODE_FLAGS.length > 0 && this.#child.connected) return this.stop()
-    this.#child.kill('SIGKILL')
-    await this.#ended
+    if (NODE_FLAGS.length > 0 && this.#child.running) return this.stop()
+    await this.#child.kill()
   }
 }

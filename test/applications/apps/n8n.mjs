@@ -1,9 +1,10 @@
 // n8n: a pool of sqlite3 connections in WAL mode, and a child process. It generates the key of its
 // logins into its directory. An upload is a call of a webhook, whose execution keeps the file.
 
+import { until } from '@quorumlite/harness/wait'
 import { installFromNpm } from '../../../scripts/install-application.mjs'
 import { fileForm } from '../http.mjs'
-import { until } from '../machines.mjs'
+import { PATIENTLY } from '../machines.mjs'
 
 const OWNER = { email: 'owner@example.com', firstName: 'A', lastName: 'B', password: 'Password1' }
 const WEBHOOK = {
@@ -49,9 +50,9 @@ export default {
     const { id, versionId } = await post(machine, '/rest/workflows', workflow, session)
     await post(machine, `/rest/workflows/${id}/activate`, { versionId }, session)
     // n8n activates a workflow after its answer. A GET then gets a hint at the right method.
-    await until('the webhook is registered', () =>
-      machine.get('/webhook/upload').catch(({ message }) => message.includes('a POST request')),
-    )
+    const isRegistered = () =>
+      machine.get('/webhook/upload').catch(({ message }) => message.includes('a POST request'))
+    await until(isRegistered, 'the webhook to be registered', PATIENTLY)
   },
   read: (machine, session) => machine.get('/rest/workflows?take=20', session),
   write: (machine, session, name) =>

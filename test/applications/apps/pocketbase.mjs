@@ -1,9 +1,10 @@
 // PocketBase: SQLite translated to Go, in WAL mode. Its restore swaps the content of the directory
 // while the databases are open, and then replaces its own process.
 
+import { until } from '@quorumlite/harness/wait'
 import { installFromGo } from '../../../scripts/install-application.mjs'
 import { fileForm } from '../http.mjs'
-import { until } from '../machines.mjs'
+import { PATIENTLY } from '../machines.mjs'
 
 const ACCOUNT = { identity: 'admin@example.com', password: 'the-password' }
 const NOTES = '/api/collections/notes/records'
@@ -39,7 +40,8 @@ export default {
     const before = await count()
     // PocketBase answers first, and restores afterwards.
     await machine.post('/api/backups/backup.zip/restore', {}, session)
-    await until('the backup is restored', async () => (await count().catch(() => before)) < before)
+    const isRestored = async () => (await count().catch(() => before)) < before
+    await until(isRestored, 'the backup to be restored', PATIENTLY)
   },
 
   database: () => 'data.db',

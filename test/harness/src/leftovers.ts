@@ -1,6 +1,6 @@
 // Cleans up the child processes and directories that remain when this process exits.
 
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { constants } from 'node:os'
 import { removeAllDirectories } from './temporary-directory.ts'
@@ -31,11 +31,6 @@ export function killAtExit(pid: number, signal: NodeJS.Signals): () => void {
     updateWatchdog()
     if (targets.size === 0) process.off('exit', killAll)
   }
-}
-
-/** Kills the process when this one ends. */
-export function endWithUs(child: ChildProcess, signal: NodeJS.Signals = 'SIGKILL'): void {
-  if (child.pid !== undefined) child.once('exit', killAtExit(child.pid, signal))
 }
 
 /**

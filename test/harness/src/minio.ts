@@ -1,18 +1,15 @@
 // MinIO and Litestream, the reference implementations for the archive. Both are taken from PATH:
 // micromamba create -p DIR -c conda-forge minio-server litestream
 
-import { execFile, spawn, spawnSync, type ChildProcess } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
-import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { freeAddresses } from 'quorumlite'
-import { endWithUs } from './leftovers.ts'
+import { Subprocess } from './subprocess.ts'
 import { makeDirectory, removeDirectory } from './temporary-directory.ts'
-
-const START_MS_MAX = 60_000
+import { until } from './wait.ts'
 
 /** Undefined if the program is not installed. */
 export function versionOf(program: 'minio' | 'litestream'): string | undefined {
@@ -28,18 +25,19 @@ export class Minio implements AsyncDisposable {
     secretAccessKey: randomUUID(),
   }
   readonly #directory = makeDirectory('minio')
-  readonly #process: ChildProcess
+  readonly #process: Subprocess
 
   static async start(): Promise<Minio> {
     const minio = new Minio((await freeAddresses(1))[0]!)
-    const deadline = Date.now() + START_MS_MAX
     const health = `http://${minio.address}/minio/health/cluster`
-    while (!(await fetch(health).catch(() => undefined))?.ok) {
-      if (minio.#process.exitCode !== null || Date.now() > deadline) {
-        await minio[Symbol.asyncDispose]()
-        throw new Error('MinIO has not started')
-      }
-      await pause(50)
+    try {
+      await until(async () => {
+        if (!minio.#process.running) throw minio.#process.error('has exited')
+        return (await fetch(health).catch(() => undefined))?.ok
+      }, 'MinIO to start')
+    } catch (error) {
+      await minio[Symbol.asyncDispose]()
+      throw error
     }
     return minio
   }
@@ -57,8 +55,7 @@ export class Minio implements AsyncDisposable {
       MINIO_UPDATE: 'off',
     }
     const args = ['server', this.#directory, '--address', address, '--quiet']
-    this.#process = spawn('minio', args, { env, stdio: 'ignore' })
-    endWithUs(this.#process)
+    this.#process = new Subprocess(['minio', ...args], { env })
   }
 
   /** For programs that are to use it. */
@@ -78,7 +75,7 @@ export class Minio implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#process.kill('SIGKILL')) await once(this.#process, 'exit')
+    await this.#process.kill()
     removeDirectory(this.#directory)
   }
 }

@@ -1,19 +1,16 @@
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { connect, type Client, type ConnectOptions } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { createSecretFile } from '@quorumlite/transport'
 import { freeAddresses } from 'quorumlite'
 import { type NodeOptions, NodeSubprocess } from './node-subprocess.ts'
 import { makeDirectory, removeDirectory } from './temporary-directory.ts'
+import { until } from './wait.ts'
 
 export interface StartOptions extends NodeOptions {
   /** Further options of `quorumlite start`. */
   readonly args?: readonly string[]
 }
-
-const POLL_MS = 50
-const TIMEOUT_MS = 60_000
 
 /**
  * Real node processes on loopback, each with its own directory, as `quorumlite start` creates them.
@@ -145,10 +142,10 @@ export class ProcessCluster implements AsyncDisposable {
   async checksums(
     client: Client,
     database = 'main',
-    timeoutMs: number = TIMEOUT_MS,
+    timeoutMs = 60_000,
   ): Promise<string[]> {
     let found: string[] = []
-    await this.until(
+    await until(
       async () => {
         const { nodes } = await clusterOf(client).status()
         const indexes = new Set(nodes.map(({ status }) => status?.appliedIndex))
@@ -158,21 +155,9 @@ export class ProcessCluster implements AsyncDisposable {
         return indexes.size === 1 && !indexes.has(undefined)
       },
       'equal positions on all nodes',
-      timeoutMs,
+      { timeout: timeoutMs },
     )
     return found
-  }
-
-  async until(
-    condition: () => Promise<boolean>,
-    what: string,
-    timeoutMs: number = TIMEOUT_MS,
-  ): Promise<void> {
-    const deadline = Date.now() + timeoutMs
-    while (!(await condition())) {
-      if (Date.now() > deadline) throw new Error(`no ${what} within ${timeoutMs} ms`)
-      await pause(POLL_MS)
-    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

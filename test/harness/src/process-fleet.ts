@@ -3,6 +3,7 @@ import { createSecretFile } from '@quorumlite/transport'
 import { freeAddresses } from 'quorumlite'
 import { connectFleet, type Fleet } from 'quorumlite/fleet'
 import { ProcessCluster, type StartOptions } from './process-cluster.ts'
+import { until } from './wait.ts'
 
 const CLUSTER_SIZE = 3
 
@@ -58,7 +59,7 @@ export class ProcessFleet extends ProcessCluster {
       const joined = clusters.filter(({ state }) => state !== 'joining' && state !== 'unconfirmed')
       return joined.length === this.clusterNames.length
     }
-    await this.until(haveJoined, 'fleet that all clusters have joined')
+    await until(haveJoined, 'all clusters to join the fleet')
   }
 
   /** Returns the index in `nodes` of the leader of a cluster. */

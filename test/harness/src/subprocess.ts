@@ -44,7 +44,8 @@ export class Subprocess implements AsyncDisposable {
   readonly #name: string
   readonly #child: ChildProcess
   readonly #options: SubprocessOptions
-  readonly #captured = { stdout: '', stderr: '', output: '' }
+  readonly #captured = { stdout: '', stderr: '', output: '', unread: '' }
+  readonly #waiters = new Set<() => void>()
   #status: ExitStatus | undefined
   #pid: number | undefined
 
@@ -74,9 +75,14 @@ export class Subprocess implements AsyncDisposable {
     if (child.pid !== undefined) this.#killAtExit()
   }
 
-  /** Runs a script with this Node.js binary and an IPC channel. `args` follow `node`. */
-  static fork(args: readonly string[], options: SubprocessOptions = {}): Subprocess {
-    return new Subprocess([process.execPath, ...args], { ipc: true, ...options })
+  /** Runs this Node.js binary with the arguments. */
+  static node(args: readonly string[], options?: SubprocessOptions): Subprocess {
+    return new Subprocess([process.execPath, ...args], options)
+  }
+
+  /** Like `node`, with an IPC channel. As with Node's `fork`, output is inherited by default. */
+  static fork(args: readonly string[], options?: SubprocessOptions): Subprocess {
+    return Subprocess.node(args, { ipc: true, output: 'inherit', ...options })
   }
 
   get pid(): number {
@@ -121,20 +127,23 @@ export class Subprocess implements AsyncDisposable {
     pattern: RegExp,
     stream: 'stdout' | 'stderr' | 'output' = 'output',
   ): Promise<RegExpExecArray> {
-    const sources = [this.#child.stdout, this.#child.stderr]
-    return new Promise((resolve, reject) => {
-      const check = (): void => {
-        const match = pattern.exec(this.#captured[stream])
-        if (!match) return
-        for (const source of sources) source?.off('data', check)
-        resolve(match)
-      }
-      for (const source of sources) source?.on('data', check)
-      check()
-      void this.closed.then((status) =>
-        reject(this.error(`exited with ${status} before printing ${pattern}`)),
-      )
+    return this.#waitFor(String(pattern), () => pattern.exec(this.#captured[stream]) ?? undefined)
+  }
+
+  /** Returns the next unread line of stdout. @throws Error with the output, if there is none */
+  nextLine(): Promise<string> {
+    return this.#waitFor('another line', () => {
+      const { unread } = this.#captured
+      const end = unread.indexOf('\n')
+      if (end < 0) return undefined
+      this.#captured.unread = unread.slice(end + 1)
+      return unread.slice(0, end)
     })
+  }
+
+  /** Closes our end of a pipe, as a reader such as `head` does when it exits. */
+  closePipe(stream: 'stdout' | 'stderr'): void {
+    this.#child[stream]?.destroy()
   }
 
   /** @throws Error with the output, unless the process exits with code 0 */
@@ -234,12 +243,31 @@ export class Subprocess implements AsyncDisposable {
     this.#child.once('exit', killAtExit(this.#groupOrPid, this.#killSignal))
   }
 
+  #waitFor<T>(what: string, find: () => T | undefined): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const check = (): void => {
+        const found = find()
+        if (found === undefined) return
+        this.#waiters.delete(check)
+        resolve(found)
+      }
+      this.#waiters.add(check)
+      check()
+      void this.closed.then((status) => {
+        if (this.#waiters.delete(check))
+          reject(this.error(`exited with ${status} before printing ${what}`))
+      })
+    })
+  }
+
   #capture(stream: 'stdout' | 'stderr', text: string): void {
-    for (const name of [stream, 'output'] as const) {
+    const names = stream === 'stdout' ? (['stdout', 'unread'] as const) : [stream]
+    for (const name of [...names, 'output'] as const) {
       const all = this.#captured[name] + text
       const isTooLong = all.length > 2 * CAPTURED_CHARACTERS
       this.#captured[name] = isTooLong ? all.slice(-CAPTURED_CHARACTERS) : all
     }
+    for (const check of this.#waiters) check()
   }
 }
 

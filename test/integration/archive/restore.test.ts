@@ -1,8 +1,7 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { verifyDirectory } from '@quorumlite/node'
 import {
   connect,
@@ -16,7 +15,7 @@ import {
 } from 'quorumlite'
 import { backup, openArchive, runArchiver, type RestoreClusterOptions } from 'quorumlite/archive'
 import { changes, enableChanges } from 'quorumlite/changes'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { scaled } from '../../support/scale.mjs'
 import { BIN, quorumlite, valuesOf } from '../recovery/support.ts'
 
@@ -207,21 +206,9 @@ test('a restored cluster has the policy for roles, and ends an archiver and top 
   await using client = await connect({ addresses: peers, secret, timeoutMs: 120_000 })
   await backup(client, at('with-policy'))
   fs.writeFileSync(at('secret'), secret, { mode: 0o600 })
-  const top = spawn(process.execPath, [
-    BIN,
-    'top',
-    '-c',
-    peers[0]!,
-    '-s',
-    at('secret'),
-    '-n',
-    '0',
-    '-i',
-    '200',
-  ])
-  onTestFinished(() => void top.kill())
-  const topError = top.stderr.toArray()
-  await once(top.stdout.resume(), 'data')
+  const connection = ['-c', peers[0]!, '-s', at('secret')]
+  await using top = Subprocess.node([BIN, 'top', ...connection, '-n', '0', '-i', '200'])
+  await top.nextLine()
   await Promise.all(originals.map((node) => node.close()))
   await restoreCluster(at('with-policy'), { dataDir: at('successor'), withoutPrincipals: true })
   await using restored = await start('successor', { peers, listen: [peers[0]!] })
@@ -230,7 +217,8 @@ test('a restored cluster has the policy for roles, and ends an archiver and top 
   await expect(archiver).rejects.toMatchObject({
     code: 'WRONG_CLUSTER',
   })
-  expect((await topError).join('')).toContain('WRONG_CLUSTER')
+  await top.closed
+  expect(top.stderr).toContain('WRONG_CLUSTER')
 })
 
 test('of two machines that have restored a backup, the second does not start', async () => {
@@ -299,16 +287,8 @@ test(
       return out
     }
     expect(await run('backup', url, ...connection)).toContain('1 database as of')
-    const archiver = spawn(process.execPath, [
-      BIN,
-      'archive',
-      'run',
-      url,
-      '--every',
-      '50ms',
-      ...connection,
-    ])
-    onTestFinished(() => void archiver.kill())
+    const args = ['archive', 'run', url, '--every', '50ms', ...connection]
+    await using archiver = Subprocess.node([BIN, ...args])
     await expect
       .poll(async () => (await ql.cluster.status()).archive?.state, POLL)
       .toBe('following')
@@ -319,8 +299,7 @@ test(
     const { position } = await ql.database('shop').execute('create table t as select 4711 as a')
     await ql.database('shop').execute('delete from t')
     await ql.client.dropDatabase('shop')
-    archiver.kill()
-    expect(await once(archiver, 'exit')).toEqual([0, null])
+    expect(await archiver.stop()).toBe(0)
 
     const before = ['--db', 'shop', '--at', `#${position.index}`]
     expect(await run('archive', 'list', url)).toMatch(/shop .* dropped/)

@@ -3,11 +3,11 @@
 //
 // @module-tag linux
 
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { expect, onTestFinished, test } from 'vitest'
 
 const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } }
@@ -18,19 +18,15 @@ test.runIf(header.glibcVersionRuntime)(
     const directory = mkdtempSync(join(tmpdir(), 'quorumlite-'))
     const HOSTALIASES = join(directory, 'aliases')
     execFileSync('mkfifo', [HOSTALIASES])
-    const service = spawn(
-      process.execPath,
+    const service = Subprocess.node(
       [join(import.meta.dirname, 'fixtures/hung-names.js'), directory],
-      { env: { ...process.env, HOSTALIASES }, stdio: ['ignore', 'pipe', 'inherit'] },
+      { env: { ...process.env, HOSTALIASES } },
     )
-    const exited = once(service, 'exit')
     onTestFinished(async () => {
-      service.kill('SIGKILL')
-      await exited
+      await service.kill()
       rmSync(directory, { recursive: true })
     })
-    const [line] = await Promise.race([once(service.stdout, 'data'), exited])
-    expect(JSON.parse(String(line))).toMatchObject({ address: '127.0.0.1' })
+    expect(JSON.parse(await service.nextLine())).toMatchObject({ address: '127.0.0.1' })
   },
   60_000,
 )

@@ -3,6 +3,7 @@
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { NodeSubprocess } from '@quorumlite/harness/node-subprocess'
+import { untilSucceeds } from '@quorumlite/harness/wait'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { FleetClient } from '../../../packages/extensions/fleet/src/fleet-client.ts'
 import { quorumlite, quorumliteWith } from '../../support/command-line.ts'
@@ -44,9 +45,8 @@ function startSecond(): Promise<NodeSubprocess> {
 beforeAll(async () => {
   world = await ServedFleet.prepare()
   nodes = await Promise.all([start('c1', '--fleet'), startSecond()])
-  await vi.waitFor(
+  await untilSucceeds(
     async () => expect(await at('c1', 'fleet')).toContain('2 clusters, no problems'),
-    60_000,
   )
 })
 

@@ -2,15 +2,13 @@
 //
 // @module-tag posix
 
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { connect } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { MAIN } from '@quorumlite/harness/command-line'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Resources } from '../../../packages/extensions/console/src/api/types.ts'
 
@@ -23,15 +21,12 @@ function temporaryDirectory(): string {
 /** Resolves when the command has printed its link. */
 async function start(cwd: string, ...args: string[]) {
   const env = { ...process.env, TMPDIR: cwd }
-  const child = spawn(process.execPath, [MAIN, ...args], {
-    cwd,
-    env,
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
-  const exited = once(child, 'exit')
-  const stop = async (): Promise<unknown> => (child.kill('SIGINT'), (await exited)[0])
-  onTestFinished(async () => void (await stop()))
-  for await (const line of createInterface({ input: child.stdout })) {
+  const options = { cwd, env, output: 'inherit-stderr', killSignal: 'SIGINT' } as const
+  const child = Subprocess.node([MAIN, ...args], options)
+  const stop = (): Promise<unknown> => child.stop('SIGINT')
+  onTestFinished(() => child.kill())
+  for (;;) {
+    const line = await child.nextLine()
     const [, url, token] = /(http:[^"]*)\/console\/#token=([\w-]+)/.exec(line) ?? []
     if (!url || !token) continue
     const get = async <Path extends keyof Resources>(path: Path): Promise<Resources[Path]> => {
@@ -43,7 +38,6 @@ async function start(cwd: string, ...args: string[]) {
     const archived = async () => (await get('archive')).databases.map(({ name }) => name)
     return { line, url, token, get, archived, stop }
   }
-  throw new Error('the command has printed no link')
 }
 
 test('dev keeps its data and its token, until that is revoked', async () => {

@@ -1,12 +1,11 @@
 // Server-sent events, the command line and webhooks, with real sockets and the libraries of receivers.
 
-import { spawn } from 'node:child_process'
 import { on, once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { systemClock } from '@quorumlite/runtime'
 import { EventSource } from 'eventsource'
 import {
@@ -174,28 +173,21 @@ describe('quorumlite changes', () => {
     expect(await sqliteContents(copy)).toEqual(await sqliteContents(db))
   })
 
-  function start(args: readonly string[], env = {}) {
-    const child = spawn(process.execPath, [BIN, 'changes', ...args], {
-      env: { ...process.env, ...env },
-    })
-    onTestFinished(() => void child.kill('SIGKILL'))
-    const lines = on(createInterface(child.stdout), 'line')
-    const nextLine = async () => ((await lines.next()).value as [string])[0]
-    return { child, nextLine, exited: once(child, 'exit'), errors: text(child.stderr) }
+  function start(args: readonly string[], env = {}): Subprocess {
+    return Subprocess.node([BIN, 'changes', ...args], { env: { ...process.env, ...env } })
   }
 
   test('follows until the reader of its pipe leaves', async () => {
     const { db, flags } = await setUp()
-    const { child, nextLine, exited, errors } = start(['--follow', ...flags])
-    await nextLine()
+    await using child = start(['--follow', ...flags])
+    await child.nextLine()
     await db.execute(ODD_ROWS)
-    expect((JSON.parse(await nextLine()) as ChangeBatch).changes[4]).toMatchObject({
+    expect((JSON.parse(await child.nextLine()) as ChangeBatch).changes[4]).toMatchObject({
       after: { v: 'a\n\r\u001b\u2028' },
     })
-    child.stdout.destroy()
-    await once(child.stdout, 'close')
+    child.closePipe('stdout')
     await db.execute('delete from t')
-    expect([await exited, await errors]).toEqual([[0, null], ''])
+    expect([await child.closed, child.stderr]).toEqual([0, ''])
   })
 
   test(
@@ -216,16 +208,16 @@ describe('quorumlite changes', () => {
       await once(server.listen(0, '127.0.0.1'), 'listening')
       const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
       const env = { QUORUMLITE_WEBHOOK_SECRET: `${oldSecret}\n${SIGNING_SECRET}\n` }
-      const { child, nextLine, exited, errors } = start(
+      await using child = start(
         ['webhook', 'search', url, '--header', 'X-Key: 1', ...flags],
         env,
       )
-      await nextLine()
+      await child.nextLine()
       await db.execute("insert into t values (1, 'é😀')")
       await expect.poll(() => received.length).toBe(2)
-      child.kill('SIGTERM')
-      expect([await exited, await errors]).toEqual([
-        [0, null],
+      child.signal('SIGTERM')
+      expect([await child.closed, child.stderr]).toEqual([
+        0,
         expect.stringContaining('status 503'),
       ])
       const { body, headers } = received[1]!

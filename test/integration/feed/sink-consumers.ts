@@ -1,12 +1,10 @@
 // Stock SQLite and DuckDB as consumers of the random run.
 
-import { fork } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { setTimeout } from 'node:timers/promises'
 import { DuckDBInstance } from '@duckdb/node-api'
 import type { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { randomBetween, type SeededRandom } from '@quorumlite/runtime'
 import { type DuckDBSyncWarning, syncToDuckDB } from '@quorumlite/duckdb'
 import type { Client, Database } from 'quorumlite'
@@ -64,22 +62,20 @@ export function duckDBConsumer(
   return {
     async follow(_db, signal) {
       const script = join(import.meta.dirname, 'duckdb-process.js')
-      const child = fork(script, [file, cluster.secretFile, ...cluster.addresses], {
-        execArgv: [],
-        stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
+      const child = Subprocess.fork([script, file, cluster.secretFile, ...cluster.addresses], {
+        output: 'inherit-stderr',
       })
-      const [exited, output] = [once(child, 'exit'), text(child.stdout!)]
       try {
-        await Promise.race([once(child, 'message'), exited])
+        await child.nextMessage()
         do await write()
         while (!signal.aborted)
         // The start of the process may have taken all of its life.
         await setTimeout(randomBetween(random, 0, 600))
       } finally {
-        child.kill('SIGKILL')
+        await child.kill()
       }
-      expect(await exited).toEqual([null, 'SIGKILL'])
-      const lines = (await output).split('\n').slice(0, -1)
+      expect(await child.closed).toBe('SIGKILL')
+      const lines = child.stdout.split('\n').slice(0, -1)
       warnings.push(...lines.map((line) => JSON.parse(line) as DuckDBSyncWarning))
     },
     async verify(db) {

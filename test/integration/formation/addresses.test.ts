@@ -1,5 +1,6 @@
 import { clusterOf } from '@quorumlite/cluster'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { until } from '@quorumlite/harness/wait'
 import { freeAddresses } from 'quorumlite'
 import { expect, test } from 'vitest'
 
@@ -15,7 +16,7 @@ test.each([1, 3])(
       const { ready } = await cluster.startNode(i)
       expect(ready.addresses).not.toEqual(addresses)
       const client = await cluster.connect()
-      await cluster.until(async () => {
+      await until(async () => {
         const { nodes } = await clusterOf(client).status()
         const found = nodes.find(({ member }) => member.nodeId === nodeId)
         return found?.status !== undefined && found.member.addresses[0] === ready.addresses[0]

@@ -1,21 +1,17 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
+import { MAIN } from '@quorumlite/harness/command-line'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { freeAddresses } from 'quorumlite'
 import { expect, test } from 'vitest'
-import { ROOT } from '../../architecture/sources.ts'
 import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
 
 const FORMATION_ROUNDS = scaled(1, { nightly: 100 })
 const MOVE_ROUNDS = scaled(2, { nightly: 20 })
 const ROUND_TIMEOUT_MS = 120_000
-const CLI = join(ROOT, 'packages/cli/dist/main.js')
 
 test(
   'three processes form one cluster, with random delays and a kill',
@@ -29,9 +25,10 @@ test(
       const starts = cluster.peers.map(async (_, i) => {
         await pause(randomInteger(random, 0, 600))
         if (i === victim) {
-          const options = { stdio: 'ignore', timeout: lifeMs, killSignal: 'SIGKILL' } as const
-          const child = spawn(process.execPath, [CLI, 'start', ...cluster.argumentsOf(i)], options)
-          expect(await once(child, 'exit')).toEqual([null, 'SIGKILL'])
+          await using child = Subprocess.node([MAIN, 'start', ...cluster.argumentsOf(i)])
+          await pause(lifeMs)
+          await child.kill()
+          expect(child.status).toBe('SIGKILL')
         }
         return (await cluster.startNode(i)).ready.clusterId
       })
@@ -70,15 +67,9 @@ test(
   { tags: ['posix'], timeout: 2 * ROUND_TIMEOUT_MS },
   async () => {
     await using cluster = await ProcessCluster.prepare(3)
-    const child = spawn(process.execPath, [CLI, 'start', ...cluster.argumentsOf(0)], {
-      timeout: ROUND_TIMEOUT_MS,
-      killSignal: 'SIGKILL',
-    })
-    createInterface({ input: child.stderr }).on('line', (line) => {
-      if (line.includes('WARN  waiting: not all peers are reachable') && !child.killed)
-        child.kill('SIGTERM')
-    })
-    expect(await once(child, 'exit')).toEqual([0, null])
+    await using child = Subprocess.node([MAIN, 'start', ...cluster.argumentsOf(0)])
+    await child.waitForOutput(/WARN {2}waiting: not all peers are reachable/, 'stderr')
+    expect(await child.stop()).toBe(0)
   },
 )
 
@@ -87,17 +78,10 @@ test(
   { tags: ['posix'], timeout: 2 * ROUND_TIMEOUT_MS },
   async () => {
     await using cluster = await ProcessCluster.prepare(2)
-    const child = spawn(process.execPath, [CLI, 'start', ...cluster.argumentsOf(0)], {
-      timeout: ROUND_TIMEOUT_MS,
-      killSignal: 'SIGKILL',
-    })
-    const exited = once(child, 'exit')
-    const lines = createInterface({ input: child.stderr })
-    lines.on('line', (line) => line.endsWith('the node is ready') && child.kill('SIGTERM'))
-    await new Promise((resolve) => {
-      lines.on('line', (line) => line.includes('not all peers are reachable') && resolve(line))
-    })
-    await cluster.startNode(1)
-    expect(await exited).toEqual([0, null])
+    await using child = Subprocess.node([MAIN, 'start', ...cluster.argumentsOf(0)])
+    await child.waitForOutput(/not all peers are reachable/, 'stderr')
+    const isReady = child.waitForOutput(/the node is ready\n/, 'stderr')
+    const [status] = await Promise.all([isReady.then(() => child.stop()), cluster.startNode(1)])
+    expect(status).toBe(0)
   },
 )

@@ -1,12 +1,10 @@
 // Each transfer also inserts three rows with its number: one before, between and after its updates.
 // Its client ignores all errors, and sends the rest with its last baton to whichever gateway answers.
 
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { createInterface } from 'node:readline'
 import { clusterOf } from '@quorumlite/cluster'
 import { MAIN } from '@quorumlite/harness/command-line'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { expect, onTestFinished, test } from 'vitest'
 import { type BankRead, checkBank } from '../../checkers/bank.ts'
@@ -136,11 +134,11 @@ class Bank {
 
 async function startLoneGateway(
   addresses: string[],
-): Promise<{ child: ChildProcess; url: string }> {
+): Promise<{ child: Subprocess; url: string }> {
   const args = [BUILT_MAIN, 'gateway', '--connect', addresses.join(), '--listen', '127.0.0.1:0']
-  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
-  onTestFinished(() => void child.kill('SIGKILL'))
-  const [line] = (await once(createInterface({ input: child.stdout }), 'line')) as [string]
+  const child = Subprocess.node(args, { output: 'inherit-stderr' })
+  onTestFinished(() => child.kill())
+  const line = await child.nextLine()
   return { child, url: (JSON.parse(line) as { url: string }).url }
 }
 
@@ -179,8 +177,7 @@ test(
       await commitMore()
       bank.urls[leader] = (await cluster.startNode(leader)).ready.http!
       resume = round % 2 === 0 ? await bank.pause(3) : undefined
-      lone.child.kill('SIGKILL')
-      await once(lone.child, 'exit')
+      await lone.child.kill()
       expect(await resume?.()).not.toBe('committed')
       lone = await startLoneGateway(cluster.peers)
       bank.urls[3] = lone.url
@@ -204,8 +201,7 @@ test(
       ),
     ).toEqual([])
     expect(bank.lostStatements).toBeGreaterThanOrEqual(3)
-    lone.child.kill('SIGTERM')
-    expect(await once(lone.child, 'exit')).toEqual([0, null])
+    expect(await lone.child.stop()).toBe(0)
     console.log(
       `${bank.committed} transfers, ${bank.reads.length} reads, ${bank.lostStatements} statements of lost transactions`,
     )

@@ -1,12 +1,10 @@
 // What `verify` reports for a damaged directory.
 
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { cp, mkdtemp, readdir, readFile, rm, stat, unlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { crc32 } from 'node:zlib'
+import { NodeSubprocess } from '@quorumlite/harness/node-subprocess'
 import { verifyDirectory, type DirectoryVerification } from '@quorumlite/node'
 import { openStorage } from '@quorumlite/storage'
 import { open } from 'quorumlite'
@@ -22,7 +20,6 @@ import {
 import { withRecords } from '../../support/node-journal.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
-const CLI = fileURLToPath(new URL('../../../packages/cli/dist/main.js', import.meta.url))
 
 let root: string
 /** The directory of a node that was stopped normally. */
@@ -199,17 +196,9 @@ describe('verify', () => {
 
   test('refuses a directory that another process uses', async () => {
     const copy = await copyOf(image)
-    const node = spawn(process.execPath, [CLI, 'start', '--data', copy], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    })
-    const ended = once(node, 'exit')
-    try {
-      await once(node.stdout, 'data')
-      await expect(verifyDirectory(copy)).rejects.toMatchObject({ code: 'STORAGE_LOCKED' })
-    } finally {
-      node.kill('SIGKILL')
-      await ended
-    }
+    await using node = await NodeSubprocess.start(['--data', copy])
+    await expect(verifyDirectory(copy)).rejects.toMatchObject({ code: 'STORAGE_LOCKED' })
+    await node.kill()
     // The directory of a killed node is intact, too, and its lock is gone.
     expect(messages(await verifyDirectory(copy))).toBe('')
   })

@@ -7,6 +7,7 @@ import { promisify } from 'node:util'
 import { clusterOf } from '@quorumlite/cluster'
 import { NodeSubprocess } from '@quorumlite/harness/node-subprocess'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { until } from '@quorumlite/harness/wait'
 import type { NodeStatus } from '@quorumlite/wire'
 import { open } from 'quorumlite'
 import { expect, test } from 'vitest'
@@ -24,7 +25,7 @@ test('by the command line, a node joins with a token, and secret and node keys r
   const connection = ['--connect', peers[0]!, '--secret', secretFile, '--timeout', '60s']
   const client = await cluster.connect()
   const untilAll = (what: string, holds: (status: NodeStatus) => boolean): Promise<void> =>
-    cluster.until(async () => {
+    until(async () => {
       const reports = (await clusterOf(client).status({ timeoutMs: 30_000 })).nodes
       return reports.every(({ status }) => status && holds(status))
     }, what)

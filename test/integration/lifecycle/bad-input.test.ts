@@ -1,10 +1,10 @@
 import { cpSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { connect } from '@quorumlite/client'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { type ExitStatus, Subprocess } from '@quorumlite/harness/subprocess'
 import {
   CLIENT_PROTOCOL,
   RAFT_PROTOCOL,
@@ -37,18 +37,14 @@ afterAll(async () => {
 })
 
 interface Ended {
-  readonly code: number | null
+  readonly code: ExitStatus
   readonly out: string
   readonly err: string
 }
 
-function quorumlite(...args: string[]): Promise<Ended> {
-  const child = spawn(process.execPath, [CLI, ...args])
-  let out = ''
-  let err = ''
-  child.stdout.on('data', (chunk) => (out += chunk))
-  child.stderr.on('data', (chunk) => (err += chunk))
-  return new Promise((resolve) => child.once('close', (code) => resolve({ code, out, err })))
+async function quorumlite(...args: string[]): Promise<Ended> {
+  const child = Subprocess.node([CLI, ...args])
+  return { code: await child.closed, out: child.stdout, err: child.stderr }
 }
 
 function join1(directory: string, secretFile = cluster.secretFile): Promise<Ended> {

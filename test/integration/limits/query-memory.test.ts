@@ -2,7 +2,8 @@
 
 import type { Client } from '@quorumlite/client'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
-import { expect, test, vi } from 'vitest'
+import { untilSucceeds } from '@quorumlite/harness/wait'
+import { expect, test } from 'vitest'
 
 const SORT_100_MB = `with recursive n(i) as (select 1 union all select i + 1 from n limit 25000)
   select zeroblob(4000) || i from n order by -i`
@@ -33,7 +34,7 @@ test('reader threads share their memory, and an idle one gives up its part', asy
 
   await hold(first, 0, () => hold(second, 36))
   // The driver does not wait for the end of such a transaction, so the second thread may not be idle at once.
-  await vi.waitFor(() => hold(first, 36), 30_000)
+  await untilSucceeds(() => hold(first, 36), { timeout: 30_000 })
   await hold(first, 36, async () => {
     await expect(hold(second, 36)).rejects.toThrow('out of memory')
     await hold(second, 12)

@@ -1,11 +1,11 @@
 // Logs and metrics with real threads, sockets and processes.
 
-import { execFile, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFile } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { connect, freeAddresses, open } from 'quorumlite'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { ROOT } from '../../architecture/sources.ts'
@@ -37,13 +37,9 @@ test(
       '--json',
     ]
     const functions = join(import.meta.dirname, '../../support/sql-functions.js')
-    const child = spawn(process.execPath, [CLI, 'start', ...args, '--functions', functions])
-    onTestFinished(() => void child.kill('SIGKILL'))
-    const exited = once(child, 'exit')
-    let log = ''
-    child.stderr.on('data', (text) => (log += text))
-    await expect.poll(() => log, { timeout }).toMatch(/"ready".*\n/)
-    expect(JSON.parse(/.*"ready".*/.exec(log)![0])).toMatchObject({
+    await using child = Subprocess.node([CLI, 'start', ...args, '--functions', functions])
+    await expect.poll(() => child.stderr, { timeout }).toMatch(/"ready".*\n/)
+    expect(JSON.parse(/.*"ready".*/.exec(child.stderr)![0])).toMatchObject({
       time: expect.any(String),
       level: 'info',
       msg: 'the node is ready',
@@ -64,9 +60,9 @@ test(
       .database('tenant')
       .transaction((tx) => tx.query(sql, ['private']), { readOnly: true })
     await client.close()
-    await expect.poll(() => log, { timeout }).toContain('max(i)')
-    expect(log).not.toContain('private')
-    expect(log).not.toContain(readFileSync(file, 'utf8').trim())
+    await expect.poll(() => child.stderr, { timeout }).toContain('max(i)')
+    expect(child.stderr).not.toContain('private')
+    expect(child.stderr).not.toContain(readFileSync(file, 'utf8').trim())
 
     const text = await (await fetch(`http://${health}/metrics`)).text()
     expect(text).toContain('quorumlite_databases 2\n')
@@ -86,9 +82,8 @@ test(
     expect(top.stdout).toMatch(/1 of 1 node ready[^]* leader [^]*tenant: with n/)
 
     // The last lines of the log have no reader, which must not fail the node.
-    await once(child.stderr.destroy(), 'close')
-    child.kill('SIGTERM')
-    expect(await exited).toEqual([0, null])
+    child.closePipe('stderr')
+    expect(await child.stop()).toBe(0)
   },
 )
 

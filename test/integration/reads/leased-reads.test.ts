@@ -1,9 +1,8 @@
-import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { freeAddresses, generateSecret } from 'quorumlite'
 import { afterAll, expect, test } from 'vitest'
@@ -23,23 +22,18 @@ const DAY_MS = 86_400_000
 
 const directory = mkdtempSync(join(tmpdir(), 'quorumlite-leases-'))
 const boardFile = join(directory, 'board')
-const children: ChildProcess[] = []
+const children: Subprocess[] = []
 const shared = { peers: await freeAddresses(SERVICES.length), secret: generateSecret() }
 
 afterAll(async () => {
-  await Promise.all(children.map(kill))
+  await Promise.all(children.map((child) => child.kill()))
   rmSync(directory, { recursive: true })
 })
 
 function start(own: number): void {
   const options = { ...shared, dataDir: join(directory, `${own}`), listen: [shared.peers[own]] }
   const argument = JSON.stringify({ own, boardFile, fields: FIELDS, options })
-  children[own] = fork(SERVICE, [argument], { execArgv: [], ...preloading(PRELOAD) })
-}
-
-async function kill(child: ChildProcess): Promise<void> {
-  if (child.exitCode === null && child.signalCode === null && child.kill('SIGKILL'))
-    await once(child, 'exit')
+  children[own] = Subprocess.fork([SERVICE, argument], preloading(PRELOAD))
 }
 
 function total(counter: (typeof COUNTERS)[number], services = SERVICES): number {
@@ -63,8 +57,8 @@ async function progress(
 /** Each fault begins, and returns what ends it. */
 const FAULTS: Record<string, (own: number) => Promise<() => unknown>> = {
   async frozen(own) {
-    children[own]!.kill('SIGSTOP')
-    return () => children[own]!.kill('SIGCONT')
+    children[own]!.freeze()
+    return () => children[own]!.resume()
   },
   async 'cut off'(own) {
     children[own]!.send({ isCutOff: true })
@@ -75,7 +69,7 @@ const FAULTS: Record<string, (own: number) => Promise<() => unknown>> = {
     return () => children[own]!.send({ isCutOff: false, wallOffsetMs: 0 })
   },
   async killed(own) {
-    await kill(children[own]!)
+    await children[own]!.kill()
     return () => start(own)
   },
 }

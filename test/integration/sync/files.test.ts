@@ -1,13 +1,13 @@
 // Devices with real files, sockets and processes.
 
-import { spawn, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { type AddressInfo, connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { defineMutations } from '@quorumlite/sync'
 import { file, openSynced } from '@quorumlite/sync/node'
 import { createSyncHandler } from '@quorumlite/sync/server'
@@ -60,19 +60,14 @@ test('a process that is killed has locked its files until then, and loses no mut
       console.log(count)
       await new Promise((resolve) => setTimeout(resolve, 1))
     }`
-  const child = spawn(process.execPath, ['--input-type=module', '--eval', program, directory], {
-    cwd: ROOT,
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
-  const exit = once(child, 'exit')
-  let acknowledged = 0
-  for await (const line of createInterface(child.stdout)) {
-    if ((acknowledged = Number(line)) !== 40) continue
-    const refusal = await openSynced(options).catch((error: unknown) => error)
-    child.kill('SIGKILL')
-    expect(refusal).toMatchObject({ code: 'STORAGE_LOCKED' })
-  }
-  await exit
+  const args = ['--input-type=module', '--eval', program, directory]
+  await using child = Subprocess.node(args, { cwd: ROOT })
+  await child.waitForOutput(/^40\n/m, 'stdout')
+  const refusal = await openSynced(options).catch((error: unknown) => error)
+  await child.kill()
+  expect(refusal).toMatchObject({ code: 'STORAGE_LOCKED' })
+  await child.closed
+  const acknowledged = Number(child.stdout.trimEnd().split('\n').at(-1))
 
   const before = await openSynced({ ...options, fetch: offline })
   const [row] = await before.query<{ n: number }>('select n from counter')

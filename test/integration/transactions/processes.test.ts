@@ -1,8 +1,8 @@
 // Transactions of real processes on three machines, which fail while they have the write lock.
 
-import { type ChildProcess, execFileSync, fork, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { freeAddresses, generateSecret, type OpenOptions } from 'quorumlite'
 import { expect, onTestFinished, test } from 'vitest'
 import { checkListAppend, type ListStep, type ListTransaction } from '../../checkers/list-append.ts'
@@ -30,7 +30,9 @@ interface Reply {
 
 /** One process of a machine, which runs service.js. */
 class Machine {
-  child!: ChildProcess
+  child!: Subprocess
+  /** Called when the process is about to inject a fault. */
+  onStriking: (() => void) | undefined
   isUp = false
   /** The number of transactions that it has been asked for. */
   calls = 0
@@ -43,7 +45,7 @@ class Machine {
   constructor(options: OpenOptions, enter: readonly string[] = []) {
     this.#options = options
     this.enter = enter
-    onTestFinished(() => void this.child.kill('SIGKILL'))
+    onTestFinished(() => this.child.kill())
   }
 
   /** Returns a further process of the same machine. */
@@ -52,13 +54,13 @@ class Machine {
   }
 
   async start(): Promise<void> {
-    const [execPath, ...execArgv] = [...this.enter, process.execPath]
     const file = join(import.meta.dirname, 'service.js')
-    this.child = fork(file, [JSON.stringify(this.#options)], { execPath: execPath!, execArgv })
-    this.child.on('message', (reply: 'striking' | (Reply & { id: number })) =>
-      reply === 'striking' ? this.child.emit(reply) : this.#waiting.get(reply.id)?.(reply),
+    const command = [...this.enter, process.execPath, file, JSON.stringify(this.#options)]
+    this.child = new Subprocess(command, { ipc: true, output: 'inherit' })
+    this.child.onMessage((reply: 'striking' | (Reply & { id: number })) =>
+      reply === 'striking' ? this.onStriking?.() : this.#waiting.get(reply.id)?.(reply),
     )
-    this.child.once('close', () => {
+    void this.child.closed.then(() => {
       this.isUp = false
       for (const answer of this.#waiting.values())
         answer({ error: { code: 'KILLED', message: '' } })
@@ -69,7 +71,7 @@ class Machine {
 
   ask(name: string, argument?: unknown): Promise<Reply> {
     const id = ++this.#lastId
-    this.child.send({ id, name, argument }, () => undefined)
+    this.child.send({ id, name, argument })
     return this.#reply(id)
   }
 
@@ -192,8 +194,8 @@ test.each([1, 3])(
         await leader.ask('resign')
         continue
       }
-      leader.child.kill('SIGKILL')
-      await once(leader.child, 'close')
+      await leader.child.kill()
+      await leader.child.closed
       await load.progress()
       await leader.start()
       kills++
@@ -208,10 +210,10 @@ test.each([1, 3])(
 
 /** Returns the command that enters a new network namespace, and the id of the process that keeps it. */
 async function createNamespace(): Promise<{ enter: string[]; pid: number }> {
-  const holder = spawn('unshare', ['--net', 'sh', '-c', 'echo; exec cat'])
-  onTestFinished(() => void holder.kill())
-  await once(holder.stdout, 'data')
-  return { enter: ['nsenter', `--net=/proc/${holder.pid}/ns/net`], pid: holder.pid! }
+  const holder = new Subprocess(['unshare', '--net', 'sh', '-c', 'echo; exec cat'], { stdin: true })
+  onTestFinished(() => holder.kill())
+  await holder.nextLine()
+  return { enter: ['nsenter', `--net=/proc/${holder.pid}/ns/net`], pid: holder.pid }
 }
 
 function ip([command, ...args]: readonly string[], ...lines: string[]): void {
@@ -238,7 +240,7 @@ async function startApart(): Promise<Machine[]> {
 
 /** Lets a process fail in the middle of a transaction, and brings it back. */
 async function strike(load: Load, victim: Machine, fault: Fault): Promise<void> {
-  const striking = once(victim.child, 'striking')
+  const striking = new Promise((resolve) => (victim.onStriking = () => resolve(true)))
   let struck = load.transact(victim, fault)
   // After an earlier fault, a transaction can fail before its first statement.
   while (!(await Promise.race([striking, struck]))) struck = load.transact(victim, fault)
@@ -248,7 +250,7 @@ async function strike(load: Load, victim: Machine, fault: Fault): Promise<void> 
   await load.progress()
   if (fault === 'kill') await victim.start()
   else if (fault === 'cut off') ip(victim.enter, 'link set eth0 up')
-  else victim.child.kill('SIGCONT')
+  else victim.child.resume()
   await struck
 }
 

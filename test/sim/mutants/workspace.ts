@@ -1,6 +1,6 @@
 // Injects bugs into a copy of the packages, so that the repository is never changed.
 
-import { spawn, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import {
   cpSync,
   existsSync,
@@ -15,6 +15,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import type { LayerName } from '../layers.ts'
 import { isC, type Mutant, type NamedTest, inject } from './mutant.ts'
 import { runTest, type TestResult } from './run-test.ts'
@@ -162,7 +163,7 @@ export class MutantWorkspace implements Disposable {
     return status === 0 ? '' : stdout
   }
 
-  #simulate(layer: LayerName, trial: Trial): Promise<{ seeds: number; reason: string }> {
+  async #simulate(layer: LayerName, trial: Trial): Promise<{ seeds: number; reason: string }> {
     const { first, jobs, limitMs } = trial
     const limit = Math.ceil(limitMs / 1000)
     const options = { layer, seeds: SEEDS_MAX[layer], seed: first, jobs, 'seconds-limit': limit }
@@ -170,18 +171,11 @@ export class MutantWorkspace implements Disposable {
     const command = ['test/sim/dist/sim/main.js', ...args, '--fail-fast']
     // The bug is only in the compiled modules, and not in the bundles of the entry points.
     const env = { ...process.env, NODE_OPTIONS: '--conditions=@quorumlite/modules' }
-    const child = spawn(process.execPath, command, { cwd: this.#copy, env })
-    let errors = ''
-    let output = ''
-    child.stderr.setEncoding('utf8').on('data', (text: string) => (errors += text))
-    child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text))
-    return new Promise((resolve) => {
-      child.on('close', () => {
-        const [, reason = '', found] = /^FAILED: ([\w-]+ seed (\d+).*)$/m.exec(errors) ?? []
-        const [, run] = /: (\d+) seeds in /.exec(output) ?? []
-        resolve({ reason, seeds: found === undefined ? Number(run) : Number(found) - first + 1 })
-      })
-    })
+    const child = Subprocess.node(command, { cwd: this.#copy, env })
+    await child.closed
+    const [, reason = '', found] = /^FAILED: ([\w-]+ seed (\d+).*)$/m.exec(child.stderr) ?? []
+    const [, run] = /: (\d+) seeds in /.exec(child.stdout) ?? []
+    return { reason, seeds: found === undefined ? Number(run) : Number(found) - first + 1 }
   }
 
   [Symbol.dispose](): void {

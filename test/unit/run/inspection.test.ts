@@ -1,6 +1,6 @@
 // @module-tag linux
 
-import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import {
   closeSync,
@@ -15,6 +15,7 @@ import {
 import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import {
   exposedAddress,
@@ -36,10 +37,10 @@ beforeEach(() => {
 
 /** Starts a script that prints a line when it is ready, and then waits for its input. */
 async function start(interpreter: string, script: string): Promise<number> {
-  const child = spawn(interpreter, ['-c', script], { cwd: directory })
-  onTestFinished(() => void child.kill())
-  await once(child.stdout, 'data')
-  return Number(child.pid)
+  const child = new Subprocess([interpreter, '-c', script], { cwd: directory, stdin: true })
+  onTestFinished(() => child.kill())
+  await child.waitForOutput(/./s, 'stdout')
+  return child.pid
 }
 
 describe('the inspection', () => {

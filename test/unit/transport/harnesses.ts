@@ -2,7 +2,7 @@
 
 import assert from 'node:assert'
 import net from 'node:net'
-import { setImmediate as turn } from 'node:timers/promises'
+import { until } from '@quorumlite/harness/wait'
 import {
   createSimulatedNetwork,
   createVirtualClock,
@@ -78,11 +78,7 @@ export async function createLibp2pHarness(): Promise<TransportHarness> {
 
 /** Lets the event loop turn until `condition` holds. */
 export async function untilTrue(condition: () => boolean): Promise<void> {
-  const startMs = performance.now()
-  while (!condition()) {
-    assert(performance.now() - startMs < TIMEOUT_MS, 'the condition was not met')
-    await turn()
-  }
+  await until(condition, String(condition), { timeout: TIMEOUT_MS, interval: 0 })
 }
 
 /** Returns a port that no server listens on. */

@@ -1,10 +1,10 @@
 // Peers in separate processes over TCP, because the result depends on the kernel. The child runs the built package.
 
-import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import {
   createIdentity,
   createPeerConnections,
@@ -22,8 +22,7 @@ import { untilTrue, unusedPort } from './harnesses.ts'
 const FIXTURE = fileURLToPath(new URL('fixtures/connected-peer.mjs', import.meta.url))
 
 let directory: string
-let child: ChildProcess
-let childOutput: string[]
+let child: Subprocess
 let childIdentity: Identity
 let port: number
 let transport: Transport
@@ -63,7 +62,7 @@ beforeEach(async () => {
 })
 
 afterEach(async () => {
-  child.kill('SIGKILL')
+  await child.kill()
   await connections.close()
   await transport.close()
   await rm(directory, { recursive: true })
@@ -78,15 +77,9 @@ async function startChild(): Promise<void> {
   }
   const keyFile = path.join(directory, 'child.key')
   const config = { nodeId: 2, keyFile, port, peers: [parent] }
-  child = spawn(process.execPath, [FIXTURE, JSON.stringify(config)], {
-    stdio: ['pipe', 'pipe', 'inherit'],
-  })
-  const output: string[] = []
-  childOutput = output
-  child.stdout!.setEncoding('utf8').on('data', (text: string) => {
-    output.push(...text.trim().split('\n'))
-  })
-  await untilTrue(() => childOutput.some((line) => line.startsWith('ready')))
+  const options = { stdin: true, output: 'inherit-stderr' } as const
+  child = Subprocess.node([FIXTURE, JSON.stringify(config)], options)
+  await child.waitForOutput(/^ready/m)
 }
 
 /** Sends a frame until it is answered, because frames can be lost when a connection is replaced. */
@@ -97,19 +90,14 @@ async function answered(text: string): Promise<void> {
   })
 }
 
-async function exited(): Promise<void> {
-  await untilTrue(() => child.exitCode !== null || child.signalCode !== null)
-}
-
 it('reports a killed process as gone, until it is back', async () => {
   expect(connections.send(2, Buffer.from('hello'))).toBe(true)
   await answered('hello')
-  child.kill('SIGKILL')
+  await child.kill()
   await untilTrue(() => events.filter((event) => event === 'gone 2').length >= 3)
   const changes = events.filter((event) => event === 'down 2' || event === 'gone 2')
   expect(changes.slice(0, 2)).toEqual(['down 2', 'gone 2'])
   expect(changes.filter((event) => event === 'down 2')).toHaveLength(1)
-  await exited()
   await startChild()
   await untilTrue(() => events.includes('up 2'))
   events.length = 0
@@ -119,7 +107,7 @@ it('reports a killed process as gone, until it is back', async () => {
 
 it('does not report a stopped process, whose dials time out', { tags: ['posix'] }, async () => {
   events.length = 0
-  child.kill('SIGSTOP')
+  child.freeze()
   connections.send(2, Buffer.from('hello'))
   // The kernel accepts a new connection to the stopped process, but the process does not answer.
   const dialer = await openLibp2pTransport()
@@ -140,7 +128,7 @@ it('does not report a stopped process, whose dials time out', { tags: ['posix'] 
   )
   expect((reopening as DialError).failure).toBe('TIMEOUT')
   expect(events).toEqual(['down 2'])
-  child.kill('SIGCONT')
+  child.resume()
   await untilTrue(() => events.includes('up 2'))
   expect(events).not.toContain('gone 2')
   events.length = 0

@@ -38,7 +38,7 @@ export async function startEtcd(
     }).map(([name, value]) => `--${name}=${value}`)
     // etcd takes settings from variables that begin with ETCD_, too.
     const options = { cwd: directory, env: {}, killSignal: 'SIGKILL' } as const
-    return { origin, program: owner.use(new RunningProgram(file, args, options)) }
+    return { origin, program: owner.use(new RunningProgram([file, ...args], options)) }
   })
   for (const { origin, program } of members) {
     addVersion('etcd', (await program.until(() => statusOf(origin))).version)

@@ -32,7 +32,7 @@ export async function startPostgres(
   if (user) chownSync(join(directory, 'password'), user.uid, user.gid)
   const run = (name: string, ...args: string[]): RunningProgram =>
     owner.use(
-      new RunningProgram(join(programs, name), args, {
+      new RunningProgram([join(programs, name), ...args], {
         ...user,
         cwd: directory,
         // Variables such as PGPORT or PGOPTIONS would change the servers.

@@ -1,22 +1,23 @@
 // The small service, alone or under three supervisors.
 
-import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { Agent, type IncomingMessage, request } from 'node:http'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { MAIN } from '@quorumlite/harness/command-line'
-import { endWithUs } from '@quorumlite/harness/leftovers'
+import { Subprocess } from '@quorumlite/harness/subprocess'
+import { freeMachinePorts, supervisorArguments } from '@quorumlite/harness/supervised-machines'
 import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
+import { until } from '@quorumlite/harness/wait'
 import { createSecretFile } from '@quorumlite/transport'
 import { freeAddresses } from 'quorumlite'
 import { openNative } from '../../peers/native-sqlite.ts'
 
 const SERVICE = fileURLToPath(new URL('service-process.js', import.meta.url))
+/** Copying a large database to the other machines takes minutes. */
+const TIMEOUT_MS = 3_600_000
 const ROW_BYTES = 1_000
 const agent = new Agent({ keepAlive: true, timeout: 2_000 })
 
@@ -24,8 +25,7 @@ const agent = new Agent({ keepAlive: true, timeout: 2_000 })
 export class Server {
   readonly #address: string
   readonly #args: readonly string[]
-  #child: ChildProcess
-  #log = ''
+  #child: Subprocess
 
   constructor(address: string, args: readonly string[]) {
     this.#address = address
@@ -34,13 +34,14 @@ export class Server {
   }
 
   get pid(): number {
-    return this.#child.pid ?? 0
+    return this.#child.pid
   }
 
   /** Whether the log has this text. @throws if the process has ended by itself */
   hasLogged(words: string): boolean {
-    if (this.#child.exitCode !== null) throw new Error(`a process has ended:\n${this.#log}`)
-    return this.#log.includes(words)
+    const { status, running, stderr } = this.#child
+    if (typeof status === 'number') throw this.#child.error(`exited with ${status}`)
+    return running && stderr.includes(words)
   }
 
   /** Returns the milliseconds until the answer was complete. */
@@ -51,25 +52,21 @@ export class Server {
     else sent.end()
     const [response] = (await once(sent, 'response')) as [IncomingMessage]
     const answer = await text(response)
-    if (response.statusCode !== 200) throw new Error(`${path}: ${answer}${this.#log}`)
+    if (response.statusCode !== 200) throw new Error(`${path}: ${answer}${this.#child.stderr}`)
     return performance.now() - startMs
   }
 
   async kill(): Promise<void> {
-    if (this.#child.kill('SIGKILL')) await once(this.#child, 'close')
-    this.#log = ''
+    await this.#child.kill()
+    await this.#child.closed
   }
 
   restart(): void {
     this.#child = this.#spawn()
   }
 
-  #spawn(): ChildProcess {
-    const env = { ...process.env, PORT: portOf(this.#address) }
-    const child = spawn(process.execPath, this.#args, { env, stdio: ['ignore', 'ignore', 'pipe'] })
-    child.stderr.on('data', (chunk: Buffer) => (this.#log += chunk.toString()))
-    endWithUs(child)
-    return child
+  #spawn(): Subprocess {
+    return Subprocess.node(this.#args, { env: { ...process.env, PORT: portOf(this.#address) } })
   }
 }
 
@@ -85,17 +82,14 @@ export class Deployment implements AsyncDisposable {
 
   static async supervised(megabytes: number): Promise<Deployment> {
     const root = await createDatabase(megabytes)
-    const secret = join(root, 'secret')
-    await createSecretFile(secret)
-    const addresses = await freeAddresses(9)
-    const peers = addresses.splice(0, 3)
-    const servers = peers.map((listen, i) => {
-      const [gate = '', program = ''] = addresses.splice(0, 2)
-      const dir = join(root, `files-${i}`)
-      const node = { data: join(root, `node-${i}`), peers: peers.join(), listen, secret }
-      const flags = { ...node, dir, port: gate, 'app-port': portOf(program), 'forward-port': 0 }
-      const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`)
-      return new Server(gate, [MAIN, 'run', ...args, '--', process.execPath, SERVICE, dir])
+    const secretFile = join(root, 'secret')
+    await createSecretFile(secretFile)
+    const peers = await freeMachinePorts(3)
+    const servers = peers.map((ports, i) => {
+      const [directory, dataDir] = [join(root, `files-${i}`), join(root, `node-${i}`)]
+      const machine = { ports, peers, secretFile, directory, dataDir }
+      const args = supervisorArguments(machine, [process.execPath, SERVICE, directory])
+      return new Server(`127.0.0.1:${ports.gate}`, args)
     })
     const deployment = new Deployment(root, servers)
     await deployment.untilCurrent()
@@ -112,16 +106,14 @@ export class Deployment implements AsyncDisposable {
     return this.firstToLog('the service listens')
   }
 
-  async firstToLog(words: string): Promise<Server> {
-    for (;;) {
-      const found = this.servers.find((server) => server.hasLogged(words))
-      if (found) return found
-      await pause(5)
-    }
+  firstToLog(words: string): Promise<Server> {
+    const find = (): Server | undefined => this.servers.find((server) => server.hasLogged(words))
+    return until(find, `the log message '${words}'`, { timeout: TIMEOUT_MS, interval: 5 })
   }
 
   async untilCurrent(): Promise<void> {
-    while (!this.servers.every((server) => server.hasLogged('is a secondary'))) await pause(100)
+    const areCurrent = (): boolean => this.servers.every((it) => it.hasLogged('is a secondary'))
+    await until(areCurrent, 'all machines to catch up', { timeout: TIMEOUT_MS })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -18,16 +18,11 @@ export interface ReadyLine {
 export interface SpawnNodeOptions {
   /** The node continues to run when this process ends. */
   readonly detached?: boolean
-  readonly wrapper?: readonly string[]
   /** The script of the command line to run. Default: the one of this build. */
   readonly main?: string
-  /** Command-line options for Node.js itself. */
-  readonly execArgv?: readonly string[]
-  /** Gets the log of the node, and what V8 prints with flags such as --trace-gc. */
-  readonly onOutput?: (line: string) => void
 }
 
-export const MAIN: string = fileURLToPath(new URL('../main.js', import.meta.url))
+const MAIN = fileURLToPath(new URL('../main.js', import.meta.url))
 const START_TIMEOUT_MS = 60_000
 const ERROR_LINES_KEPT = 20
 /**
@@ -52,15 +47,13 @@ export class SpawnedNode {
    * Resolves when the node has started.
    *
    * @param args the arguments of `quorumlite start`
-   * @param options `wrapper` is a command that runs the node, for example strace
    */
   static async start(
     args: readonly string[],
-    { detached = false, wrapper = [], main = MAIN, execArgv = [], onOutput }: SpawnNodeOptions = {},
+    { detached = false, main = MAIN }: SpawnNodeOptions = {},
   ): Promise<SpawnedNode> {
-    const [command, ...rest] = [...wrapper, process.execPath, ...execArgv, main]
     const variables = Object.entries(process.env).filter(([name]) => !NODE_SETTING.test(name))
-    const child = spawn(command, [...rest, 'start', ...args], {
+    const child = spawn(process.execPath, [main, 'start', ...args], {
       env: Object.fromEntries(variables),
       stdio: ['ignore', 'pipe', 'pipe'],
       detached,
@@ -69,7 +62,6 @@ export class SpawnedNode {
     if (!detached) endWithParent(child)
     const errors: string[] = []
     createInterface({ input: child.stderr }).on('line', (line) => {
-      onOutput?.(line)
       errors.push(line)
       if (errors.length > ERROR_LINES_KEPT) errors.shift()
     })
@@ -79,7 +71,7 @@ export class SpawnedNode {
     }, START_TIMEOUT_MS)
     const started = new Promise<string>((resolve) => {
       const lines = createInterface({ input: child.stdout })
-      lines.on('line', (line) => (line.startsWith('{') ? resolve(line) : onOutput?.(line)))
+      lines.on('line', (line) => line.startsWith('{') && resolve(line))
     })
     const ready = await Promise.race([started, exited])
     clearTimeout(timer)
@@ -102,7 +94,6 @@ export class SpawnedNode {
     await this.exited
   }
 
-  /** Sends the signal to the node, not to its wrapper. */
   signal(name: NodeJS.Signals): void {
     if (this.running) process.kill(this.ready.pid, name)
   }

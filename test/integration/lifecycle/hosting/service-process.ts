@@ -1,8 +1,7 @@
-import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import type { OpenOptions } from 'quorumlite'
 import { onTestFinished } from 'vitest'
 
@@ -23,27 +22,23 @@ interface Commands {
 
 /** A process that runs service.js. It is killed when the test ends. */
 export class ServiceProcess {
-  readonly #child: ChildProcess
-  readonly #exited: Promise<unknown>
+  readonly #child: Subprocess
 
-  private constructor(child: ChildProcess) {
+  private constructor(child: Subprocess) {
     this.#child = child
-    this.#exited = once(child, 'exit')
     onTestFinished(() => this.kill())
   }
 
   /** Resolves when `open` has. */
   static async start(options: OpenOptions): Promise<ServiceProcess> {
-    const child = fork(join(import.meta.dirname, 'service.js'), [JSON.stringify(options)], {
-      execArgv: [],
-    })
+    const child = Subprocess.fork([join(import.meta.dirname, 'service.js'), JSON.stringify(options)])
     const service = new ServiceProcess(child)
     await service.#receive()
     return service
   }
 
   get pid(): number {
-    return this.#child.pid!
+    return this.#child.pid
   }
 
   ask<Name extends keyof Commands>(name: Name): Promise<Commands[Name]> {
@@ -58,14 +53,12 @@ export class ServiceProcess {
     return report
   }
 
-  async kill(): Promise<void> {
-    this.#child.kill('SIGKILL')
-    await this.#exited
+  kill(): Promise<void> {
+    return this.#child.kill()
   }
 
   async #receive(): Promise<unknown> {
-    const ended = this.#exited.then(() => [{ error: { message: 'the service has ended' } }])
-    const [{ error, result }] = await Promise.race([once(this.#child, 'message'), ended])
+    const { error, result } = await this.#child.nextMessage<{ error?: object; result?: unknown }>()
     if (error) throw Object.assign(new Error(), error)
     return result
   }

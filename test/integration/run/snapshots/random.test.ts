@@ -2,11 +2,10 @@
 //
 // @module-tag linux
 
-import { spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { SeededRandom } from '../../../sim/random.ts'
 import { scaled } from '../../../support/scale.mjs'
@@ -100,11 +99,11 @@ test.runIf(hasPython).each([
   'a busy SQLite recovers from each snapshot: $mode, open in $processes',
   async ({ mode, processes }) => {
     const random = new SeededRandom(SEED)
-    let writer: Bank | undefined
+    let writer: Subprocess | undefined
     let ignoredPauses = 0
     const writers = {
-      pause: () => void (ignoredPauses-- <= 0 && writer?.child.kill('SIGSTOP')),
-      resume: () => void writer?.child.kill('SIGCONT'),
+      pause: () => void (ignoredPauses-- <= 0 && writer?.freeze()),
+      resume: () => void writer?.resume(),
     }
     const { primary, secondary, replicate } = await start({ writers })
     primary.write('left/moving/file')
@@ -116,15 +115,15 @@ test.runIf(hasPython).each([
     const checker = await startBank('check', secondary.directory, scratch, ...keptOpen)
 
     for (let count = 0; count < 0.1 * SNAPSHOTS;) {
-      expect(writer.child.exitCode).toBeNull()
+      expect(writer.running).toBe(true)
       ignoredPauses = random.pick([0, 0, 2, 10])
       // A read during a write can mix the digits of two numbers.
       const before = Math.min(...[0, 1].map(() => readNumber(primary.at('acknowledged'))))
       if (!(await primary.commit())) continue
       count++
       await secondary.update()
-      checker.child.stdin.write('\n')
-      const { commits, ...health } = JSON.parse(await checker.readLine()) as { commits: number }
+      checker.stdin.write('\n')
+      const { commits, ...health } = JSON.parse(await checker.nextLine()) as { commits: number }
       expect(health).toEqual({ integrity: 'ok', balance: 0 })
       const acknowledged = readNumber(secondary.at('acknowledged'))
       const begun = readNumber(secondary.at('begun'))
@@ -144,25 +143,12 @@ test.runIf(hasPython).each([
   },
 )
 
-type Bank = Awaited<ReturnType<typeof startBank>>
-
-async function startBank(...args: string[]) {
+async function startBank(...args: string[]): Promise<Subprocess> {
   const script = join(import.meta.dirname, 'bank.py')
-  const child = spawn('python3', [script, ...args], { stdio: ['pipe', 'pipe', 'inherit'] })
-  const exited = once(child, 'exit')
-  const kill = async (): Promise<void> => {
-    child.kill('SIGKILL')
-    await exited
-  }
-  onTestFinished(kill)
-  const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
-  const readLine = async (): Promise<string> => {
-    const line = await lines.next()
-    if (line.done) throw new Error(`bank.py ${args[0]} has failed`)
-    return line.value
-  }
-  await readLine()
-  return { child, kill, readLine }
+  const bank = new Subprocess(['python3', script, ...args], { stdin: true, output: 'inherit-stderr' })
+  onTestFinished(() => bank.kill())
+  await bank.nextLine()
+  return bank
 }
 
 function readNumber(location: string): number {

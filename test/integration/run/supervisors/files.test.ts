@@ -2,9 +2,10 @@
 //
 // @module-tag linux
 
-import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { CAN_RUN, Deployment } from './support/deployment.ts'
 import { createFiles, hashFiles, query, readQuarantined } from './support/files.ts'
@@ -121,10 +122,10 @@ describe.runIf(CAN_RUN)('the directory', () => {
   test('is restored if its volume goes while the program runs, or while it stops', async () => {
     const { deployment, machine, directory, expectAllData } = await startMachine()
     const loseVolume = (name: string): void => {
-      machine.signal('SIGSTOP')
+      machine.freeze()
       fs.renameSync(directory, deployment.path(name))
       fs.mkdirSync(directory)
-      machine.signal('SIGCONT')
+      machine.resume()
     }
     loseVolume('first')
     await machine.stop()
@@ -177,8 +178,7 @@ describe.runIf(CAN_RUN)('the directory', () => {
         fs.writeFileSync('uploads/photo', bytes.fill(1 + (i % 255)), { flag: 'r+' })
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1)
       }`
-    const writer = spawn(process.execPath, ['-e', script], { cwd: directory })
-    onTestFinished(() => void writer.kill())
+    await using _writer = Subprocess.node(['-e', script], { cwd: directory })
     await machine.logs('the program is paused until these files stop changing: uploads/photo')
     machine.signal('SIGTERM')
     await expect.poll(() => machine.isRunning).toBe(false)

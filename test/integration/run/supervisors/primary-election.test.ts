@@ -36,7 +36,7 @@ describe.runIf(CAN_RUN)('three machines', () => {
       await clients.progress()
       second.signal(signal)
       if (signal !== 'SIGSTOP') await second.exited
-      await clients.progress().finally(() => second.signal('SIGCONT'))
+      await clients.progress().finally(() => second.resume())
       await clients.verify(third)
       expect(clients.failures).toEqual([])
       expect([primary.programIds, third.programIds]).toEqual(programs)
@@ -114,8 +114,8 @@ describe.runIf(CAN_RUN)('three machines', () => {
     async (lateMs) => {
       const { machines } = deployment
       await third.request(`/append/${-4 - lateMs}/1`)
-      primary.signal('SIGSTOP')
-      setTimeout(() => primary.signal('SIGCONT'), lateMs)
+      primary.freeze()
+      setTimeout(() => primary.resume(), lateMs)
       expect(await Promise.all(machines.map((machine) => machine.stop()))).toEqual([0, 0, 0])
       await deployment.start()
       expect(await third.request(`/list/${-4 - lateMs}`)).toBe('1')

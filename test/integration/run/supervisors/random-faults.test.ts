@@ -69,11 +69,11 @@ function faultsOf(
       : pause(random.below(3_000))
 
   const freeze = async (victim: Machine, withProgram: boolean): Promise<void> => {
-    victim.signal('SIGSTOP')
+    victim.freeze()
     if (withProgram) victim.signalProgram('SIGSTOP')
     await last(victim)
     if (withProgram) victim.signalProgram('SIGCONT')
-    victim.signal('SIGCONT')
+    victim.resume()
   }
   const isolate = async (victim: Machine, isSilent: boolean): Promise<void> => {
     await victim.cut(deployment.portsOf('node', 'forward'), isSilent)

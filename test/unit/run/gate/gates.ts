@@ -2,9 +2,10 @@
 
 import { once } from 'node:events'
 import { type AddressInfo, connect, type Server, type Socket } from 'node:net'
+import { until as poll } from '@quorumlite/harness/wait'
 import { withResolvers } from '@quorumlite/runtime'
 import { generateSecret } from '@quorumlite/transport'
-import { onTestFinished, vi } from 'vitest'
+import { onTestFinished } from 'vitest'
 import type { JoinOptions } from '../../../../packages/extensions/run/src/gate/gate-network.ts'
 import {
   type Gate,
@@ -57,7 +58,7 @@ export async function listen(server: Server, port = 0): Promise<number> {
 }
 
 export async function until(condition: () => boolean): Promise<void> {
-  await vi.waitUntil(condition, { interval: 2, timeout: 60_000 })
+  await poll(condition, String(condition), { interval: 2 })
 }
 
 /** Confirms at once, or while `isManual` is set, when the test settles the call in `pending`. */

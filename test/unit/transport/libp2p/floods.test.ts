@@ -11,6 +11,7 @@ import {
   sendIncompleteFrame,
 } from '@quorumlite/harness/hostile/port-attacks'
 import { DATA, frame, negotiation, RawPeer, RESET, SYN } from '@quorumlite/harness/hostile/raw-peer'
+import { untilSucceeds } from '@quorumlite/harness/wait'
 import { createSeededRandom, randomInteger, systemRandom } from '@quorumlite/runtime'
 import { createVirtualClock } from '@quorumlite/testing'
 import {
@@ -29,7 +30,7 @@ import {
   UNPROVEN_STREAM_BYTES_MAX,
   UPGRADE_BYTES_MAX,
 } from '@quorumlite/transport'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { SEED } from '../../../support/seed.ts'
 
 const TOKEN = { role: 'client', token: await loadToken(generateToken()) }
@@ -88,7 +89,7 @@ async function startNode({ streamMs = 0, frameMs = 0 } = {}) {
   const address = node.addresses[0]!
   const dial = async (): Promise<RawPeer> => {
     // Repeated, because a dial can time out on a busy machine.
-    const peer = await vi.waitFor(() => RawPeer.dial(address), 60_000)
+    const peer = await untilSucceeds(() => RawPeer.dial(address))
     onTestFinished(() => peer[Symbol.asyncDispose]())
     return peer
   }

@@ -1,5 +1,6 @@
 import { EventEmitter, once } from 'node:events'
 import { connect } from 'node:net'
+import { untilSucceeds } from '@quorumlite/harness/wait'
 import { createVirtualClock } from '@quorumlite/testing'
 import {
   acceptHandshake,
@@ -12,7 +13,7 @@ import {
   type Transport,
 } from '@quorumlite/transport'
 import { systemRandom } from '@quorumlite/runtime'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { UnauthenticatedConnections } from '../../../../packages/core/transport/src/libp2p/unauthenticated-connections.ts'
 
 const { timeoutMs, perAddressMax, totalMax } = UNAUTHENTICATED_LIMITS
@@ -133,7 +134,7 @@ test('over TCP, a handshake frees a connection from the limits for unauthenticat
   })
   // Repeated, because a dial can time out on a busy machine.
   const open = (from: Transport): Promise<Channel> =>
-    vi.waitFor(() => from.open(node.addresses[0]!, CLIENT_PROTOCOL), 60_000)
+    untilSucceeds(() => from.open(node.addresses[0]!, CLIENT_PROTOCOL))
   await using client = await openLibp2pTransport()
   await using first = await openLibp2pTransport()
   await using second = await openLibp2pTransport()
@@ -172,7 +173,7 @@ test('silent sockets and other protocols do not reach libp2p, or use up the limi
   const [oldest, silent, http] = [await dial(''), await dial(''), await dial('GET / HTTP/1.1\r\n')]
   await Promise.all([oldest.closed, http.closed])
   await using client = await openLibp2pTransport()
-  await vi.waitFor(() => client.open(node.addresses[0]!, CLIENT_PROTOCOL), 60_000)
+  await untilSucceeds(() => client.open(node.addresses[0]!, CLIENT_PROTOCOL))
   expect(silent.isOpen()).toBe(true)
   await node.close()
   await silent.closed

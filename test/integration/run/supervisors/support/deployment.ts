@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { Client } from '@quorumlite/client'
 import { MAIN } from '@quorumlite/harness/command-line'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
-import { freeAddresses } from 'quorumlite'
+import { freeMachinePorts, nodeAddresses } from '@quorumlite/harness/supervised-machines'
 import { expect, onTestFailed, onTestFinished } from 'vitest'
 import { Machine, scenarioFlags, type StartOptions } from './machine.ts'
 
@@ -27,15 +27,12 @@ export class Deployment {
   /** Starts no machine. The service uses better-sqlite3, unless DRIVER is empty. */
   static async prepare(size: 1 | 3, { flags = [], env }: StartOptions = {}): Promise<Deployment> {
     const cluster = await ProcessCluster.prepare(0)
-    const free = (await freeAddresses(5 * size)).map((address) => Number(address.split(':')[1]))
-    const ports = Array.from({ length: size }, () => {
-      const [node = 0, forward = 0, gate = 0, app = 0, health = 0] = free.splice(0, 5)
-      return { node, forward, gate, app, health }
-    })
-    cluster.peers = ports.map(({ node }) => `127.0.0.1:${node}`)
-    const peers = size === 1 ? ['--bootstrap'] : ['--peers', cluster.peers.join()]
+    const ports = await freeMachinePorts(size)
+    cluster.peers = nodeAddresses(ports)
     const shared = {
-      flags: [...peers, '--secret', cluster.secretFile, ...flags],
+      peers: ports,
+      secretFile: cluster.secretFile,
+      flags,
       env: { ...env, DRIVER: env?.['DRIVER'] ?? installDriver() },
     }
     const machines = ports.map((own, i) => new Machine(`m${i}`, cluster.directory, own, shared))

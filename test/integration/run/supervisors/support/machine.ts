@@ -1,9 +1,8 @@
 import assert from 'node:assert'
-import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { MAIN } from '@quorumlite/harness/command-line'
+import { Subprocess } from '@quorumlite/harness/subprocess'
+import { type MachinePorts, type SupervisedMachine, supervisorArguments, supervisorMetric } from '@quorumlite/harness/supervised-machines'
 import { expect } from 'vitest'
 
 export interface StartOptions {
@@ -15,7 +14,8 @@ export interface StartOptions {
   readonly service?: string
 }
 
-export type Ports = Readonly<Record<'node' | 'forward' | 'gate' | 'app' | 'health', number>>
+type Ports = Required<MachinePorts>
+type SharedOptions = StartOptions & Pick<SupervisedMachine, 'peers' | 'secretFile'>
 
 const beside = (file: string): string => join(import.meta.dirname, file)
 export const SERVICE = beside('service.cjs')
@@ -29,15 +29,14 @@ export class Machine {
   readonly ports: Ports
   readonly directory: string
   readonly dataDir: string
-  /** The output of the supervisor and the program since the last start. */
-  log = ''
   formerLogs = ''
   /** Resolves with the exit code or the signal, when the program has ended as well. */
   exited: Promise<number | string> = Promise.resolve(0)
-  readonly #shared: StartOptions
-  #process: ChildProcess | undefined
+  readonly #shared: SharedOptions
+  #process: Subprocess | undefined
+  #isRunning = false
 
-  constructor(name: string, parent: string, ports: Ports, shared: StartOptions) {
+  constructor(name: string, parent: string, ports: Ports, shared: SharedOptions) {
     this.name = name
     this.ports = ports
     this.directory = join(parent, `${name}-files`)
@@ -46,7 +45,12 @@ export class Machine {
   }
 
   get isRunning(): boolean {
-    return this.#process !== undefined
+    return this.#isRunning
+  }
+
+  /** The output of the supervisor and the program since the last start. */
+  get log(): string {
+    return this.#process?.output ?? ''
   }
 
   /** The ids of the program's processes since the last start. */
@@ -61,20 +65,17 @@ export class Machine {
 
   start({ flags = [], env, scenario, service = SERVICE }: StartOptions = {}): this {
     assert(!this.isRunning)
-    const { node, forward, gate, app, health } = this.ports
-    const args = [
-      ['run', '--name', this.name, '--dir', this.directory, '--data', this.dataDir],
-      ['--listen', `127.0.0.1:${node}`, '--forward-port', `${forward}`, '--app-port', `${app}`],
-      ['--port', `127.0.0.1:${gate}`, '--health', `127.0.0.1:${health}`],
+    const { name, ports, directory, dataDir } = this
+    const args = supervisorArguments(
+      { ...this.#shared, ports, directory, dataDir },
+      ['node', service, directory],
       // On a busy machine, a handover can take longer than the default.
-      ['--drain-timeout', '30s', ...(this.#shared.flags ?? []), ...flags],
-      ['--', 'node', service, this.directory],
-    ].flat()
+      ['--name', name, '--drain-timeout', '30s', ...(this.#shared.flags ?? []), ...flags],
+    )
     const partition = beside('partition.cjs')
     const QUORUMLITE_THREAD_OPTIONS = `--require ${JSON.stringify(partition)}`
-    const child = fork(MAIN, args, {
-      silent: true,
-      execArgv: ['--require', partition, ...scenarioFlags(scenario)],
+    const child = Subprocess.node(['--require', partition, ...scenarioFlags(scenario), ...args], {
+      ipc: true,
       env: {
         ...process.env,
         ...this.#shared.env,
@@ -84,18 +85,23 @@ export class Machine {
       },
     })
     this.formerLogs += this.log
-    this.log = ''
-    for (const stream of [child.stdout, child.stderr]) stream?.on('data', (it) => (this.log += it))
     this.#process = child
-    this.exited = once(child, 'close').then(([code, signal]) => {
-      this.#process = undefined
-      return code ?? signal
-    })
+    this.#isRunning = true
+    this.exited = child.closed.finally(() => (this.#isRunning = false))
     return this
   }
 
   signal(name: NodeJS.Signals): void {
-    this.#process?.kill(name)
+    this.#process?.signal(name)
+  }
+
+  /** Freezes the supervisor, but not the program. */
+  freeze(): void {
+    this.#process?.freeze()
+  }
+
+  resume(): void {
+    this.#process?.resume()
   }
 
   /** Returns whether the program runs here. */
@@ -123,8 +129,7 @@ export class Machine {
   /** Cuts its connections from and to these ports, and no others. */
   async cut(ports: readonly number[], isSilent = true): Promise<void> {
     assert(this.#process)
-    this.#process.send({ ports, isSilent })
-    await once(this.#process, 'message')
+    await this.#process.ask({ ports, isSilent })
   }
 
   /** @throws Error with the status and the body, unless the service has answered with success */
@@ -137,11 +142,8 @@ export class Machine {
   }
 
   /** Returns the metric `quorumlite_run_NAME`, or NaN if the supervisor does not answer with it. */
-  async metric(name: string): Promise<number> {
-    const text = await fetch(`http://127.0.0.1:${this.ports.health}/metrics`)
-      .then((response) => response.text())
-      .catch(() => '')
-    return Number(new RegExp(`^quorumlite_run_${name} (.*)`, 'm').exec(text)?.[1])
+  metric(name: string): Promise<number> {
+    return supervisorMetric(this.ports, name)
   }
 
   async logs(text: string): Promise<void> {
