@@ -385,6 +385,47 @@ test.each([
   expect(sources.filter((path) => read(path).includes(text))).toEqual([])
 })
 
+describe('the harness', () => {
+  const codeBelow = (...directories: string[]): string[] =>
+    directories.flatMap((it) => filesBelow(it, '.ts', '.tsx', '.js', '.mjs', '.cjs'))
+  const matching = (paths: readonly string[], pattern: RegExp): string[] =>
+    paths.filter((path) => pattern.test(read(path)))
+  const tooling = codeBelow('test', 'bench').filter((it) => it !== 'test/architecture.test.ts')
+  /** The runners copy these directories into separate projects, which cannot import the harness. */
+  const COPIED = /^test\/(adapters|consumers|http-clients|runtimes)\/[^/]+\//
+  const users = tooling.filter((path) => !COPIED.test(path) && !path.startsWith('test/harness/'))
+
+  test('is not used by the product', () => {
+    const product = [...codeBelow('packages', 'examples'), ...filesBelow('packages', '.json')]
+    expect(matching(product, /@quorumlite\/harness|test\/harness/)).toEqual([])
+  })
+
+  test('is the only code that tests share with the benchmarks', () => {
+    const tests = tooling.filter((path) => /^test\/(?!(unit|integration)\/bench\/)/.test(path))
+    expect(matching(tests, /(@quorumlite|\.\.)\/bench\b/)).toEqual([])
+    expect(matching(codeBelow('bench'), /\.\.\/test\/|@quorumlite\/test\b/)).toEqual([])
+  })
+
+  test('replaces the demo, which only its own test imports', () => {
+    expect(matching(tooling, /\/(src|dist)\/demo\//)).toEqual([
+      'test/integration/cli/spawned-node.test.ts',
+    ])
+  })
+
+  test('creates all temporary directories', () => {
+    expect(matching(users, /(?<!')\bmkdtemp/)).toEqual([])
+  })
+
+  test('starts all long-running child processes', () => {
+    expect(matching(users, /\b(spawn|fork)\b[^}]*\} from 'node:child_process'/)).toEqual([
+      // Its `rm` has to outlive the runner.
+      'test/adapters/run.mjs',
+      // It passes a file descriptor with a specific number.
+      'test/unit/run/launcher.test.ts',
+    ])
+  })
+})
+
 test('architecture.md stays an overview, and the README of each package has the details', () => {
   expect(read('docs/explanations/architecture.md').split(/\s+/).length).toBeLessThan(3_000)
 })

@@ -46,17 +46,16 @@ test.each([
   ['fleet: {}', ['changes', 'fleet']],
 ])('a node that is opened with { %s } loads only %j', async (options, features) => {
   const code = `
-    import { mkdtempSync, rmSync } from 'node:fs'
-    import { tmpdir } from 'node:os'
+    import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
     import { join } from 'node:path'
     import { open } from 'quorumlite'
-    const directory = mkdtempSync(join(tmpdir(), 'quorumlite-entry-points-'))
+    const directory = makeDirectory('entry-points')
     try {
       const ql = await open({ dataDir: join(directory, 'data'), bootstrap: true, ${options} })
       await ql.db.execute('create table job (id)')
       await ql.close()
     } finally {
-      rmSync(directory, { recursive: true })
+      removeDirectory(directory)
     }`
   expect(await featuresLoadedBy(code)).toEqual(features)
 })

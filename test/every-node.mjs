@@ -3,23 +3,22 @@
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { open } from 'quorumlite'
 
 const run = promisify(execFile)
 const main = join(import.meta.dirname, '../packages/cli/dist/main.js')
 
 assert.equal(process.versions.node.split('.')[0], process.argv[2])
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-every-node-'))
+const directory = makeDirectory('every-node')
 try {
   await embedded(join(directory, 'data'), join(directory, 'copy.db'))
   await threeProcesses()
   console.log(`Node ${process.version}: all checks passed`)
 } finally {
-  rmSync(directory, { recursive: true, force: true })
+  removeDirectory(directory)
 }
 
 /** Writes, reads, exports to a file, imports it, and checks everything again after a restart. */

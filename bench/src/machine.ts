@@ -1,6 +1,7 @@
-import { closeSync, fdatasyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs'
-import { cpus, release, tmpdir, totalmem } from 'node:os'
+import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs'
+import { cpus, release, totalmem } from 'node:os'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 
 export interface Machine {
   readonly cpu: string
@@ -28,7 +29,7 @@ const APPEND_BYTES = 300
  * faster.
  */
 export function measureSyncFloor(): number {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-floor-'))
+  const directory = makeDirectory('floor')
   const file = openSync(join(directory, 'append'), 'w')
   const times: number[] = []
   try {
@@ -40,7 +41,7 @@ export function measureSyncFloor(): number {
     }
   } finally {
     closeSync(file)
-    rmSync(directory, { recursive: true, force: true })
+    removeDirectory(directory)
   }
   return times.toSorted((a, b) => a - b)[SAMPLES / 2]!
 }

@@ -11,9 +11,9 @@
 
 import { execFileSync, spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { makeDirectory } from '@quorumlite/harness/temporary-directory'
 import { writeTarball } from '../../scripts/write-tarball.mjs'
 import { readProgram } from '../docs/join-blocks.mjs'
 import { installAddon } from '../support/install-addon.mjs'
@@ -24,7 +24,7 @@ const flag = /^--(orms|transactions)$/.exec(process.argv[2] ?? '')?.[1]
 const projectName = flag ?? 'project'
 const given = process.argv.slice(flag ? 3 : 2)
 const source = join(import.meta.dirname, projectName)
-const project = mkdtempSync(join(tmpdir(), 'quorumlite-adapters-'))
+const project = makeDirectory('adapters')
 const env = {
   ...process.env,
   QUORUMLITE_SEED: process.env.QUORUMLITE_SEED || String(randomInt(1, 1e9)),

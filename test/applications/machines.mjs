@@ -8,13 +8,22 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { runCommand } from '@quorumlite/harness/command-line'
 import { Subprocess } from '@quorumlite/harness/subprocess'
-import { nodeAddresses, supervisorArguments, supervisorMetric } from '@quorumlite/harness/supervised-machines'
+import {
+  nodeAddresses,
+  supervisorArguments,
+  supervisorMetric,
+} from '@quorumlite/harness/supervised-machines'
 import { until } from '@quorumlite/harness/wait'
 import { generateSecret } from 'quorumlite'
 import { send } from './http.mjs'
 
 /** Each trial has its own network namespace, so the ports are fixed. */
-const PORTS = [0, 1, 2].map((i) => ({ node: 4100 + i, health: 4200 + i, gate: 8000 + i, app: 3000 + i }))
+const PORTS = [0, 1, 2].map((i) => ({
+  node: 4100 + i,
+  health: 4200 + i,
+  gate: 8000 + i,
+  app: 3000 + i,
+}))
 const PEERS = nodeAddresses(PORTS)
 export const PATIENTLY = { timeout: 300_000, interval: 200 }
 
@@ -91,7 +100,10 @@ class SupervisedMachine extends Machine {
 
   /** A node that replaces a lost one is ready when it has the vote, so that the next may be lost. */
   async isReady() {
-    return (await super.isReady()) && succeeds(send('GET', `http://127.0.0.1:${this.#ports.health}/ready`))
+    return (
+      (await super.isReady()) &&
+      succeeds(send('GET', `http://127.0.0.1:${this.#ports.health}/ready`))
+    )
   }
 
   async isServing() {

@@ -1,10 +1,10 @@
 // Runs one trial with one application. run.mjs starts it in a network namespace.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, statSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { until } from '@quorumlite/harness/wait'
 import { Ledger } from './ledger.mjs'
 import { Cluster, Machine, PATIENTLY, query } from './machines.mjs'
@@ -18,7 +18,7 @@ const SAMPLE_LIMITS = { requests: 1000, ms: 8000 }
 
 const [name, trial] = process.argv.slice(2)
 const { default: app } = await import(`./apps/${name}.mjs`)
-const scratch = mkdtempSync(join(tmpdir(), `quorumlite-${name}-`))
+const scratch = makeDirectory(name)
 const cluster = new Cluster(app, scratch)
 const control = new Machine(app, join(scratch, 'control'), 3003)
 const report = (text) => console.log(`${name}, ${trial}: ${text}`)
@@ -35,7 +35,7 @@ try {
 async function end(code) {
   await Promise.all([...cluster.machines, control].map((machine) => machine.kill()))
   if (code !== 0 || process.env.QUORUMLITE_KEEP_LOGS) report(`the logs are in ${scratch}`)
-  else rmSync(scratch, { recursive: true, maxRetries: 5 })
+  else removeDirectory(scratch)
   process.exit(code)
 }
 

@@ -1,13 +1,12 @@
 // The console in Chromium, against three node processes with an archive.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { openArchive, runArchiver } from '@quorumlite/archive'
 import { type Client, connect } from '@quorumlite/client'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
 import { NodeSubprocess } from '@quorumlite/harness/node-subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { type GatewayServer, serveGateway } from '@quorumlite/http'
 import { createSecretFile } from '@quorumlite/transport'
 import type { AccessRole } from '@quorumlite/wire'
@@ -27,7 +26,7 @@ with recursive n(i) as (values (1) union all select i + 1 from n where i < 10000
 insert into big select i, 'row ' || i, i * 7919 % 1000003 from n;`
 
 describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-browser-'))
+  const directory = makeDirectory('browser')
   let nodes: NodeSubprocess[] = []
   let browser: Browser
   let client: Client
@@ -67,7 +66,7 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     await archiving
     await Promise.all([browser?.close(), gateway?.close({ drainMs: 0 }), client?.close()])
     await Promise.all(nodes.map((node) => node.kill()))
-    rmSync(directory, { recursive: true })
+    removeDirectory(directory)
   })
 
   async function tokenOf(principal: string, role: AccessRole, database: string): Promise<string> {

@@ -2,10 +2,8 @@
 // can be frozen, and it cannot drive Firefox ESR. This speaks the DevTools protocol and WebDriver BiDi.
 
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { expect } from 'vitest'
 import { WebSocket } from 'ws'
 
@@ -26,7 +24,7 @@ export interface PlainBrowser extends AsyncDisposable {
 
 export async function launchPlainBrowser(program: string): Promise<PlainBrowser> {
   const isFirefox = program.includes('firefox')
-  const profile = mkdtempSync(join(tmpdir(), 'quorumlite-profile-'))
+  const profile = makeDirectory('profile')
   const own = isFirefox
     ? ['--profile', profile]
     : ['--no-sandbox', '--disable-gpu', `--user-data-dir=${profile}`]
@@ -48,7 +46,7 @@ export async function launchPlainBrowser(program: string): Promise<PlainBrowser>
     async [Symbol.asyncDispose]() {
       await child.kill()
       await child.closed
-      rmSync(profile, { recursive: true, force: true })
+      removeDirectory(profile)
     },
   }
 }

@@ -1,8 +1,8 @@
 // node test/consumers/run.mjs [CHECK...]: see README.md.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { writeTarball } from '../../scripts/write-tarball.mjs'
 import { CHECKS } from './checks.mjs'
 import { Project } from './project.mjs'
@@ -14,7 +14,7 @@ if (!names.every((name) => all.includes(name))) {
   process.exit(names.includes('--help') ? 0 : 2)
 }
 
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-consumers-'))
+const directory = makeDirectory('consumers')
 const tarball = writeTarball(directory)
 for (const name of names) {
   const beganMs = performance.now()
@@ -28,4 +28,4 @@ for (const name of names) {
     process.exitCode = 1
   }
 }
-if (!process.exitCode) rmSync(directory, { recursive: true })
+if (!process.exitCode) removeDirectory(directory)

@@ -4,7 +4,8 @@ import { copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { read, ROOT } from '../architecture/sources.ts'
-import { areInstalled, CHART, DEPLOY, directoryOfTest, run, VARIANTS } from './tools.ts'
+import { directoryForTest } from '../support/directories.ts'
+import { areInstalled, CHART, DEPLOY, run, VARIANTS } from './tools.ts'
 
 const FLEET = ['--set', 'fleet.enabled=true,replicas=6']
 const SILENT = { stdout: '', stderr: '' }
@@ -46,7 +47,7 @@ describe.skipIf(!areInstalled('helm'))('the chart', () => {
 })
 
 test.skipIf(!areInstalled('docker-compose'))('Compose has no complaint', async () => {
-  const directory = directoryOfTest()
+  const directory = directoryForTest()
   copyFileSync(join(DEPLOY, 'compose.yaml'), join(directory, 'compose.yaml'))
   writeFileSync(join(directory, 'cluster.secret'), '')
   expect(await run('docker-compose', ['config', '--quiet'], { cwd: directory })).toEqual(SILENT)
@@ -54,7 +55,7 @@ test.skipIf(!areInstalled('docker-compose'))('Compose has no complaint', async (
 
 test.skipIf(!areInstalled('systemd-analyze'))('systemd has no complaint', async () => {
   // systemd checks that the program exists, so the unit gets the one of this repository.
-  const unit = join(directoryOfTest(), 'quorumlite.service')
+  const unit = join(directoryForTest(), 'quorumlite.service')
   const text = read('examples/deploy/quorumlite.service')
   writeFileSync(unit, text.replace('/opt/quorumlite/node_modules', join(ROOT, 'node_modules')))
   // An unknown setting is only a warning, and does not change the exit code.

@@ -23,7 +23,7 @@ describe.skipIf(!CAN_RUN_PODS)('pods', () => {
       await upgrade('fleet.enabled=true')
       const first = [...pods.running.values()]
       await upgrade('fleet.enabled=true', 'replicas=6')
-      expect(first.filter((pod) => pod.process.exitCode === null)).toHaveLength(3)
+      expect(first.filter((pod) => pod.process.running)).toHaveLength(3)
       await expect
         .poll(() => at(0, 'fleet'), { interval: 500 })
         .toContain('2 clusters, no problems')

@@ -5,10 +5,11 @@ import { join } from 'node:path'
 import { expect, onTestFailed, onTestFinished } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { quorumlite } from '../support/command-line.ts'
+import { directoryForTest } from '../support/directories.ts'
 import { FakeS3 } from '../support/fake-s3.ts'
 import { serveS3 } from '../support/serve-s3.ts'
 import { LocalPods, type StatefulSet } from './local-pods.ts'
-import { areInstalled, CHART, directoryOfTest, run, type VARIANTS } from './tools.ts'
+import { areInstalled, CHART, run, type VARIANTS } from './tools.ts'
 
 export const CAN_RUN_PODS = areInstalled('helm', 'openssl')
 export const GATEWAY_NAME = 'db-gateway.default.svc'
@@ -22,7 +23,7 @@ interface Manifests {
 
 /** Starts no pod yet. The pods are killed when the running test ends. */
 export async function prepareRelease({ values, isEmbedded }: (typeof VARIANTS)[number]) {
-  const directory = directoryOfTest()
+  const directory = directoryForTest()
   const s3 = new FakeS3()
   const secrets = await createSecrets(directory, await serveS3(s3.fetch))
   const renderWith = (...settings: string[]): Promise<Manifests> =>

@@ -3,7 +3,6 @@
 // @module-tag linux
 
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { Subprocess } from '@quorumlite/harness/subprocess'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { CAN_RUN_PODS, GATEWAY_NAME, prepareRelease } from './local-release.ts'

@@ -5,8 +5,6 @@ import { execFile, type ExecFileOptions } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
-import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
-import { onTestFinished } from 'vitest'
 import { ROOT } from '../architecture/sources.ts'
 
 export const DEPLOY = join(ROOT, 'examples/deploy')
@@ -51,11 +49,4 @@ export async function run(
     const { message, stdout = '' } = cause as Error & { stdout?: string }
     throw new Error(`${message}\n${stdout}`, { cause })
   }
-}
-
-/** Creates a directory that is deleted when the running test ends. */
-export function directoryOfTest(): string {
-  const directory = makeDirectory('deploy')
-  onTestFinished(() => removeDirectory(directory))
-  return directory
 }

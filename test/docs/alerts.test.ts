@@ -1,11 +1,11 @@
 // Runs docs/monitoring/alerts.yml in the rule engine of Prometheus.
 
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { read } from '../architecture/sources.ts'
+import { directoryForTest } from '../support/directories.ts'
 
 const RULES = join(import.meta.dirname, '../../docs/monitoring/alerts.yml')
 const hasPromtool = spawnSync('promtool', ['--version']).status === 0
@@ -159,8 +159,7 @@ test('each rule has a case, with the severity that the page names', () => {
 })
 
 test.runIf(hasPromtool)('promtool finds exactly the expected alerts in each case', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = directoryForTest()
   const file = join(directory, 'tests.yml')
   const tests = Object.entries(CASES).map(toRuleTest)
   writeFileSync(file, JSON.stringify({ rule_files: [RULES], evaluation_interval: '1m', tests }))

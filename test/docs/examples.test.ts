@@ -1,6 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { open, type Quorumlite } from 'quorumlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { compile, run, toExample, withContinuations } from './examples.ts'
@@ -26,7 +25,7 @@ const code = withContinuations([
 const examples = code.map((fence) => ({ ...toExample(fence), info: fence.info }))
 
 describe('the examples of README and docs', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-docs-'))
+  const directory = makeDirectory('docs')
   let node: Quorumlite
 
   beforeAll(async () => {
@@ -40,7 +39,7 @@ describe('the examples of README and docs', () => {
 
   afterAll(async () => {
     await node.close()
-    rmSync(directory, { recursive: true, force: true })
+    removeDirectory(directory)
   })
 
   test('are run, except for those that are listed here', () => {
@@ -63,7 +62,7 @@ describe('the examples of README and docs', () => {
       ({ name, source }) => name.startsWith(page) && source.includes('open({'),
     )
     const shown = /console\.log\(.*\) \/\/ (.*)$/m.exec(first?.source ?? '')?.[1]
-    const empty = mkdtempSync(join(directory, 'again-'))
+    const empty = makeDirectory('again', directory)
     expect((await run(first!, empty, '')).trim()).toBe(shown)
   })
 })

@@ -2,11 +2,11 @@
 // shell beside them that know only the first node.
 
 import { once } from 'node:events'
-import { copyFileSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { copyFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { untilSucceeds } from '@quorumlite/harness/wait'
 import { freeAddresses } from 'quorumlite'
 import { openArchive } from 'quorumlite/archive'
@@ -32,7 +32,7 @@ interface Running {
 
 /** Three machines on loopback. */
 class Machines {
-  readonly directory = mkdtempSync(join(tmpdir(), 'quorumlite-'))
+  readonly directory = makeDirectory('test')
   readonly nodes: Running[] = []
   readonly #addresses: readonly string[]
   readonly #all: Running[] = []
@@ -81,7 +81,7 @@ class Machines {
 
   async close(): Promise<void> {
     await Promise.all(this.#all.map(({ stop }) => stop()))
-    rmSync(this.directory, { recursive: true })
+    removeDirectory(this.directory)
   }
 }
 

@@ -4,10 +4,12 @@
 // @module-tag posix
 
 import { execFile, spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { MAIN } from '@quorumlite/harness/command-line'
 import { Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { untilSucceeds } from '@quorumlite/harness/wait'
 import { freeAddresses } from 'quorumlite'
 import { expect, onTestFinished, test } from 'vitest'
@@ -16,7 +18,6 @@ import { fencesOf } from './markdown.ts'
 
 /** The ports of the three nodes and of their HTTP servers. They are replaced by free ones. */
 const PORTS = ['4101', '4102', '4103', '3001', '3002', '3003']
-const CLI = join(ROOT, 'packages/cli/dist/main.js')
 const WAIT = { timeout: 120_000, interval: 250 }
 const START = /^MACHINE=(\d) PORT=\d+ node server\.mjs$/
 /** These commands only read. The page tells the reader to repeat them until they print its text. */
@@ -34,7 +35,7 @@ class Project {
     // The project lies within the repository, so that it finds the built packages.
     const cache = join(ROOT, 'node_modules/.cache')
     mkdirSync(cache, { recursive: true })
-    this.#directory = mkdtempSync(join(cache, 'tutorial-'))
+    this.#directory = makeDirectory('tutorial', cache)
   }
 
   save(code: string): void {
@@ -43,7 +44,7 @@ class Project {
   }
 
   async run(commands: string): Promise<string> {
-    const script = commands.replaceAll('npx quorumlite', `node '${CLI}'`)
+    const script = commands.replaceAll('npx quorumlite', `node '${MAIN}'`)
     const options = { cwd: this.#directory, env: this.#env }
     return (await promisify(execFile)('bash', ['-ec', script], options)).stdout
   }
@@ -59,7 +60,7 @@ class Project {
 
   async close(): Promise<void> {
     for (const service of this.#services.values()) await service.kill()
-    rmSync(this.#directory, { recursive: true })
+    removeDirectory(this.#directory)
   }
 }
 

@@ -1,9 +1,6 @@
-import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { untilSucceeds } from '@quorumlite/harness/wait'
 import { freeAddresses } from 'quorumlite'
 import { expect, onTestFinished, test } from 'vitest'
@@ -65,7 +62,7 @@ test('each seat is sold once while all three processes are killed in turn', asyn
 
 /** Returns the URLs by process id. Restarted processes are added when they are ready. */
 async function startService(): Promise<Map<number, string>> {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-example-'))
+  const directory = makeDirectory('example')
   const env = {
     ...process.env,
     DATA_DIR: directory,
@@ -85,7 +82,7 @@ async function startService(): Promise<Map<number, string>> {
   })
   onTestFinished(async () => {
     await supervisor.stop()
-    rmSync(directory, { recursive: true })
+    removeDirectory(directory)
   })
   await expect.poll(() => urls.size, PATIENTLY).toBe(3)
   return urls

@@ -1,6 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { createSecretFile } from '@quorumlite/transport'
 import { freeAddresses } from 'quorumlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -15,7 +14,7 @@ interface Ticket {
 const START_TIMEOUT_MS = 120_000
 
 describe('the clustered ticket list', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-example-'))
+  const directory = makeDirectory('example')
   const secret = join(directory, 'cluster.secret')
   let peers: string[] = []
   let services: ServiceProcess[] = []
@@ -45,7 +44,7 @@ describe('the clustered ticket list', () => {
 
   afterAll(async () => {
     await Promise.all(services.map((service) => service.kill()))
-    rmSync(directory, { recursive: true, force: true })
+    removeDirectory(directory)
   })
 
   test('accepts writes at every process, which are immediately visible at the others', async () => {

@@ -4,20 +4,19 @@
 // @module-tag posix
 
 import { spawnSync } from 'node:child_process'
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory } from '@quorumlite/harness/temporary-directory'
 import type { Browser } from 'playwright-core'
 import { freeAddresses } from 'quorumlite'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { ROOT } from '../architecture/sources.ts'
 import { CHROMIUM, ConsoleTab, launchChromium } from '../browser/console-tab.ts'
 import { launchPlainBrowser, type PlainTab } from '../browser/plain-browser.ts'
+import { directoryForSuite } from '../support/directories.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-offline-'))
-
-afterAll(() => rmSync(directory, { recursive: true }))
+const directory = directoryForSuite('offline')
 
 test.runIf(CHROMIUM)('two windows book one seat offline, and one is told why not', async () => {
   await using service = await startService()
@@ -111,7 +110,7 @@ async function startNginx(
   setting: string,
 ): Promise<{ url: string } & AsyncDisposable> {
   const [address] = await freeAddresses(1)
-  const prefix = mkdtempSync(join(directory, 'nginx-'))
+  const prefix = makeDirectory('nginx', directory)
   for (const it of [directory, prefix]) chmodSync(it, 0o755)
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
     (it) => `${it}_temp_path ${prefix}/${it};`,
@@ -123,7 +122,10 @@ async function startNginx(
     .replace(/include \S+sites-enabled.*/, paths.join('') + site)
   writeFileSync(join(prefix, 'nginx.conf'), config)
   const args = ['-e', 'stderr', '-c', join(prefix, 'nginx.conf'), '-g', 'daemon off;']
-  const child = new Subprocess(['/usr/sbin/nginx', ...args], { output: 'inherit', killSignal: 'SIGTERM' })
+  const child = new Subprocess(['/usr/sbin/nginx', ...args], {
+    output: 'inherit',
+    killSignal: 'SIGTERM',
+  })
   const url = `http://${address}`
   await expect.poll(() => fetch(url).then(({ status }) => status)).toBe(200)
   return {
@@ -162,7 +164,7 @@ async function startService(): Promise<Service> {
     env: {
       ...process.env,
       NODE_ENV: 'production',
-      DATA_DIR: mkdtempSync(join(directory, 'data-')),
+      DATA_DIR: makeDirectory('data', directory),
       PORT: '0',
     },
     output: 'inherit-stderr',

@@ -1,15 +1,12 @@
-import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { freeAddresses } from 'quorumlite'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { CHROMIUM, ConsoleTab, launchChromium } from '../browser/console-tab.ts'
 
 const START = fileURLToPath(new URL('../../examples/tenants/start.js', import.meta.url))
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-tenants-'))
+const directory = makeDirectory('tenants')
 let peers: string
 let service: Service
 
@@ -20,7 +17,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await service.stop()
-  rmSync(directory, { recursive: true })
+  removeDirectory(directory)
 })
 
 test('an address that three teams ask for at once goes to one', async () => {

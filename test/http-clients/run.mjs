@@ -10,13 +10,13 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { until } from '@quorumlite/harness/wait'
 import { changes, enableChanges } from 'quorumlite/changes'
 import { serveGateway } from 'quorumlite/http'
@@ -26,7 +26,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.e
 
 const NOT_RUN = 77
 const kept = process.env.QUORUMLITE_CLIENTS_DIR
-const project = kept ?? mkdtempSync(join(tmpdir(), 'quorumlite-clients-'))
+const project = kept ?? makeDirectory('clients')
 const env = {
   ...process.env,
   QUORUMLITE_SEED: process.env.QUORUMLITE_SEED || String(randomInt(1, 1e9)),
@@ -94,7 +94,7 @@ try {
     process.exitCode = NOT_RUN
   } else await main()
 } finally {
-  if (!kept) rmSync(project, { recursive: true, force: true })
+  if (!kept) removeDirectory(project)
 }
 
 async function main() {
@@ -159,7 +159,7 @@ async function runBehindNginx(_, client) {
     .exec(page)[1]
     .replace('127.0.0.1:4180', new URL(gateway.url).host)
     .replace('listen 8080', `listen ${new URL(url).host}`)
-  const directory = mkdtempSync(join(project, 'nginx-'))
+  const directory = makeDirectory('nginx', project)
   // For root, nginx would look for the group `nobody`, which Debian lacks.
   const user = process.getuid() === 0 ? 'user root;' : ''
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(

@@ -7,11 +7,11 @@
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { NodeSubprocess } from '@quorumlite/harness/node-subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { freeAddresses } from 'quorumlite'
 import { writeTarball } from '../../scripts/write-tarball.mjs'
 
@@ -23,7 +23,7 @@ const TIMEOUT_MS = 180_000
 
 const root = join(import.meta.dirname, '../..')
 const kept = process.env.QUORUMLITE_RUNTIMES_DIR
-const project = kept ?? mkdtempSync(join(tmpdir(), 'quorumlite-runtimes-'))
+const project = kept ?? makeDirectory('runtimes')
 const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(RUNTIMES)
 const env = { ...process.env, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1', NO_COLOR: '1' }
 const readme = readFileSync(join(root, 'README.md'), 'utf8')
@@ -67,7 +67,12 @@ const CHECKS = {
   },
 
   async 'a failover'(_, run) {
-    await run(join(project, 'node_modules/quorumlite/bin/quorumlite.js'), 'demo', '--duration', '3s')
+    await run(
+      join(project, 'node_modules/quorumlite/bin/quorumlite.js'),
+      'demo',
+      '--duration',
+      '3s',
+    )
   },
 }
 
@@ -77,7 +82,7 @@ try {
     for (const [name, check] of Object.entries(CHECKS)) await runCheck(runtime, name, check)
   }
 } finally {
-  if (!kept) rmSync(project, { recursive: true, force: true })
+  if (!kept) removeDirectory(project)
 }
 
 async function install() {
@@ -98,7 +103,7 @@ async function install() {
 }
 
 async function runCheck(runtime, name, check) {
-  const directory = mkdtempSync(join(project, 'check-'))
+  const directory = makeDirectory('check', project)
   const program = join(project, 'node_modules/.bin', runtime)
   try {
     await check(directory, (...args) =>
@@ -109,7 +114,7 @@ async function runCheck(runtime, name, check) {
     console.error(`FAILED ${runtime}: ${name}\n${error.stdout ?? ''}${error.message}`)
     process.exitCode = 1
   } finally {
-    rmSync(directory, { recursive: true, force: true })
+    removeDirectory(directory)
   }
 }
 

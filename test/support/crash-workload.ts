@@ -1,5 +1,6 @@
 import type { Client } from '@quorumlite/client'
 import type { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { until } from '@quorumlite/harness/wait'
 import { randomInteger, type SeededRandom } from '@quorumlite/runtime'
 import { expect } from 'vitest'
 import { auditInserts, type InsertLoad } from './insert-load.ts'
@@ -12,12 +13,11 @@ export async function crashSome(cluster: ProcessCluster, random: SeededRandom): 
 }
 
 export async function acknowledgeMore(
-  cluster: ProcessCluster,
   load: InsertLoad,
   more: number,
 ): Promise<void> {
   const goal = load.acknowledgedCount + more
-  await cluster.until(() => Promise.resolve(load.acknowledgedCount >= goal), 'progress of the load')
+  await until(() => load.acknowledgedCount >= goal, 'progress of the load')
 }
 
 export async function expectExactlyOnce(

@@ -1,10 +1,10 @@
 // Changes single rows and blocks in the directory of a stopped node. docs/reference/formats.md describes keys and
 // values.
 
-import { cp, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { ClassicLevel } from 'classic-level'
 import { openStorage } from '@quorumlite/storage'
 import { blockKey } from './page-damage.ts'
@@ -31,7 +31,7 @@ export class Scratch {
   }
 
   static async create(name: string): Promise<Scratch> {
-    return new Scratch(await mkdtemp(join(tmpdir(), `quorumlite-${name}-`)))
+    return new Scratch(makeDirectory(name))
   }
 
   async copyOf(directory: string): Promise<string> {
@@ -41,7 +41,7 @@ export class Scratch {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await rm(this.path, { recursive: true, force: true })
+    removeDirectory(this.path)
   }
 }
 

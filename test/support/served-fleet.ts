@@ -1,6 +1,5 @@
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { untilSucceeds } from '@quorumlite/harness/wait'
 import { createSecretFile } from '@quorumlite/transport'
 import type { AccessRole } from '@quorumlite/wire'
@@ -18,7 +17,7 @@ export class ServedFleet implements AsyncDisposable {
   #principals = 0
 
   static async prepare(): Promise<ServedFleet> {
-    const directory = await mkdtemp(join(tmpdir(), 'quorumlite-fleet-'))
+    const directory = makeDirectory('fleet')
     const world = new ServedFleet(directory, await freeAddresses(4))
     await createSecretFile(world.secretFile)
     return world
@@ -94,6 +93,6 @@ export class ServedFleet implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.nodes.values()].map((ql) => ql.close({ drainMs: 0 })))
-    await rm(this.directory, { recursive: true })
+    removeDirectory(this.directory)
   }
 }

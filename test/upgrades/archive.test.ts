@@ -10,13 +10,8 @@ import { expect, test } from 'vitest'
 import { listHistories } from '../../packages/extensions/archive/src/objects/histories.ts'
 import { packTimeline } from '../../packages/extensions/archive/src/packing.ts'
 import { openStore } from '../../packages/extensions/archive/src/open-store.ts'
-import {
-  sample,
-  sha256Of,
-  TABLE,
-  temporaryDirectory,
-  type Sample,
-} from '../integration/archive/archived-cluster.ts'
+import { sample, type Sample, sha256Of, TABLE } from '../integration/archive/archived-cluster.ts'
+import { directoryForTest } from '../support/directories.ts'
 import { buildPreviousRelease, fileOf, optionsFor } from './previous-release.ts'
 
 const release = buildPreviousRelease()
@@ -27,7 +22,7 @@ test.runIf(release)(
     const previous = (await import(
       fileOf(release!, '@quorumlite/archive', 'src/index.ts')
     )) as typeof current
-    const directory = temporaryDirectory()
+    const directory = directoryForTest()
     const [url, path] = [join(directory, 'archive'), join(directory, 'restored')]
     await using node = await open({ dataDir: join(directory, 'node'), bootstrap: true })
     const samples: Sample[] = []

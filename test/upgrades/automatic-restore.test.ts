@@ -6,19 +6,19 @@ import { join } from 'node:path'
 import { CLUSTER_VERSION_MIN } from '@quorumlite/wire'
 import * as current from 'quorumlite'
 import { expect, test } from 'vitest'
-import { temporaryDirectory } from '../integration/archive/archived-cluster.ts'
+import { directoryForTest } from '../support/directories.ts'
 import { buildPreviousRelease, fileOf, optionsFor } from './previous-release.ts'
 
 const release = buildPreviousRelease()
 
 test.runIf(release)('instances of both releases succeed each other', async () => {
   const previous = (await import(fileOf(release!, 'quorumlite', 'src/index.ts'))) as typeof current
-  const url = join(temporaryDirectory(), 'archive')
+  const url = join(directoryForTest(), 'archive')
   const durations = { ltxEveryMs: 1_000, closeTimeoutMs: 120_000 }
   const reasons: string[] = []
   const start = (build: typeof current): Promise<current.Quorumlite> =>
     build.open({
-      dataDir: temporaryDirectory(),
+      dataDir: directoryForTest(),
       bootstrap: true,
       archive: { url, ifExists: 'restore', ...optionsFor(build === previous, durations) },
       onWaiting: (reason) => reasons.push(reason),
@@ -41,10 +41,10 @@ test.runIf(release)('instances of both releases succeed each other', async () =>
 })
 
 test('an automatic restore respects clusterVersionMax', async () => {
-  const url = join(temporaryDirectory(), 'archive')
+  const url = join(directoryForTest(), 'archive')
   for (const sql of ['create table t (v)', 'insert into t values (1)']) {
     await using ql = await current.open({
-      dataDir: temporaryDirectory(),
+      dataDir: directoryForTest(),
       bootstrap: true,
       archive: { url, ifExists: 'restore', closeTimeoutMs: 120_000 },
       limits: { clusterVersionMax: CLUSTER_VERSION_MIN },

@@ -6,19 +6,11 @@
 // NAME defaults to cluster-version-N. Pass it for a release that has no cluster version of its own.
 
 import assert from 'node:assert'
-import {
-  cpSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { brotliCompressSync } from 'node:zlib'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { until } from '@quorumlite/harness/wait'
 
 assert(process.argv[2], 'the argument is a built checkout of the release')
@@ -27,7 +19,7 @@ const load = (name, file = 'index') =>
 const { connect, open } = await load('quorumlite')
 const { changes, enableChanges } = await load('@quorumlite/feed')
 
-const dataDir = mkdtempSync(join(tmpdir(), 'quorumlite-directory-'))
+const dataDir = makeDirectory('directory')
 const limits = { checkpointLogBytes: 256 << 10, experimental: { fragmentBytesMax: 16 << 10 } }
 const quorumlite = await open({ dataDir, bootstrap: true, name: 'recorded', limits })
 const { client, node } = quorumlite
@@ -99,4 +91,4 @@ writeFileSync(file, `${JSON.stringify({ databases, writes, cursor, files }, null
 
 await Promise.all(clients.map((each) => each.close()))
 await quorumlite.close()
-rmSync(dataDir, { recursive: true })
+removeDirectory(dataDir)

@@ -85,15 +85,15 @@ test.runIf(release)(
       )
       expect((await client.status(idOf(2))).firstIndex).toBeGreaterThan(index)
       await lead(2)
-      await acknowledgeMore(cluster, load, 50)
+      await acknowledgeMore(load, 50)
     }
     for (let round = 0; round < ROUNDS; round++) {
       await lead(round % 2)
-      await acknowledgeMore(cluster, load, 50)
+      await acknowledgeMore(load, 50)
       cluster.startOptions[2] = random.next() < 0.5 ? OLD : NEW
       await crashSome(cluster, random)
     }
-    await acknowledgeMore(cluster, load, 20)
+    await acknowledgeMore(load, 20)
     await expectExactlyOnce(cluster, load, client)
   },
 )
@@ -112,7 +112,7 @@ test.runIf(release)(
       await cluster.nodes[i]!.stop()
       await start(i, build)
       await lead(i)
-      await acknowledgeMore(cluster, load, 50)
+      await acknowledgeMore(load, 50)
     }
     await replace(0, NEW)
     await replace(0, OLD)
@@ -246,7 +246,7 @@ function idOf(i: number): number {
 }
 
 /** A transfer fails while the node has not caught up. */
-function lead(i: number): Promise<void> {
+async function lead(i: number): Promise<void> {
   const transfer = (): Promise<boolean> =>
     clusterOf(client)
       .transferLeadership(idOf(i))
@@ -254,10 +254,10 @@ function lead(i: number): Promise<void> {
         () => true,
         () => false,
       )
-  return until(transfer, `leadership of node ${idOf(i)}`)
+  await until(transfer, `leadership of node ${idOf(i)}`)
 }
 
-function untilAll(condition: (status: NodeStatus) => boolean): Promise<void> {
+function untilAll(condition: (status: NodeStatus) => boolean): Promise<unknown> {
   return until(async () => {
     const { nodes } = await clusterOf(client).status()
     return nodes.every(({ status }) => status && condition(status))

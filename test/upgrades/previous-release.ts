@@ -1,9 +1,8 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { afterAll } from 'vitest'
 import { ROOT } from '../architecture/sources.ts'
+import { directoryForSuite } from '../support/directories.ts'
 
 /** Release 0.6.0. Each later release is a commit that changes the version. */
 const BASE_RELEASE = '631fcb1dbaf4ae205945335f8b4d935d1b72c375'
@@ -20,8 +19,7 @@ export function buildPreviousRelease(): string | undefined {
   const built = process.env['QUORUMLITE_PREVIOUS_BUILD']
   if (built) return resolve(built)
   if (spawnSync('git', ['cat-file', '-e', BASE_RELEASE], { cwd: ROOT }).status !== 0) return
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-previous-'))
-  afterAll(() => rmSync(directory, { recursive: true, force: true }))
+  const directory = directoryForSuite('previous')
   const archive = join(directory, 'release.tar')
   git('archive', '--output', archive, findPreviousRelease())
   run(directory, 'tar', '-xf', archive)

@@ -6,13 +6,13 @@ import { Subprocess } from '@quorumlite/harness/subprocess'
 import { open } from 'quorumlite'
 import { setDataAside } from 'quorumlite/admin'
 import { expect, onTestFinished, test } from 'vitest'
-import { directoryOfTest } from '../integration/lifecycle/hosting/service-process.ts'
+import { directoryForTest } from '../support/directories.ts'
 import { buildPreviousRelease } from './previous-release.ts'
 
 const release = buildPreviousRelease()
 
 test.runIf(release)('each release is a guest of the other, and takes its node over', async () => {
-  const options = { dataDir: directoryOfTest(), bootstrap: true, client: { timeoutMs: 60_000 } }
+  const options = { dataDir: directoryForTest(), bootstrap: true, client: { timeoutMs: 60_000 } }
   const startOld = async (sql: string) => {
     const program = `import { open } from 'quorumlite'
       const { db } = await open(${JSON.stringify(options)})

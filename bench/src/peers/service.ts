@@ -90,7 +90,9 @@ export class Service implements AsyncDisposable {
     const id = this.#nextId++
     const { result, failure } = await new Promise<Reply>((resolve) => {
       this.#waiting.set(id, resolve)
-      void this.#child.exited.then((it) => resolve({ id, failure: `its process exited with ${it}` }))
+      void this.#child.exited.then((it) =>
+        resolve({ id, failure: `its process exited with ${it}` }),
+      )
       this.#child.send({ id, name, argument } satisfies Command)
     })
     this.#waiting.delete(id)

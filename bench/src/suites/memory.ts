@@ -36,10 +36,7 @@ export const memory: Suite = {
     const load = { callers: CONNECTIONS, connections: CONNECTIONS, opsPerSecond, p50Ms, p99Ms }
     results.push({ ...(await figures(cluster, 'after inserts')), ...load })
     progress('starting again')
-    for (const i of cluster.nodes.keys()) {
-      await cluster.nodes[i]!.kill()
-      await cluster.startNode(i)
-    }
+    for (const i of cluster.nodes.keys()) await cluster.restart(i)
     await cluster.leader(client)
     await pause(SETTLE_MS)
     results.push(await figures(cluster, 'after a restart'))

@@ -3,8 +3,7 @@
 // @module-tag posix
 
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createSyncHandler } from 'quorumlite/sync/server'
 import { open } from 'quorumlite'
@@ -12,6 +11,7 @@ import { type Plugin, preview } from 'vite'
 import { expect, onTestFinished, test } from 'vitest'
 import { ROOT } from '../../architecture/sources.ts'
 import { fencesOf } from '../../docs/markdown.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import { CHROMIUM, ConsoleTab, launchChromium } from '../console-tab.ts'
 
 const FILES = {
@@ -50,8 +50,7 @@ const FILES = {
 }
 
 test.runIf(CHROMIUM)('each component follows its rows and its property', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'quorumlite-frameworks-'))
-  onTestFinished(() => rmSync(root, { recursive: true }))
+  const root = directoryForTest('frameworks')
   symlinkSync(join(ROOT, 'node_modules'), join(root, 'node_modules'))
   for (const [name, code] of Object.entries(FILES)) writeFileSync(join(root, name), code)
   for (const { info, code } of fencesOf('docs/guides/offline.md'))

@@ -1,8 +1,7 @@
 // Sync in Chromium with a profile on disk, against a real node, with each storage.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import type { SyncError } from '@quorumlite/sync'
 import { type BrowserContext, chromium } from 'playwright-core'
 import { type Database, open, type Quorumlite } from 'quorumlite'
@@ -17,7 +16,7 @@ const SPILLING = { count: 100, bytes: 900 }
 const NIGHTLY = { tags: ['nightly'] }
 
 describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-sync-browser-'))
+  const directory = makeDirectory('sync-browser')
   let node: Quorumlite
   let site: SyncSite
   let browser: BrowserContext
@@ -49,7 +48,7 @@ describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
     await browser.close()
     await site[Symbol.asyncDispose]()
     await node.close()
-    rmSync(directory, { recursive: true })
+    removeDirectory(directory)
   })
 
   beforeEach(async () => {

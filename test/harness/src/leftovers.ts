@@ -58,6 +58,9 @@ export function removeLeftoversAtExit(): void {
 
 function killAll(): void {
   for (const [pid, signal] of targets) sendSignal(pid, signal)
+  // A second signal from the watchdog would interrupt a graceful shutdown.
+  targets.clear()
+  updateWatchdog()
 }
 
 function updateWatchdog(): void {

@@ -139,11 +139,7 @@ export class ProcessCluster implements AsyncDisposable {
   /**
    * Returns the checksum of a database on every node, when all nodes have the same applied index.
    */
-  async checksums(
-    client: Client,
-    database = 'main',
-    timeoutMs = 60_000,
-  ): Promise<string[]> {
+  async checksums(client: Client, database = 'main', timeoutMs = 60_000): Promise<string[]> {
     let found: string[] = []
     await until(
       async () => {

@@ -4,14 +4,25 @@ import { join } from 'node:path'
 
 const directories = new Set<string>()
 
+export interface TemporaryDirectory extends Disposable {
+  readonly location: string
+}
+
 /**
- * Creates an empty directory named `quorumlite-NAME-XXXXXX`, which only the current user can
- * access. Delete it with `removeDirectory`.
+ * Creates an empty directory that only the current user can access: `quorumlite-NAME-XXXXXX` in the
+ * system's temporary directory, or `NAME-XXXXXX` in `parent`. Delete it with `removeDirectory`.
  */
-export function makeDirectory(name: string, parent: string = tmpdir()): string {
-  const directory = mkdtempSync(join(parent, `quorumlite-${name}-`))
+export function makeDirectory(name: string, parent?: string): string {
+  const prefix = parent === undefined ? join(tmpdir(), `quorumlite-${name}`) : join(parent, name)
+  const directory = mkdtempSync(`${prefix}-`)
   directories.add(directory)
   return directory
+}
+
+/** Creates a directory that is deleted at the end of a `using` scope. */
+export function temporaryDirectory(name = 'test'): TemporaryDirectory {
+  const location = makeDirectory(name)
+  return { location, [Symbol.dispose]: () => removeDirectory(location) }
 }
 
 /** Deletes a directory and its contents, if it exists. */

@@ -1,13 +1,12 @@
-import { mkdtemp, rename, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { connect, open } from 'quorumlite'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { quorumlite } from '../../support/command-line.ts'
+import { directoryForTest } from '../../support/directories.ts'
 
 test('tokens are created, used, replaced and revoked on the command line, over TCP', async () => {
-  const dataDir = await mkdtemp(join(tmpdir(), 'quorumlite-access-'))
-  onTestFinished(() => rm(dataDir, { recursive: true }))
+  const dataDir = directoryForTest('access')
   onTestFinished(() => void vi.unstubAllEnvs())
   await using ql = await open({ dataDir, bootstrap: true, threads: 'inline' })
   await ql.db.execute('create table t as select 42 v')

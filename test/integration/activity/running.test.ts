@@ -1,9 +1,9 @@
 // Statements that never end, in real threads. Nothing but a cancellation can stop them.
 
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { clusterOf, type Activity } from '@quorumlite/cluster'
+import { codeOf } from '@quorumlite/harness/errors'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { connect, open, type Client, type Quorumlite } from 'quorumlite'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { quorumlite } from '../../support/command-line.ts'
@@ -18,7 +18,7 @@ let ql: Quorumlite
 let remote: Client
 
 beforeAll(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), 'quorumlite-activity-'))
+  dataDir = makeDirectory('activity')
   const limits = { statementTimeLimitMs: HOUR_MS, readerTimeLimitMs: HOUR_MS }
   ql = await open({ dataDir, bootstrap: true, limits })
   await ql.db.execute('create table t (v)')
@@ -28,7 +28,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await remote.close()
   await ql.close()
-  await rm(dataDir, { recursive: true })
+  removeDirectory(dataDir)
 })
 
 beforeEach(async () => void (await ql.db.execute('delete from t')))
@@ -52,18 +52,12 @@ async function find(wanted: Partial<Activity>): Promise<Activity> {
   return found!
 }
 
-const outcomeOf = (call: Promise<unknown>): Promise<string> =>
-  call.then(
-    () => 'ok',
-    ({ code }) => code,
-  )
-
 const values = async (): Promise<unknown[]> =>
   (await ql.db.query('select v from t')).map(({ v }) => v)
 
 test('a running write is listed and cancelled on the command line, and the writes of its transaction run once', async () => {
   const texts = ['insert into t values (1)', ENDLESS_WRITE, 'insert into t values (3)']
-  const writes = Promise.all(texts.map((sql) => outcomeOf(remote.execute(sql))))
+  const writes = Promise.all(texts.map((sql) => codeOf(remote.execute(sql))))
   const { id } = await find({
     kind: 'write',
     state: 'running',
@@ -88,13 +82,13 @@ test('a running write is listed and cancelled on the command line, and the write
 })
 
 test('a query in a reader thread, and a waiting write, are cancelled while the SQL worker is busy', async () => {
-  const read = outcomeOf(remote.query(ENDLESS))
+  const read = codeOf(remote.query(ENDLESS))
   const query = await find({ kind: 'query', state: 'running' })
-  const batch = outcomeOf(
+  const batch = codeOf(
     ql.db.batch(['insert into t values (1)', ENDLESS_WRITE], { timeoutMs: HOUR_MS }),
   )
   const running = await find({ kind: 'write', state: 'running', address: '(in process)' })
-  const write = outcomeOf(remote.execute('insert into t values (2)'))
+  const write = codeOf(remote.execute('insert into t values (2)'))
   const waiting = await find({ kind: 'write', waitsFor: 'thread', blockedBy: running.id })
 
   expect(await ql.cluster.cancel(query.id)).toBe('cancelled')
@@ -116,17 +110,17 @@ test.each([
 ] as const)('a running %s in a transaction ends it', async (kind, readOnly, sql) => {
   const tx = await remote.begin({ readOnly })
   if (!readOnly) await tx.execute('insert into t values (1)')
-  const step = outcomeOf(tx.query(sql))
+  const step = codeOf(tx.query(sql))
   const { id, transaction } = await find({ kind, state: 'running' })
   await ql.cluster.cancel(readOnly ? id : transaction!)
   expect(await step).toBe('CANCELLED')
-  expect(await outcomeOf(tx.query('select 1'))).toBe('CANCELLED')
+  expect(await codeOf(tx.query('select 1'))).toBe('CANCELLED')
   expect(await values()).toEqual([])
 })
 
 test('a statement that outlives its transaction and its client is still listed', async () => {
   const gone = await connectWith({ secret: { file: join(dataDir, 'cluster.secret') } })
-  const step = outcomeOf(gone.transaction((tx) => tx.execute(ENDLESS_WRITE)))
+  const step = codeOf(gone.transaction((tx) => tx.execute(ENDLESS_WRITE)))
   await find({ kind: 'write', state: 'running' })
   await gone.close()
   expect(await step).toBe('CLOSED')
@@ -135,7 +129,7 @@ test('a statement that outlives its transaction and its client is still listed',
 })
 
 test('an uploaded write is listed with its text', async () => {
-  const write = outcomeOf(
+  const write = codeOf(
     remote.execute(`${ENDLESS_WRITE} where length(?)`, [new Uint8Array(20 << 20)]),
   )
   const { id, sql, database } = await find({ kind: 'write', state: 'running' })
@@ -153,7 +147,7 @@ test.each([true, false])(
     await ql.cluster.access.grant('app', 'write', 'main')
     const { id, token } = await ql.cluster.access.createToken('app')
     await using app = await connectWith({ token })
-    const write = outcomeOf(app.execute(ENDLESS_WRITE))
+    const write = codeOf(app.execute(ENDLESS_WRITE))
     await find({ principal: 'app', kind: 'write', state: 'running' })
     if (!stays) await app.close()
     await find({ principal: 'app', kind: 'write', state: 'running' })

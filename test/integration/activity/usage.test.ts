@@ -1,12 +1,12 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { connect, freeAddresses, open } from 'quorumlite'
 import { createVirtualClock } from '@quorumlite/testing'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { MetricRegistry } from '../../../packages/core/node/src/monitoring/metric-registry.ts'
 import { Usage } from '../../../packages/core/node/src/monitoring/principal-usage.ts'
 import { quorumlite } from '../../support/command-line.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import { startTenants } from '../access/tenants.ts'
 
 test('reads, writes and bytes are counted for each database and principal', async () => {
@@ -101,8 +101,7 @@ test('the last use of a token is the latest of all nodes, and takes no log entry
 })
 
 test('a real node measures SQL time, exposes usage only if asked to, and keeps last uses over a restart', async () => {
-  const dataDir = await mkdtemp(join(tmpdir(), 'quorumlite-usage-'))
-  onTestFinished(() => rm(dataDir, { recursive: true }))
+  const dataDir = directoryForTest('usage')
   const [health = ''] = await freeAddresses(1)
   const scrape = async (): Promise<string> => (await fetch(`http://${health}/metrics`)).text()
   const options = { dataDir, bootstrap: true, threads: 'inline', health } as const

@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { MAIN } from '@quorumlite/harness/command-line'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { drizzle } from '@quorumlite/orms/drizzle'
 import { QuorumliteDialect } from '@quorumlite/orms/kysely'
 import { createSecretFile } from '@quorumlite/transport'
@@ -13,8 +13,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 
 // The tools on three nodes of open(), with real files and sockets.
 
-const CLI = fileURLToPath(new URL('../../../packages/cli/dist/main.js', import.meta.url))
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-tools-'))
+const directory = makeDirectory('tools')
 const secret = { file: join(directory, 'cluster.secret') }
 let nodes: Quorumlite[] = []
 
@@ -36,11 +35,11 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Promise.all(nodes.map((node) => node.close()))
-  rmSync(directory, { recursive: true })
+  removeDirectory(directory)
 })
 
 function directoryWith(files: Record<string, string | Uint8Array>): string {
-  const migrationsDir = mkdtempSync(join(directory, 'migrations-'))
+  const migrationsDir = makeDirectory('migrations', directory)
   for (const [name, content] of Object.entries(files))
     writeFileSync(join(migrationsDir, name), content)
   return migrationsDir
@@ -92,7 +91,7 @@ test('the migrate command applies a directory, after a dry run that does not', a
   const run = async (option: string) =>
     (
       await promisify(execFile)(process.execPath, [
-        CLI,
+        MAIN,
         'migrate',
         ...connection,
         option,
@@ -121,7 +120,13 @@ test(
     const migrationsDir = directoryWith({ '1-b.sql': 'create table b (n)' })
     const connection = ['-c', node.addresses[0]!, '-s', secret.file, '--timeout', '120s']
     const run = (...args: string[]) =>
-      promisify(execFile)(process.execPath, [CLI, 'migrate', migrationsDir, ...connection, ...args])
+      promisify(execFile)(process.execPath, [
+        MAIN,
+        'migrate',
+        migrationsDir,
+        ...connection,
+        ...args,
+      ])
 
     await expect(run('--all', '--prefix', 'shop-', '--concurrency', '1')).rejects.toMatchObject({
       code: 1,

@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import * as archives from '@quorumlite/archive'
@@ -13,10 +12,10 @@ import type {
 import type { Client } from '@quorumlite/client'
 import { systemClock } from '@quorumlite/runtime'
 import type { LogPosition } from '@quorumlite/wire'
-import { onTestFinished } from 'vitest'
 import { loadLz4 } from '../../../packages/extensions/archive/src/ltx/libraries.ts'
 import { LtxChecksums } from '../../../packages/extensions/archive/src/ltx/ltx-format.ts'
 import { hashPage } from '../../../packages/extensions/archive/src/ltx/page-hash.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import { FakeS3 } from '../../support/fake-s3.ts'
 import { InlineCluster, type InlineClusterOptions } from '../../support/inline-cluster.ts'
 import { SEED } from '../../support/seed.ts'
@@ -45,7 +44,7 @@ export class ArchivedCluster {
   readonly client: Client
   readonly s3: FakeS3
   /** Deleted after the test. */
-  readonly directory: string = temporaryDirectory()
+  readonly directory: string = directoryForTest()
 
   static async start(options: Partial<InlineClusterOptions> = {}): Promise<ArchivedCluster> {
     const cluster = await InlineCluster.start({ seed: SEED, nodes: 1, ...options })
@@ -139,10 +138,4 @@ export async function sample(client: Client, name: string): Promise<Sample> {
 
 export function sha256Of(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex')
-}
-
-export function temporaryDirectory(): string {
-  const path = mkdtempSync(join(tmpdir(), 'quorumlite-archive-'))
-  onTestFinished(() => rmSync(path, { recursive: true, force: true }))
-  return path
 }

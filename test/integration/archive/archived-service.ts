@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { generateSecret, type NodeEvent, open, type OpenOptions, type Quorumlite } from 'quorumlite'
 import { openArchive } from 'quorumlite/archive'
 import { expect } from 'vitest'
+import { directoryForTest } from '../../support/directories.ts'
 import { FakeS3 } from '../../support/fake-s3.ts'
 import { serveS3 } from '../../support/serve-s3.ts'
-import { temporaryDirectory } from './archived-cluster.ts'
 
 export type ArchiveOptions = NonNullable<OpenOptions['archive']>
 
@@ -16,7 +16,7 @@ export const secret: string = generateSecret()
 const PATIENT = { closeTimeoutMs: 120_000 }
 
 export class Service {
-  readonly directory: string = temporaryDirectory()
+  readonly directory: string = directoryForTest()
   readonly dataDir: string = join(this.directory, 'node')
   readonly events: NodeEvent[] = []
   archive: ArchiveOptions = { url: join(this.directory, 'archive'), ...PATIENT }

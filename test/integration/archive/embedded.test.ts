@@ -3,7 +3,6 @@
 import * as fs from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
   freeAddresses,
@@ -15,13 +14,13 @@ import {
 } from 'quorumlite'
 import { recover } from 'quorumlite/admin'
 import { openArchive } from 'quorumlite/archive'
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { directoryForSuite } from '../../support/directories.ts'
 import { valuesOf } from '../recovery/support.ts'
 
-const root = fs.mkdtempSync(join(tmpdir(), 'quorumlite-embedded-archive-'))
+const root = directoryForSuite('embedded-archive')
 const at = (name: string): string => join(root, name)
 const secret = generateSecret()
-afterAll(() => fs.rmSync(root, { recursive: true, force: true }))
 
 function start(name: string, options: Partial<OpenOptions>): Promise<Quorumlite> {
   const client = { timeoutMs: 120_000, waitForMajority: true }

@@ -10,12 +10,12 @@ import { open, type OpenOptions, type Quorumlite, QuorumliteError } from 'quorum
 import { backup, openArchive } from 'quorumlite/archive'
 import { expect, test } from 'vitest'
 import { SeededRandom } from '../../sim/random.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import { FakeS3 } from '../../support/fake-s3.ts'
 import { scaled } from '../../support/scale.mjs'
 import { serveS3 } from '../../support/serve-s3.ts'
 import { type ListingQuirks, withQuirks } from '../../support/quirky-s3.ts'
 import { seeds } from '../../support/seed.ts'
-import { temporaryDirectory } from './archived-cluster.ts'
 
 const ROUNDS = scaled(1, { nightly: 30 })
 const STEPS = 40
@@ -32,7 +32,7 @@ interface State {
 class World {
   readonly log: string[] = []
   readonly #random: SeededRandom
-  readonly #directory = temporaryDirectory()
+  readonly #directory = directoryForTest()
   readonly #dataDir = join(this.#directory, 'node')
   readonly #s3 = new FakeS3()
   readonly #store = { credentials: this.#s3.options.credentials }

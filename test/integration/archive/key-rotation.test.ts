@@ -9,8 +9,9 @@ import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { systemClock, type Clock } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 import { openStore } from '../../../packages/extensions/archive/src/open-store.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import { FakeS3 } from '../../support/fake-s3.ts'
-import { ArchivedCluster, temporaryDirectory } from './archived-cluster.ts'
+import { ArchivedCluster } from './archived-cluster.ts'
 
 /** A retirement waits for writers, which these tests do not need. */
 const HASTY_CLOCK: Clock = {
@@ -19,7 +20,7 @@ const HASTY_CLOCK: Clock = {
 }
 
 async function createKeyFile(): Promise<{ file: string; oldId: string; oldKeys: string }> {
-  const file = join(temporaryDirectory(), 'archive.keys')
+  const file = join(directoryForTest(), 'archive.keys')
   const oldId = await addArchiveKey(file)
   return { file, oldId, oldKeys: readFileSync(file, 'utf8') }
 }

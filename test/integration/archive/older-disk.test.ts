@@ -6,8 +6,8 @@ import { recover, setDataAside } from '@quorumlite/node'
 import { freeAddresses, open, type Quorumlite } from 'quorumlite'
 import { openArchive } from 'quorumlite/archive'
 import { expect, onTestFinished, test } from 'vitest'
+import { directoryForTest } from '../../support/directories.ts'
 import { serveS3 } from '../../support/serve-s3.ts'
-import { temporaryDirectory } from './archived-cluster.ts'
 import { insert, problemsOf, secret, Service, valuesOf } from './archived-service.ts'
 
 const RESTORE = { ifExists: 'restore' } as const
@@ -19,7 +19,7 @@ const REFUSAL = {
 
 /** Copies the disk, and returns a function that rolls it back to that copy. */
 function snapshot(service: Service): () => void {
-  const copy = temporaryDirectory()
+  const copy = directoryForTest()
   const filter = (path: string): boolean => !fs.lstatSync(path).isSocket()
   fs.cpSync(service.dataDir, copy, { recursive: true, filter })
   return () => {

@@ -16,10 +16,11 @@ import { openStore } from '../../../packages/extensions/archive/src/open-store.t
 import { collect } from '../../../packages/extensions/archive/src/waiting.ts'
 import { SeededRandom } from '../../sim/random.ts'
 import { newArchiveKey } from '../../support/archive-keys.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import { FakeS3 } from '../../support/fake-s3.ts'
 import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
-import { ArchivedCluster, sha256Of, temporaryDirectory, type Sample } from './archived-cluster.ts'
+import { ArchivedCluster, type Sample, sha256Of } from './archived-cluster.ts'
 import { packArchive } from './pack-archive.ts'
 
 type Options = archives.StoreOptions
@@ -58,7 +59,7 @@ async function restore(
   name: string,
   at?: Date | Sample['position'],
 ): Promise<string> {
-  const path = join(temporaryDirectory(), 'restored')
+  const path = join(directoryForTest(), 'restored')
   expect((await archive.restoreFile(name, path, { at })).damaged).toEqual([])
   return sha256Of(readFileSync(path))
 }
@@ -168,7 +169,7 @@ describe.each([
 
   test('a directory is packed and pruned, also if it was copied from a bucket', async () => {
     const { halfPacked, samples, options } = await history()
-    const url = temporaryDirectory()
+    const url = directoryForTest()
     for (const [key, bytes] of halfPacked.objects) {
       mkdirSync(dirname(join(url, key)), { recursive: true })
       writeFileSync(join(url, key), bytes)
@@ -277,7 +278,7 @@ describe.each([
   })
 
   test('objects of any length are read in ranges, and only a very long one stays loose', async () => {
-    const store = openStore(temporaryDirectory(), { keys }, new AbortController().signal)
+    const store = openStore(directoryForTest(), { keys }, new AbortController().signal)
     const layout = new Layout(store, `${'a'.repeat(32)}-${'b'.repeat(32)}`)
     const lengths = [0, 10, 256 << 10, 700_000, MEMBER_BYTES_MAX + 1, 5]
     const objects = new Map(
@@ -337,11 +338,11 @@ describe.each([
     async () => {
       const { loose, halfPacked, samples, options } = await history()
       const kept = [samples[FIRST_KEPT]!, samples.at(-4)!]
-      const file = join(temporaryDirectory(), 'archive.keys')
+      const file = join(directoryForTest(), 'archive.keys')
       const both = { ...options, keys: `${keys}\n${newArchiveKey()}\n` }
       const other = (s3: FakeS3): Promise<unknown> => pack(s3, both).then(() => prune(s3, both))
       const decrypt = async (s3: FakeS3, given: Options): Promise<void> => {
-        const directory = temporaryDirectory()
+        const directory = directoryForTest()
         await archives.decryptArchive(s3.url, directory, { ...s3.options, ...given, ...both })
         await expectStates(await archives.openArchive(directory), kept)
       }

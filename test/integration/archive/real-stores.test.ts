@@ -8,8 +8,8 @@ import { backup, openArchive, runArchiver } from 'quorumlite/archive'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { openStore } from '../../../packages/extensions/archive/src/open-store.ts'
 import { testObjectStore } from '../../conformance/object-store-cases.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import { isInstalled, startRclone, startSeaweed, type S3Server } from '../../support/s3-servers.ts'
-import { temporaryDirectory } from './archived-cluster.ts'
 import { packArchive } from './pack-archive.ts'
 
 const SERVERS = [
@@ -42,7 +42,7 @@ for (const { name, isThere, start, singleArchiver = false } of SERVERS) {
     test('takes backups, a continuous archive and packs', async () => {
       const [url, { credentials }] = [server.url('shop'), server]
       await using node = await open({
-        dataDir: join(temporaryDirectory(), 'node'),
+        dataDir: join(directoryForTest(), 'node'),
         bootstrap: true,
       })
       const restored = async (): Promise<unknown> => {

@@ -18,9 +18,9 @@ import { digest, fillDatabase, runShell } from '@quorumlite/harness/sample-datab
 import { freeAddresses } from 'quorumlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { SeededRandom } from '../../sim/random.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
-import { temporaryDirectory } from './archived-cluster.ts'
 import { change } from './workload.ts'
 
 /** More than one part of an upload. Above 1024, the database has a lock page. */
@@ -49,7 +49,7 @@ describe.skipIf(!versionOf('minio') || !versionOf('litestream'))('MinIO and Lite
   })
 
   test('Litestream restores the last round and earlier ones, from a directory and from MinIO', async () => {
-    const directory = temporaryDirectory()
+    const directory = directoryForTest()
     const { credentials, environment } = minio
     const urls = [`file://${directory}/archive`, minio.url('shop')]
     await using cluster = await ProcessCluster.start(1)
@@ -125,7 +125,7 @@ describe.skipIf(!versionOf('minio') || !versionOf('litestream'))('MinIO and Lite
   })
 
   test('Litestream restores the decrypted copy of an encrypted archive in MinIO', async () => {
-    const directory = temporaryDirectory()
+    const directory = directoryForTest()
     const keys = { file: join(directory, 'archive.keys') }
     const [url, options] = [minio.url('encrypted'), { credentials: minio.credentials, keys }]
     await addArchiveKey(keys.file)

@@ -1,7 +1,7 @@
 import * as fs from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { verifyDirectory } from '@quorumlite/node'
 import {
   connect,
@@ -19,7 +19,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { scaled } from '../../support/scale.mjs'
 import { BIN, quorumlite, valuesOf } from '../recovery/support.ts'
 
-const root = fs.mkdtempSync(join(tmpdir(), 'quorumlite-backup-'))
+const root = makeDirectory('backup')
 const at = (...names: string[]): string => join(root, ...names)
 const secret = generateSecret()
 const MANY = scaled(20, { nightly: 3000 })
@@ -57,7 +57,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await source.close()
-  fs.rmSync(root, { recursive: true, force: true })
+  removeDirectory(root)
 })
 
 test('a cursor of the change feed goes on only in a restored cluster that has all its changes', async () => {
@@ -262,7 +262,7 @@ test('time travel reads a database that is larger than its memory', async () => 
     timeoutMs: 120_000,
   })
   await backup(ql.client, at('of-large'))
-  const scratchDirectory = fs.mkdtempSync(at('scratch-'))
+  const scratchDirectory = makeDirectory('scratch', root)
   using past = await (await openArchive(at('of-large'))).open('main', { scratchDirectory })
   expect(fs.readdirSync(scratchDirectory)).toEqual([])
   const { external } = process.memoryUsage()

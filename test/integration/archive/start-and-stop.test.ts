@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { connect, freeAddresses, open, type OpenOptions, type Quorumlite } from 'quorumlite'
 import { openArchive } from 'quorumlite/archive'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { temporaryDirectory } from './archived-cluster.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import {
   type ArchiveOptions,
   insert,
@@ -148,7 +148,7 @@ describe('a new instance with an empty disk', () => {
   /** Starts an instance, and resolves when it says that it waits for `reason`. */
   async function startWaiting(service: Service, reason: string, more: Partial<OpenOptions> = {}) {
     const reasons: string[] = []
-    const dataDir = join(temporaryDirectory(), 'next')
+    const dataDir = join(directoryForTest(), 'next')
     const starting = service.start(RESTORE, {
       dataDir,
       onWaiting: (it) => reasons.push(it),
@@ -178,7 +178,7 @@ describe('a new instance with an empty disk', () => {
     for (const [value, hours] of [2, 0, 0].entries()) {
       clock.mockImplementation(() => now() + hours * 3_600_000)
       await using ql = await service.start(RESTORE, {
-        dataDir: temporaryDirectory(),
+        dataDir: directoryForTest(),
         threads: 'inline',
       })
       await insert(ql, value)
@@ -214,7 +214,7 @@ describe('a new instance with an empty disk', () => {
     const archive = { ...RESTORE, silenceTimeoutMs: 1_000 }
     await service.runJob(1, archive)
     service.loseDisk()
-    const [dataDir, abort] = [temporaryDirectory(), new AbortController()]
+    const [dataDir, abort] = [directoryForTest(), new AbortController()]
     s3.fault = ({ method, key }) => {
       if (method === 'PUT' && key.endsWith('.ltx')) abort.abort()
       return abort.signal.aborted ? '500' : undefined

@@ -14,9 +14,9 @@ import { checkArchive } from '@quorumlite/archive'
 import type { QuorumliteError } from '@quorumlite/wire'
 import { freeAddresses, open } from 'quorumlite'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { directoryForTest } from '../../support/directories.ts'
 import { FakeS3 } from '../../support/fake-s3.ts'
 import { impatientClock as clock } from '../../support/impatient-clock.ts'
-import { temporaryDirectory } from './archived-cluster.ts'
 
 const BIN = fileURLToPath(new URL('../../../packages/cli/bin/quorumlite.js', import.meta.url))
 const IN_AN_HOUR = new Date(Date.now() + 3_600_000).toISOString()
@@ -27,7 +27,7 @@ let home: string
 beforeEach(() => {
   for (const name of Object.keys(process.env))
     if (/^AWS_|_PROXY$/i.test(name)) vi.stubEnv(name, undefined)
-  home = temporaryDirectory()
+  home = directoryForTest()
   setEnvironment({
     AWS_CONFIG_FILE: write('config', ''),
     AWS_SHARED_CREDENTIALS_FILE: write('credentials', ''),

@@ -4,10 +4,9 @@
 // @module-tag linux
 
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { expect, onTestFinished, test } from 'vitest'
 
 const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } }
@@ -15,7 +14,7 @@ const { header } = process.report.getReport() as { header: { glibcVersionRuntime
 test.runIf(header.glibcVersionRuntime)(
   'names that hang block neither other names, nor the lookups of the service',
   async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'quorumlite-'))
+    const directory = makeDirectory('test')
     const HOSTALIASES = join(directory, 'aliases')
     execFileSync('mkfifo', [HOSTALIASES])
     const service = Subprocess.node(
@@ -24,7 +23,7 @@ test.runIf(header.glibcVersionRuntime)(
     )
     onTestFinished(async () => {
       await service.kill()
-      rmSync(directory, { recursive: true })
+      removeDirectory(directory)
     })
     expect(JSON.parse(await service.nextLine())).toMatchObject({ address: '127.0.0.1' })
   },

@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { directoryForTest } from '../../support/directories.ts'
 
 // Runs the benchmark as a user does, as briefly as possible. Checks that it measures, not the
 // results.
@@ -27,12 +27,6 @@ function benchWith(variables: NodeJS.ProcessEnv, ...args: readonly string[]): Ou
 
 const bench = (...args: readonly string[]): Outcome => benchWith({}, ...args)
 
-function temporaryDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-bench-test-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
-  return directory
-}
-
 test('help lists every suite', () => {
   const { status, out } = bench('--help')
   expect(status).toBe(0)
@@ -52,7 +46,7 @@ test('an unknown suite or option ends with exit code 2 and an explanation', () =
 })
 
 test('a suite prints a table and writes its report', () => {
-  const file = join(temporaryDirectory(), 'writes.json')
+  const file = join(directoryForTest(), 'writes.json')
   const { status, out } = bench('writes', '--only', 'callers=1 ', ...SHORT, '--json', file)
   expect(status).toBe(0)
   expect(out).toMatch(/^insert +1 +1 +[\d,]+ /m)
@@ -83,7 +77,7 @@ test('peers says how to install a program that is missing', () => {
 })
 
 test('peers prints a ratio beside its bar, and leaves no data behind', () => {
-  const TMPDIR = temporaryDirectory()
+  const TMPDIR = directoryForTest()
   // The only baseline of this load is quorumlite itself.
   const { status, out } = benchWith({ TMPDIR }, 'peers', '--only', 'hot row', ...SHORT)
   expect(status).toBe(0)

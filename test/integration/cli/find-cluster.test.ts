@@ -1,8 +1,8 @@
 // How a command finds its cluster and its credential without --connect and --secret.
 
 import * as fs from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { listenInDirectory } from '@quorumlite/runtime'
 import { open, type Quorumlite } from 'quorumlite'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -12,11 +12,11 @@ import { quorumlite, quorumliteWith } from '../../support/command-line.ts'
 import { AS_OTHER_USER } from '../../support/other-user.ts'
 
 const NO_NODE = '127.0.0.1:1'
-const root = fs.mkdtempSync(join(tmpdir(), 'quorumlite-find-'))
+const root = makeDirectory('find')
 const path = (name: string): string => join(root, name)
 
 afterEach(() => void vi.unstubAllEnvs())
-afterAll(() => fs.rmSync(root, { recursive: true, force: true }))
+afterAll(() => removeDirectory(root))
 
 function setVariables(variables: Record<string, string>): void {
   for (const [name, value] of Object.entries(variables)) vi.stubEnv(`QUORUMLITE_${name}`, value)
@@ -101,7 +101,7 @@ describe('without a node that runs', () => {
   })
 
   test('a directory without the secret is named', async () => {
-    const directory = fs.mkdtempSync(path('no-secret'))
+    const directory = makeDirectory('no-secret', root)
     setVariables({ DATA: directory, PEERS: NO_NODE })
     expect((await quorumlite('status')).err).toContain(`the secret is not in ${directory}`)
   })
@@ -140,7 +140,7 @@ describe('without a node that runs', () => {
   })
 
   test('the wait for a frozen process ends with its time, or with a signal', async () => {
-    const directory = fs.mkdtempSync(path('frozen'))
+    const directory = makeDirectory('frozen', root)
     const socket = await listenInDirectory(directory, 'owner', (guest) => guest.resume())
     expect.assert(typeof socket === 'object')
     onTestFinished(() => socket.close())

@@ -45,8 +45,8 @@ function startSecond(): Promise<NodeSubprocess> {
 beforeAll(async () => {
   world = await ServedFleet.prepare()
   nodes = await Promise.all([start('c1', '--fleet'), startSecond()])
-  await untilSucceeds(
-    async () => expect(await at('c1', 'fleet')).toContain('2 clusters, no problems'),
+  await untilSucceeds(async () =>
+    expect(await at('c1', 'fleet')).toContain('2 clusters, no problems'),
   )
 })
 

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import type { Client } from '@quorumlite/client'
+import { MAIN } from '@quorumlite/harness/command-line'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ShellOptions } from '../../../packages/cli/src/shell/shell.ts'
@@ -98,14 +98,12 @@ describe('a script', () => {
 })
 
 describe('the command line', () => {
-  const CLI = fileURLToPath(new URL('../../../packages/cli/dist/main.js', import.meta.url))
-
   test('runs scripts and exports, with exit codes', async () => {
     await using processes = await ProcessCluster.start(1)
     const quorumlite = (verb: string, args: string[], input = '') => {
       const connection = ['--connect', processes.addresses[0]!, '--secret', processes.secretFile]
       const options = { input, encoding: 'utf8' as const }
-      return spawnSync(process.execPath, [CLI, verb, ...connection, ...args], options)
+      return spawnSync(process.execPath, [MAIN, verb, ...connection, ...args], options)
     }
     const script = `create table t (id integer primary key, v text);
       begin; insert into t (v) values ('one'), ('two'); commit;

@@ -1,10 +1,10 @@
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Client } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
-import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { ShellOptions } from '../../../packages/cli/src/shell/shell.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import { FakeTerminal, type ShellRun, startShell } from '../../support/fake-terminal.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { UNREPEATABLE } from '../../support/unrepeatable.ts'
@@ -146,8 +146,7 @@ describe('at a terminal', () => {
   })
 
   test('the history is available in the next session', { tags: ['posix'] }, async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'quorumlite-shell-'))
-    onTestFinished(() => rmSync(directory, { recursive: true }))
+    const directory = directoryForTest('shell')
     const historyFile = join(directory, 'history')
     const first = await openShell({ historyFile })
     await first.ask('select 41;')
@@ -160,8 +159,7 @@ describe('at a terminal', () => {
   })
 
   test('the shell works if its history cannot be written', async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'quorumlite-shell-'))
-    onTestFinished(() => rmSync(directory, { recursive: true }))
+    const directory = directoryForTest('shell')
     writeFileSync(join(directory, 'file'), '')
     const { ask, terminal, exit } = await openShell({ historyFile: join(directory, 'file', 'x') })
     expect(await ask('select 1;')).toContain('-- 1 row')

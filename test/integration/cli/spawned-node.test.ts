@@ -4,14 +4,12 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { SpawnedNode } from '../../../packages/cli/src/demo/spawned-node.ts'
-import { temporaryDirectory } from '../../unit/storage/fixtures.ts'
+import { directoryForTest } from '../../support/directories.ts'
 
 afterEach(() => void vi.useRealTimers())
 
 async function writeScript(isReady: boolean): Promise<string> {
-  const directory = await temporaryDirectory()
-  onTestFinished(async () => directory[Symbol.asyncDispose]())
-  const main = join(directory.location, 'main.cjs')
+  const main = join(directoryForTest(), 'main.cjs')
   const ready = isReady ? 'console.log(JSON.stringify({ pid: process.pid }))' : ''
   writeFileSync(main, `setTimeout(() => {}, 600_000); ${ready}`)
   return main

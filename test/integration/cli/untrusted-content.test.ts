@@ -2,12 +2,11 @@ import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { fileURLToPath } from 'node:url'
+import { MAIN } from '@quorumlite/harness/command-line'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ShellOutput } from '../../../packages/cli/src/shell/shell-output.ts'
 
-const CLI = fileURLToPath(new URL('../../../packages/cli/dist/main.js', import.meta.url))
 const HOSTILE = 'evil\x1b[2J\x9b\r\u202e'
 
 let cluster: ProcessCluster
@@ -20,7 +19,7 @@ afterAll(() => cluster[Symbol.asyncDispose]())
 
 function quorumlite(...args: string[]): string {
   const connection = ['--connect', cluster.addresses[0]!, '--secret', cluster.secretFile]
-  const { stdout, stderr } = spawnSync(process.execPath, [CLI, ...args, ...connection], {
+  const { stdout, stderr } = spawnSync(process.execPath, [MAIN, ...args, ...connection], {
     encoding: 'utf8',
   })
   return stdout + stderr

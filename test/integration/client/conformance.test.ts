@@ -1,8 +1,6 @@
 // Runs the `Database` conformance suite against each way to obtain a database.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import {
   type Client,
   connect,
@@ -18,7 +16,7 @@ import { testDatabase } from '../../conformance/database-cases.ts'
 /** The default timeout is too short for a busy machine. */
 const clientOptions = { timeoutMs: 120_000 }
 const secret = generateSecret()
-const dataDir = mkdtempSync(join(tmpdir(), 'quorumlite-conformance-'))
+const dataDir = makeDirectory('conformance')
 const options = { dataDir, bootstrap: true, secret, client: clientOptions }
 let owner: Quorumlite
 let databaseCount = 0
@@ -29,7 +27,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await owner.close()
-  rmSync(dataDir, { recursive: true })
+  removeDirectory(dataDir)
 })
 
 const SUBJECTS: Record<string, () => Promise<{ client: Client; close(): Promise<unknown> }>> = {

@@ -1,4 +1,4 @@
-import { QuorumliteError } from '@quorumlite/wire'
+import { codeOf } from '@quorumlite/harness/errors'
 import type { Client } from '@quorumlite/client'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
@@ -20,13 +20,6 @@ afterAll(async () => {
 })
 
 const run = <T>(promise: Promise<T>): Promise<T> => cluster.run(promise)
-
-async function codeOf(promise: Promise<unknown>): Promise<string> {
-  return run(promise).then(
-    () => 'no error',
-    (error: unknown) => (error instanceof QuorumliteError ? error.code : String(error)),
-  )
-}
 
 describe('reads', () => {
   test.each(['linearizable', 'session'] as const)(
@@ -60,7 +53,7 @@ describe('transactions', () => {
       { timeoutMs: 5_000 },
     )
     const waiting = client.execute('update account set balance = balance + 1 where id = 1')
-    expect(await codeOf(idle)).toBe('TRANSACTION_TIMEOUT')
+    expect(await codeOf(run(idle))).toBe('TRANSACTION_TIMEOUT')
     expect((await run(waiting)).changes).toBe(1)
   })
 })

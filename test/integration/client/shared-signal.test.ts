@@ -2,17 +2,16 @@
 // warns of a leak from eleven listeners on, and later versions do not, so the tests count them.
 
 import { getEventListeners } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openArchive } from '@quorumlite/archive'
 import { connect } from '@quorumlite/client'
 import { changes, enableChanges, liveQuery } from '@quorumlite/feed'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { openLibp2pTransport, toMultiaddr } from '@quorumlite/transport'
 import { open } from 'quorumlite'
 import { afterAll, expect, test } from 'vitest'
 
-const directory = await mkdtemp(join(tmpdir(), 'quorumlite-shared-signal-'))
+const directory = makeDirectory('shared-signal')
 const dataDir = join(directory, 'node')
 const ql = await open({ dataDir, bootstrap: true })
 const { db } = ql
@@ -24,7 +23,7 @@ const secret = { file: join(dataDir, 'cluster.secret') }
 afterAll(async () => {
   await transport.close()
   await ql.close()
-  await rm(directory, { recursive: true })
+  removeDirectory(directory)
 })
 
 const listenersOf = (signal: AbortSignal): number => getEventListeners(signal, 'abort').length

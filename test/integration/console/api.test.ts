@@ -1,9 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { backup } from '@quorumlite/archive'
 import { enableChanges } from '@quorumlite/feed'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { Validator } from '@seriousme/openapi-schema-validator'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -16,7 +15,7 @@ interface Operation {
   readonly responses: { 200: { content: Record<string, { schema?: object }> } }
 }
 
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-api-'))
+const directory = makeDirectory('api')
 const archiveUrl = pathToFileURL(directory).href
 const ajv = new Ajv2020({ validateFormats: false })
 const succeeded = new Set<string>()
@@ -32,7 +31,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await node[Symbol.asyncDispose]()
-  rmSync(directory, { recursive: true })
+  removeDirectory(directory)
 })
 
 /** Returns the body, which has to fit the description; or the status and code of an error. */

@@ -2,8 +2,7 @@
 //
 // @module-tag posix
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
@@ -11,12 +10,7 @@ import { MAIN } from '@quorumlite/harness/command-line'
 import { Subprocess } from '@quorumlite/harness/subprocess'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Resources } from '../../../packages/extensions/console/src/api/types.ts'
-
-function temporaryDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-commands-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
-  return directory
-}
+import { directoryForTest } from '../../support/directories.ts'
 
 /** Resolves when the command has printed its link. */
 async function start(cwd: string, ...args: string[]) {
@@ -41,7 +35,7 @@ async function start(cwd: string, ...args: string[]) {
 }
 
 test('dev keeps its data and its token, until that is revoked', async () => {
-  const project = temporaryDirectory()
+  const project = directoryForTest()
   const dev = async () => {
     const command = await start(project, 'dev', '--port', '0', '--http-port', '0', '--json')
     const { address, tokenFile } = JSON.parse(command.line) as {
@@ -80,7 +74,7 @@ test('dev keeps its data and its token, until that is revoked', async () => {
 })
 
 test('demo --console runs three nodes under load, and leaves nothing behind', async () => {
-  const directory = temporaryDirectory()
+  const directory = directoryForTest()
   const demo = await start(directory, 'demo', '--console')
   const writes = async () =>
     Math.max(...(await demo.get('cluster/figures')).nodes.map((it) => it.writesPerSecond ?? 0))

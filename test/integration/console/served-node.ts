@@ -1,6 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import type { AccessRole } from '@quorumlite/wire'
 import { type OpenOptions, open, type Quorumlite } from 'quorumlite'
 
@@ -12,7 +10,7 @@ export interface ServedNode extends AsyncDisposable {
 
 /** A cluster of one real node, with a gateway. */
 export async function serveNode(options: Pick<OpenOptions, 'archive'> = {}): Promise<ServedNode> {
-  const dataDir = await mkdtemp(join(tmpdir(), 'quorumlite-console-'))
+  const dataDir = makeDirectory('console')
   const ql = await open({ dataDir, bootstrap: true, http: { listen: '127.0.0.1:0' }, ...options })
   return {
     ql,
@@ -23,7 +21,7 @@ export async function serveNode(options: Pick<OpenOptions, 'archive'> = {}): Pro
     },
     async [Symbol.asyncDispose]() {
       await ql.close({ drainMs: 0 })
-      await rm(dataDir, { recursive: true })
+      removeDirectory(dataDir)
     },
   }
 }

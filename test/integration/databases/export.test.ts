@@ -1,28 +1,13 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import {
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-  statSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Client, type Database, type ExportOptions, StreamError } from '@quorumlite/client'
+import { rejectionOf } from '@quorumlite/harness/errors'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { QuorumliteError } from '@quorumlite/wire'
-import {
-  afterAll,
-  afterEach,
-  beforeAll,
-  beforeEach,
-  describe,
-  expect,
-  onTestFinished,
-  test,
-} from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { exportToFile } from '../../../packages/cli/src/export-to-file.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import { failFileWrites } from '../../support/full-disk.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { ChunkCounter } from '../../support/chunk-counter.ts'
@@ -75,8 +60,7 @@ async function exported(
  * Checks the integrity of the file with another build of SQLite, and returns the result of a query.
  */
 function inStockSqlite(file: Uint8Array, sql: string): string {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-export-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = directoryForTest('export')
   const path = join(directory, 'export.db')
   writeFileSync(path, file)
   const script = `pragma integrity_check; ${sql}`
@@ -177,10 +161,10 @@ describe('a file', () => {
   let directory: string
   let file: string
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'quorumlite-export-'))
+    directory = makeDirectory('export')
     file = join(directory, 'backup.db')
   })
-  afterEach(() => rmSync(directory, { recursive: true }))
+  afterEach(() => removeDirectory(directory))
 
   /** A database whose export consists of these chunks. An error ends the export. */
   function database(...chunks: (string | Error)[]): Database {
@@ -200,12 +184,6 @@ describe('a file', () => {
     }
     return { export: () => stream } as Partial<Database> as Database
   }
-  const failureOf = (promise: Promise<unknown>): Promise<unknown> =>
-    promise.then(
-      () => 'no error',
-      (cause: unknown) => cause,
-    )
-
   test('gets its name when it is complete', async () => {
     const progress: string[] = []
     const seen: string[][] = []
@@ -224,7 +202,7 @@ describe('a file', () => {
 
   test('that exists is not replaced without the option', async () => {
     writeFileSync(file, 'precious')
-    const refused = await failureOf(exportToFile(database('new'), file))
+    const refused = await rejectionOf(exportToFile(database('new'), file))
     expect(refused).toMatchObject({ code: 'INVALID_ARGUMENT' })
     expect(readFileSync(file, 'utf8')).toBe('precious')
     await exportToFile(database('new'), file, { replace: true })
@@ -235,14 +213,14 @@ describe('a file', () => {
     writeFileSync(file, 'precious')
     const cut = new QuorumliteError('UNAVAILABLE', 'the stream to node 3 closed')
     const partial = database('one', cut)
-    expect(await failureOf(exportToFile(partial, file, { replace: true }))).toBe(cut)
+    expect(await rejectionOf(exportToFile(partial, file, { replace: true }))).toBe(cut)
     expect(readdirSync(directory)).toEqual(['backup.db'])
     expect(readFileSync(file, 'utf8')).toBe('precious')
   })
 
   test('is deleted if there is no space', async () => {
     await failFileWrites()
-    const error = await failureOf(exportToFile(database('one', 'two'), file))
+    const error = await rejectionOf(exportToFile(database('one', 'two'), file))
     expect(error).toMatchObject({ code: 'DISK_FULL' })
     expect((error as Error).message).toContain(file)
     expect(readdirSync(directory)).toEqual([])
@@ -271,7 +249,7 @@ describe('a file', () => {
   })
 
   test('in a missing directory fails with an error that names it', async () => {
-    const error = await failureOf(exportToFile(database('one'), join(directory, 'no', 'x.db')))
+    const error = await rejectionOf(exportToFile(database('one'), join(directory, 'no', 'x.db')))
     expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' })
     expect((error as Error).message).toContain('ENOENT')
   })

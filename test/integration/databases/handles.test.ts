@@ -7,10 +7,9 @@ import { expect, test } from 'vitest'
 
 /** Runs in a separate process, which may call the garbage collector. */
 const PROGRAM = `
-  import { mkdtempSync, rmSync } from 'node:fs'
-  import { tmpdir } from 'node:os'
+  import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
   import { open } from 'quorumlite'
-  const dataDir = mkdtempSync(tmpdir() + '/quorumlite-handles-')
+  const dataDir = makeDirectory('handles')
   const ql = await open({ dataDir, bootstrap: true })
   const handles = {}
   const use = async (name) => {
@@ -42,7 +41,7 @@ const PROGRAM = `
     setting: (await new Promise(setImmediate).then(() => ql.database('changed').execute('pragma foreign_keys'))).rows,
   }))
   await ql.close()
-  rmSync(dataDir, { recursive: true })`
+  removeDirectory(dataDir)`
 
 test('handles and connections are freed, except for those of an open database', async () => {
   const args = ['--expose-gc', '--input-type=module', '--eval', PROGRAM]

@@ -1,5 +1,6 @@
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
+import { errorOf } from '@quorumlite/harness/errors'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { QuorumliteError } from '@quorumlite/wire'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -33,13 +34,6 @@ async function terms(): Promise<(number | undefined)[]> {
   return (await clusterOf(client).status()).nodes.map(({ status }) => status?.term)
 }
 
-async function refusal(work: Promise<unknown>): Promise<QuorumliteError | undefined> {
-  return await work.then(
-    () => undefined,
-    (error: unknown) => error as QuorumliteError,
-  )
-}
-
 async function pages(): Promise<number> {
   const databases = await client.databases()
   return databases.find(({ name }) => name === 'main')!.pageCount
@@ -56,7 +50,7 @@ test(
     await client.setSizeLimit(SIZE_MIB * MIB, { database: 'main' })
     await client.execute('create table big (id integer primary key, data blob)')
     let full: QuorumliteError | undefined
-    while (!full) full = await refusal(client.execute(insert))
+    while (!full) full = await errorOf(client.execute(insert))
     expect(full).toMatchObject({ code: 'DATABASE_FULL' })
     expect(full.message).toContain(`out of ${SIZE_MIB}.0 MiB`)
     expect((await pages()) * 4096).toBeGreaterThan(SIZE_MIB * MIB - 2 * ROWS_PER_WRITE * 4096)
@@ -84,7 +78,7 @@ test('VACUUM shrinks the database', { timeout: LIMIT_MS }, async () => {
   const full = await pages()
   const options = { timeoutMs: 120_000 }
   // First the whole database, then half of it.
-  expect(await refusal(client.execute('vacuum', [], options))).toBeUndefined()
+  expect(await errorOf(client.execute('vacuum', [], options))).toBeUndefined()
   expect(await pages()).toBeLessThanOrEqual(full)
   await client.execute('delete from big where id % 2 = 0', [], options)
   await client.execute('vacuum', [], options)

@@ -1,11 +1,10 @@
 // Loads and restores of files that are many times what a commit, an upload in memory and the page memory hold.
 
 import { buffer } from 'node:stream/consumers'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Client, ImportOptions, ImportProgress, ImportSource } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import type { SimulatedScratchDisk } from '@quorumlite/testing'
 import { migrate, open } from 'quorumlite'
 import { backup, openArchive } from 'quorumlite/archive'
@@ -275,7 +274,7 @@ describe('in a cluster', () => {
 })
 
 test('in real threads, a database is restored from its backup, vacuumed, and its table rebuilt', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-large-loads-'))
+  const directory = makeDirectory('large-loads')
   const limits = {
     pageMemoryBytes: LIMITS.pageMemoryBytes,
     experimental: { importBytesMax: LIMITS.importBytesMax },
@@ -292,6 +291,6 @@ test('in real threads, a database is restored from its backup, vacuumed, and its
     await migrate(restored, [{ name: '1', sql }])
     expect(await restored.query('select * from new')).toEqual(await ql.db.query('select * from t'))
   } finally {
-    rmSync(directory, { recursive: true })
+    removeDirectory(directory)
   }
 })

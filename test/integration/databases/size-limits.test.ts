@@ -1,5 +1,6 @@
 import type { Client, Database } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
+import { errorOf } from '@quorumlite/harness/errors'
 import { QuorumliteError } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
@@ -44,19 +45,10 @@ async function prepare(name: string): Promise<Database> {
 /** Inserts until an insert fails, and returns the error. */
 async function fill(database: Database, writesMax = 100): Promise<QuorumliteError> {
   for (let i = 0; i < writesMax; i++) {
-    const error = await refusal(database.execute(INSERT))
+    const error = await cluster.run(errorOf(database.execute(INSERT)))
     if (error) return error
   }
   throw new Error(`${writesMax} writes succeeded`)
-}
-
-async function refusal(work: Promise<unknown>): Promise<QuorumliteError | undefined> {
-  return await cluster.run(
-    work.then(
-      () => undefined,
-      (error: unknown) => error as QuorumliteError,
-    ),
-  )
 }
 
 async function collect(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
@@ -84,11 +76,11 @@ describe('the size limit of a database', () => {
     // The limit applies within a transaction, too, and not to other databases.
     const held = await cluster.run(db.begin())
     await cluster.run(held.execute('insert into t values (null, zeroblob(200000))'))
-    expect(await refusal(held.commit())).toMatchObject({ code: 'DATABASE_FULL' })
-    expect(await refusal((await prepare('main')).execute(INSERT))).toBeUndefined()
+    expect(await cluster.run(errorOf(held.commit()))).toMatchObject({ code: 'DATABASE_FULL' })
+    expect(await cluster.run(errorOf((await prepare('main')).execute(INSERT)))).toBeUndefined()
     await cluster.run(client.setSizeLimit(128 * PAGE, { database: 'shop' }))
-    expect(await refusal(db.execute(INSERT))).toBeUndefined()
-    const unknown = await refusal(client.setSizeLimit(MIB, { database: 'none' }))
+    expect(await cluster.run(errorOf(db.execute(INSERT)))).toBeUndefined()
+    const unknown = await cluster.run(errorOf(client.setSizeLimit(MIB, { database: 'none' })))
     expect(unknown).toMatchObject({ code: 'DATABASE_NOT_FOUND' })
   })
 
@@ -151,11 +143,11 @@ describe('the size limit of a database', () => {
     for (let i = 0; i < 5; i++) await cluster.run(db.execute(INSERT))
     const chunks = await cluster.run(collect(db.export()))
     await cluster.run(client.setSizeLimit(20 * PAGE, { database: 'main' }))
-    const refused = await refusal(client.importDatabase('main', Buffer.concat(chunks)))
+    const refused = await cluster.run(errorOf(client.importDatabase('main', Buffer.concat(chunks))))
     expect(refused).toMatchObject({ code: 'DATABASE_FULL' })
     expect(refused?.message).toContain('exceeds the database size limit of 0.1 MiB (20 pages)')
     await cluster.run(client.setSizeLimit(20 * PAGE, { database: 'shop' }))
-    expect(await refusal(client.copyDatabase('shop', 'copy'))).toMatchObject({
+    expect(await cluster.run(errorOf(client.copyDatabase('shop', 'copy')))).toMatchObject({
       code: 'DATABASE_FULL',
     })
     await cluster.run(client.setSizeLimit(60 * PAGE, { database: 'shop' }))
@@ -175,7 +167,7 @@ describe('the memory of a node', () => {
     const insert = 'insert into t select null, zeroblob(3900) from n, n as m'
     while ((await pagesOf('main')) * PAGE < 36 * MIB) await cluster.run(db.execute(insert))
     expect(
-      await refusal(db.execute('update t set v = zeroblob(3800) where k % 40 = 0')),
+      await cluster.run(errorOf(db.execute('update t set v = zeroblob(3800) where k % 40 = 0'))),
     ).toBeUndefined()
     for (let i = 0; i < 10; i++) await cluster.run(client.copyDatabase('main', `copy-${i}`))
     for (let i = 0; i < 10; i++) await prepare(`new-${i}`)
@@ -194,11 +186,13 @@ describe('the memory of a node', () => {
         await cluster.run(transaction.execute(`${INSERT}, n as m`))
       }
     }
-    expect(await refusal(client.createDatabase('more'))).toMatchObject({ code: 'MEMORY_LOW' })
+    expect(await cluster.run(errorOf(client.createDatabase('more')))).toMatchObject({
+      code: 'MEMORY_LOW',
+    })
     const { problems } = await cluster.run(clusterOf(client).status())
     expect(problems.join()).toContain('is low on memory')
     for (const transaction of transactions) await cluster.run(transaction.rollback())
-    expect(await refusal(client.createDatabase('more'))).toBeUndefined()
-    expect(await refusal(db.execute(INSERT))).toBeUndefined()
+    expect(await cluster.run(errorOf(client.createDatabase('more')))).toBeUndefined()
+    expect(await cluster.run(errorOf(db.execute(INSERT)))).toBeUndefined()
   })
 })

@@ -1,19 +1,19 @@
 // Capture from the driver down. test/unit/sql/capture has its cases.
 
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import type { Client, Database } from '@quorumlite/client'
 import { changeSettings, disableChanges, enableChanges } from '@quorumlite/feed'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import { loadImage, readImage } from '../../../packages/cli/src/load/database-image.ts'
 import { decodeChanges } from '../../../packages/extensions/feed/src/capture/decode-changes.ts'
 import {
   readStoredCursors,
   storeCursor,
 } from '../../../packages/extensions/feed/src/capture/stored-cursors.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { SEED } from '../../support/seed.ts'
 
@@ -100,8 +100,7 @@ test.runIf(HAS_SHELL).each([
 ])('an export that the sqlite3 shell has %s can be loaded', async (how, sql) => {
   await cluster.run(enableChanges(client))
   await cluster.run(client.execute('insert into t values (1, 1)'))
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-capture-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = directoryForTest('capture')
   const file = join(directory, 'export')
   writeFileSync(file, await cluster.run(buffer(client.export())))
   execFileSync('sqlite3', [file, sql])

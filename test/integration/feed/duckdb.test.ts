@@ -1,7 +1,7 @@
-import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { type DuckDBSyncWarning, syncToDuckDB } from '@quorumlite/duckdb'
 import { type Client, connect, type Database, open, type Quorumlite } from 'quorumlite'
@@ -17,7 +17,7 @@ const ROUNDS = scaled(12, { nightly: 100 })
 const BULK_ROWS = 120
 const TENANTS = scaled(60, { nightly: 900 })
 
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-duckdb-'))
+const directory = makeDirectory('duckdb')
 const secret = { file: join(directory, 'cluster.secret') }
 let ql: Quorumlite
 let client: Client
@@ -65,7 +65,7 @@ afterEach(() => {
 
 afterAll(async () => {
   await ql.close()
-  rmSync(directory, { recursive: true, force: true })
+  removeDirectory(directory)
 })
 
 describe('under random SQL', { tags: ['nightly'] }, () => {

@@ -1,6 +1,6 @@
 // Server-sent events, the command line and webhooks, with real sockets and the libraries of receivers.
 
-import { on, once } from 'node:events'
+import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -208,18 +208,12 @@ describe('quorumlite changes', () => {
       await once(server.listen(0, '127.0.0.1'), 'listening')
       const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
       const env = { QUORUMLITE_WEBHOOK_SECRET: `${oldSecret}\n${SIGNING_SECRET}\n` }
-      await using child = start(
-        ['webhook', 'search', url, '--header', 'X-Key: 1', ...flags],
-        env,
-      )
+      await using child = start(['webhook', 'search', url, '--header', 'X-Key: 1', ...flags], env)
       await child.nextLine()
       await db.execute("insert into t values (1, 'é😀')")
       await expect.poll(() => received.length).toBe(2)
       child.signal('SIGTERM')
-      expect([await child.closed, child.stderr]).toEqual([
-        0,
-        expect.stringContaining('status 503'),
-      ])
+      expect([await child.closed, child.stderr]).toEqual([0, expect.stringContaining('status 503')])
       const { body, headers } = received[1]!
       new Webhook(oldSecret!).verify(body, headers)
       expect(() => new Webhook(otherSecret!).verify(body, headers)).toThrow('No matching signature')

@@ -63,8 +63,7 @@ test('with processes, write threads and killed leaders, each consumer equals the
     connect: () => cluster.connect(),
     async loseLeader() {
       const leader = await cluster.leader(operator)
-      await cluster.nodes[leader]!.kill()
-      await cluster.startNode(leader)
+      await cluster.restart(leader)
     },
     run: (promise) => promise,
   }

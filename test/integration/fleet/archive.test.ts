@@ -5,15 +5,16 @@ import { type Clock, systemClock } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 import { backupFleet } from '../../../packages/quorumlite/src/archive/backup-fleet.ts'
 import { runFleetArchiver } from '../../../packages/quorumlite/src/archive/run-fleet-archiver.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import { FakeS3 } from '../../support/fake-s3.ts'
-import { sample, sha256Of, temporaryDirectory } from '../archive/archived-cluster.ts'
+import { sample, sha256Of } from '../archive/archived-cluster.ts'
 import { startFleet } from './start-fleet.ts'
 
 async function setUp(clusters = 2) {
   const test = await startFleet({ clusters })
   const { world, fleet, run } = test
   const s3 = new FakeS3(world.clock)
-  const directory = temporaryDirectory()
+  const directory = directoryForTest()
   const clock = { ...systemClock, wallMs: () => world.clock.wallMs() }
   const restore = async (
     archive: archives.Archive,

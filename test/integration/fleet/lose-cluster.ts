@@ -6,9 +6,9 @@ import { systemClock } from '@quorumlite/runtime'
 import { createEngine } from '@quorumlite/sqlite'
 import { seedStorage } from '../../../packages/core/node/src/recovery/seed-directory.ts'
 import { toSeed } from '../../../packages/quorumlite/src/archive/restore-cluster.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import { FakeS3 } from '../../support/fake-s3.ts'
 import type { InlineCluster } from '../../support/inline-cluster.ts'
-import { temporaryDirectory } from '../archive/archived-cluster.ts'
 import { recoverMachine, withStorage } from '../recovery/support.ts'
 
 const engine = await createEngine()
@@ -74,7 +74,7 @@ export async function prepareRestore(cluster: InlineCluster): Promise<Rewind> {
     const store = s3.copy()
     const realTime = { ...systemClock, wallMs: () => clock.wallMs() }
     const archive = await openArchive(store.url, { ...store.options, clock: realTime })
-    await using source = await archive.readCluster({ scratchDirectory: temporaryDirectory() })
+    await using source = await archive.readCluster({ scratchDirectory: directoryForTest() })
     const seed = await readAhead(toSeed(source, engine, options))
     const { into = cluster } = options
     const { peerId } = replaceMachines(into)

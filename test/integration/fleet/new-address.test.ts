@@ -1,11 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { freeAddresses, generateSecret, open, type OpenOptions, type Quorumlite } from 'quorumlite'
 import { expect, onTestFinished, test } from 'vitest'
 
 test('the agent runs on a node after all members have moved since its start, as pods do', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-'))
+  const directory = makeDirectory('test')
   const secret = generateSecret()
   const addresses = await freeAddresses(6)
   const [before, after] = [addresses.slice(0, 3), addresses.slice(3)]
@@ -16,7 +15,7 @@ test('the agent runs on a node after all members have moved since its start, as 
   const nodes = await Promise.all(before.map((_, i) => start(i, before)))
   onTestFinished(async () => {
     await Promise.all(nodes.map((node) => node.close()))
-    rmSync(directory, { recursive: true })
+    removeDirectory(directory)
   })
   const move = async (i: number, more?: Partial<OpenOptions>): Promise<void> => {
     await nodes[i]!.close()

@@ -1,17 +1,14 @@
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { resolveNodeOptions, type NodeOptions } from '@quorumlite/node'
 import { formatAddress } from '@quorumlite/transport'
 import { freeAddresses, open, type OpenOptions, generateSecret } from 'quorumlite'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { directoryForSuite } from '../../support/directories.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-open-'))
+const directory = directoryForSuite('open')
 const secret = generateSecret()
-
-afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
 /** Opens a node until it reports this reason for its wait, and aborts it. */
 async function expectWait(options: OpenOptions, reason: string): Promise<void> {

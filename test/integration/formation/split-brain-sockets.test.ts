@@ -8,12 +8,12 @@ import { pipeline } from 'node:stream'
 import { setDataAside } from '@quorumlite/node'
 import { freeAddresses, generateSecret, open } from 'quorumlite'
 import { expect, onTestFinished, test } from 'vitest'
-import { directoryOfTest } from '../lifecycle/hosting/service-process.ts'
+import { directoryForTest } from '../../support/directories.ts'
 
 const portOf = (address: string): number => Number(address.split(':')[1])
 
 test('a node tells itself behind a proxy from its copy, which can then rejoin', async () => {
-  const directory = directoryOfTest()
+  const directory = directoryForTest()
   const [own, proxied, other] = (await freeAddresses(3)) as [string, string, string]
   const proxy = createServer((socket) => {
     pipeline(socket, connect(portOf(own), '127.0.0.1'), socket, () => undefined)

@@ -1,13 +1,13 @@
 // What the functions that this build adds to SQLite mean for schemas, for transactions
 // that run again, and for modules that define the same names.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { open } from '../../../packages/quorumlite/src/index.ts'
 import { scriptToFile } from '../../../packages/cli/src/load/script-to-file.ts'
 import { createTestDatabase } from '../../../packages/quorumlite/src/testing/index.ts'
+import { directoryForTest } from '../../support/directories.ts'
 
 const TABLE = 'create table t (v, e F32_BLOB(2));'
 const STORED_CALLS = [
@@ -44,8 +44,7 @@ test('a concurrent transaction keeps its UUIDs when its statements run again', a
 })
 
 test('db.local has them, and a module can replace them where no schema calls them', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-added-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = directoryForTest('added')
   const options = { dataDir: join(directory, 'data'), bootstrap: true, threads: 'inline' } as const
   const search = "select id, 'a' regexp 'a' as is_match from vector_top_k('i', ?, 1)"
   {

@@ -1,13 +1,12 @@
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { open } from '../../../packages/quorumlite/src/index.ts'
 import { createTestDatabase } from '../../../packages/quorumlite/src/testing/index.ts'
+import { directoryForSuite } from '../../support/directories.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-functions-'))
+const directory = directoryForSuite('functions')
 let files = 0
-afterAll(() => rmSync(directory, { recursive: true }))
 
 function moduleOf(source: string | undefined, extension = 'mjs'): string {
   const file = join(directory, `${++files}.${extension}`)

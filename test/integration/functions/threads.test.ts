@@ -1,7 +1,7 @@
-import { appendFileSync, copyFileSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, copyFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { threadId } from 'node:worker_threads'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { summarize } from '../../../packages/core/cluster/src/status.ts'
 import { open, type Quorumlite } from '../../../packages/quorumlite/src/index.ts'
@@ -9,7 +9,7 @@ import { open, type Quorumlite } from '../../../packages/quorumlite/src/index.ts
 // Nodes with their real threads.
 
 const source = new URL('../../support/sql-functions.js', import.meta.url)
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-functions-'))
+const directory = makeDirectory('functions')
 const LONG = 'with recursive c(i) as (select 1 union all select i + 1 from c where i < 500000)'
 let ql: Quorumlite
 
@@ -20,7 +20,7 @@ beforeAll(async () => {
 })
 afterAll(async () => {
   await ql.close()
-  rmSync(directory, { recursive: true })
+  removeDirectory(directory)
 })
 
 test('the writer, reader threads and local reads each have the functions', async () => {

@@ -132,9 +132,7 @@ class Bank {
   }
 }
 
-async function startLoneGateway(
-  addresses: string[],
-): Promise<{ child: Subprocess; url: string }> {
+async function startLoneGateway(addresses: string[]): Promise<{ child: Subprocess; url: string }> {
   const args = [BUILT_MAIN, 'gateway', '--connect', addresses.join(), '--listen', '127.0.0.1:0']
   const child = Subprocess.node(args, { output: 'inherit-stderr' })
   onTestFinished(() => child.kill())

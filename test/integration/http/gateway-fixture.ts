@@ -1,6 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { type HttpOptions, open, type OpenOptions, type Quorumlite } from 'quorumlite'
 import type { AccessRole } from 'quorumlite/admin'
 
@@ -18,7 +17,7 @@ export async function startGateway(
   http: Partial<HttpOptions> = {},
   node: Partial<OpenOptions> = {},
 ): Promise<GatewayFixture> {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-http-'))
+  const directory = makeDirectory('http')
   const ql = await open({
     dataDir: join(directory, 'node'),
     bootstrap: true,
@@ -38,7 +37,7 @@ export async function startGateway(
     },
     async close() {
       await ql.close({ drainMs: 0 })
-      rmSync(directory, { recursive: true, force: true })
+      removeDirectory(directory)
     },
   }
 }

@@ -1,18 +1,15 @@
 // Restores through a gateway that has a thread of its own. That thread needs the host thread for
 // credentials that a function provides.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { open } from 'quorumlite'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { directoryForTest } from '../../support/directories.ts'
 import { FakeS3 } from '../../support/fake-s3.ts'
 import { serveS3 } from '../../support/serve-s3.ts'
 import { send } from './gateway-fixture.ts'
 
 test('a restore from the archive of the node is audited with the address of the HTTP client', async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'quorumlite-restores-'))
-  onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }))
+  const dataDir = directoryForTest('restores')
   const s3 = new FakeS3()
   const url = await serveS3(s3.fetch)
   const credentials = async () => s3.options.credentials

@@ -1,6 +1,7 @@
 // Blocks on disk are damaged whose pages are not in memory, so that only a peer has them.
 
 import type { Client } from '@quorumlite/client'
+import { errorOf } from '@quorumlite/harness/errors'
 import type { NodeEvent, NodeLimits } from '@quorumlite/node'
 import { PAGE_BYTES, type QuorumliteError } from '@quorumlite/wire'
 import { afterEach, describe, expect, test } from 'vitest'
@@ -70,10 +71,7 @@ function query(i: number, sql = SUM, database = 'main'): Promise<unknown> {
 /** The codes of the error and of its causes. */
 async function codesOf(call: Promise<unknown>): Promise<string[]> {
   const codes: string[] = []
-  const first = await call.then(
-    () => undefined,
-    (error: QuorumliteError) => error,
-  )
+  const first = await errorOf(call)
   for (let error = first; error; error = error.cause as QuorumliteError) codes.push(error.code)
   return codes
 }

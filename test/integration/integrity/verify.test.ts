@@ -1,10 +1,10 @@
 // What `verify` reports for a damaged directory.
 
-import { cp, mkdtemp, readdir, readFile, rm, stat, unlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, readdir, readFile, stat, unlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { NodeSubprocess } from '@quorumlite/harness/node-subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { verifyDirectory, type DirectoryVerification } from '@quorumlite/node'
 import { openStorage } from '@quorumlite/storage'
 import { open } from 'quorumlite'
@@ -20,14 +20,13 @@ import {
 import { withRecords } from '../../support/node-journal.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
-
 let root: string
 /** The directory of a node that was stopped normally. */
 let image: string
 let copies = 0
 
 beforeAll(async () => {
-  root = await mkdtemp(join(tmpdir(), 'quorumlite-verify-'))
+  root = makeDirectory('verify')
   image = join(root, 'image')
   const limits = {
     checkpointLogBytes: 64 << 10,
@@ -41,7 +40,7 @@ beforeAll(async () => {
   await node.close()
 })
 
-afterAll(() => rm(root, { recursive: true, force: true }))
+afterAll(() => removeDirectory(root))
 
 async function copyOf(source: string): Promise<string> {
   const copy = join(root, `copy-${++copies}`)

@@ -5,6 +5,7 @@ import { chmod, copyFile, readdir, readFile, stat, writeFile } from 'node:fs/pro
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { clusterOf } from '@quorumlite/cluster'
+import { MAIN } from '@quorumlite/harness/command-line'
 import { NodeSubprocess } from '@quorumlite/harness/node-subprocess'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { until } from '@quorumlite/harness/wait'
@@ -12,8 +13,6 @@ import type { NodeStatus } from '@quorumlite/wire'
 import { open } from 'quorumlite'
 import { expect, test } from 'vitest'
 import { auditInserts, InsertLoad } from '../../support/insert-load.ts'
-
-const MAIN = join(import.meta.dirname, '../../../packages/cli/dist/main.js')
 
 async function quorumlite(...args: string[]): Promise<string> {
   return (await promisify(execFile)(process.execPath, [MAIN, ...args])).stdout.trim()
@@ -24,7 +23,7 @@ test('by the command line, a node joins with a token, and secret and node keys r
   const { secretFile, directory, peers, nodes } = cluster
   const connection = ['--connect', peers[0]!, '--secret', secretFile, '--timeout', '60s']
   const client = await cluster.connect()
-  const untilAll = (what: string, holds: (status: NodeStatus) => boolean): Promise<void> =>
+  const untilAll = (what: string, holds: (status: NodeStatus) => boolean): Promise<unknown> =>
     until(async () => {
       const reports = (await clusterOf(client).status({ timeoutMs: 30_000 })).nodes
       return reports.every(({ status }) => status && holds(status))

@@ -15,10 +15,10 @@ test(
     const client = await cluster.connect()
     const load = await InsertLoad.start(client, 8)
     for (let round = 0; round < LEADER_KILLS; round++) {
-      await acknowledgeMore(cluster, load, 50)
+      await acknowledgeMore(load, 50)
       const leader = await cluster.leader(client)
       await cluster.nodes[leader]!.kill()
-      await acknowledgeMore(cluster, load, 50)
+      await acknowledgeMore(load, 50)
       await cluster.startNode(leader)
     }
     await expectExactlyOnce(cluster, load, client)

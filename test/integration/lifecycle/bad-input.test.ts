@@ -1,10 +1,10 @@
-import { cpSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { connect } from '@quorumlite/client'
+import { MAIN } from '@quorumlite/harness/command-line'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { type ExitStatus, Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import {
   CLIENT_PROTOCOL,
   RAFT_PROTOCOL,
@@ -21,19 +21,17 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 // Wrong input for nodes and their directories. Each case has a typed error that says what to do,
 // and does not affect other clients.
 
-const CLI = fileURLToPath(new URL('../../../packages/cli/dist/main.js', import.meta.url))
-
 let cluster: ProcessCluster
 let scratch: string
 
 beforeAll(async () => {
-  scratch = mkdtempSync(join(tmpdir(), 'quorumlite-bad-'))
+  scratch = makeDirectory('bad')
   cluster = await ProcessCluster.start(1)
 }, 120_000)
 
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]()
-  rmSync(scratch, { recursive: true, force: true })
+  removeDirectory(scratch)
 })
 
 interface Ended {
@@ -43,7 +41,7 @@ interface Ended {
 }
 
 async function quorumlite(...args: string[]): Promise<Ended> {
-  const child = Subprocess.node([CLI, ...args])
+  const child = Subprocess.node([MAIN, ...args])
   return { code: await child.closed, out: child.stdout, err: child.stderr }
 }
 

@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { open } from 'quorumlite'
 import { afterEach, expect, test, vi } from 'vitest'
-import { directoryOfTest } from './hosting/service-process.ts'
+import { directoryForTest } from '../../support/directories.ts'
 
 afterEach(() => {
   vi.unstubAllEnvs()
@@ -12,7 +12,7 @@ afterEach(() => {
 
 /** Runs `script` at the start of each new thread. */
 function preload(script: string): void {
-  const file = join(directoryOfTest(), 'preload.cjs')
+  const file = join(directoryForTest(), 'preload.cjs')
   writeFileSync(file, script)
   vi.stubEnv('QUORUMLITE_THREAD_OPTIONS', `--require ${JSON.stringify(file)}`)
 }
@@ -28,18 +28,18 @@ const LZ4_ERROR = {
 }
 
 test('an archive without the LZ4 binary fails open(), which creates no data directory', async () => {
-  const dataDir = join(directoryOfTest(), 'node')
+  const dataDir = join(directoryForTest(), 'node')
   preload(WITHOUT_LZ4)
-  const opening = open({ dataDir, bootstrap: true, archive: { url: directoryOfTest() } })
+  const opening = open({ dataDir, bootstrap: true, archive: { url: directoryForTest() } })
   await expect(opening).rejects.toMatchObject(LZ4_ERROR)
   expect(existsSync(dataDir)).toBe(false)
 })
 
 test('a guest that could not archive after a takeover fails open()', async () => {
-  const options = { dataDir: directoryOfTest(), bootstrap: true }
+  const options = { dataDir: directoryForTest(), bootstrap: true }
   await using _owner = await open({ ...options, threads: 'inline' })
   preload(WITHOUT_LZ4)
-  const opening = open({ ...options, archive: { url: directoryOfTest() } })
+  const opening = open({ ...options, archive: { url: directoryForTest() } })
   await expect(opening).rejects.toMatchObject(LZ4_ERROR)
 })
 
@@ -47,7 +47,7 @@ test.each([{ http: { listen: '127.0.0.1:0' } }, { fleet: {} }])(
   'open() with %j fails if service threads cannot start',
   async (service) => {
     preload(`if (require('node:worker_threads').workerData?.task) throw new Error('missing file')`)
-    const opening = open({ dataDir: directoryOfTest(), bootstrap: true, ...service })
+    const opening = open({ dataDir: directoryForTest(), bootstrap: true, ...service })
     await expect(opening).rejects.toMatchObject({
       code: 'SERVICE_LOAD_FAILED',
       message: 'could not load the service thread: missing file',

@@ -3,7 +3,8 @@
 import { join } from 'node:path'
 import { freeAddresses, generateSecret } from 'quorumlite'
 import { expect, test } from 'vitest'
-import { directoryOfTest, type Report, ServiceProcess } from './hosting/service-process.ts'
+import { directoryForTest } from '../../support/directories.ts'
+import { type Report, ServiceProcess } from './hosting/service-process.ts'
 
 /** Each step starts so many instances with empty disks, and then stops so many of the oldest. */
 const DEPLOYMENTS: Record<string, readonly (readonly [start: number, stop: number])[]> = {
@@ -22,7 +23,7 @@ const DEPLOYMENTS: Record<string, readonly (readonly [start: number, stop: numbe
 test.each(Object.entries(DEPLOYMENTS))(
   '%s fails no call, and loses no write',
   async (name, steps) => {
-    const directory = directoryOfTest()
+    const directory = directoryForTest()
     const secret = generateSecret()
     const running: { address: string; service: ServiceProcess }[] = []
     const start = async (count: number): Promise<void> => {

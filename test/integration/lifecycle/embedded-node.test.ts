@@ -1,17 +1,17 @@
 // Rare paths of a node in the process of its application.
 
+import { temporaryDirectory } from '@quorumlite/harness/temporary-directory'
 import { openNode } from '@quorumlite/node'
 import { flattenMetric, QuorumliteError } from '@quorumlite/wire'
 import { createTestDatabase } from 'quorumlite/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { InlineNode } from '../../../packages/core/node/src/host/inline-node.ts'
-import { temporaryDirectory } from '../../unit/storage/fixtures.ts'
 import { startGateway } from '../http/gateway-fixture.ts'
 
 test.each(['inline', 'workers'] as const)(
   '`await using` stops a node with threads: %s',
   async (threads) => {
-    await using directory = await temporaryDirectory()
+    using directory = temporaryDirectory()
     const node = await openNode({ dataDir: directory.location, bootstrap: true, threads })
     {
       await using running = node

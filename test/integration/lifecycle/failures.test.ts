@@ -1,5 +1,6 @@
 import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
+import { codeOf } from '@quorumlite/harness/errors'
 import { ProposalDroppedError } from '@quorumlite/raft'
 import { type Clock, createScopedClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -28,13 +29,6 @@ async function start(nodes = 3): Promise<Client> {
 
 function replica(i: number): ReturnType<InlineCluster['node']>['server']['replica'] {
   return cluster.node(i).server.replica
-}
-
-async function failureOf(starting: Promise<unknown>): Promise<string> {
-  return starting.then(
-    () => 'started',
-    (cause: unknown) => (cause instanceof QuorumliteError ? cause.code : String(cause)),
-  )
 }
 
 test.each(['in the same term', 'after a further election'])(
@@ -72,9 +66,8 @@ test.each(['in the same term', 'after a further election'])(
       await startPair(0, 1)
     }
 
-    const outcome = await failureOf(cluster.startNode(2))
-    if (outcome === 'started')
-      await cluster.until(() => cluster.failures.length > 0, 'a failed node')
+    const outcome = await codeOf(cluster.startNode(2))
+    if (outcome === 'ok') await cluster.until(() => cluster.failures.length > 0, 'a failed node')
     else expect(outcome).toBe('DIVERGED')
     for (const failure of cluster.failures)
       expect(failure).toMatchObject({ machine: 2, cause: { code: 'DIVERGED' } })
@@ -149,7 +142,7 @@ describe('an SQL worker that fails', () => {
     await cluster.run(replica(i).checkpoint())
     await cluster.run(client.close())
     await cluster.stopNode(i)
-    expect(await failureOf(cluster.startNode(i))).toBe('DIVERGED')
+    expect(await codeOf(cluster.startNode(i))).toBe('DIVERGED')
   })
 })
 
@@ -176,7 +169,7 @@ describe('a checkpoint whose state does not match its pages', () => {
       await cluster.until(() => completed || left === 0, 'the end of it')
       disk.onStep = undefined
       if (completed) await cluster.stopNode(0)
-      else expect(await failureOf(cluster.startNode(0)), `step ${steps}`).toBe('DIVERGED')
+      else expect(await codeOf(cluster.startNode(0)), `step ${steps}`).toBe('DIVERGED')
       await cluster.run(client.close())
     }
   })
@@ -223,7 +216,7 @@ describe('membership', () => {
     expect(cluster.failures[0]).toMatchObject({ machine: 2, cause: { code: 'REMOVED' } })
     await cluster.stopNode(2)
     await cluster.run(replica(0).checkpoint())
-    expect(await failureOf(cluster.startNode(2))).toBe('REMOVED')
+    expect(await codeOf(cluster.startNode(2))).toBe('REMOVED')
     await cluster.run(client.close())
   })
 
@@ -235,7 +228,7 @@ describe('membership', () => {
     const leader = await cluster.awaitLeader()
     const { clusterId } = replica(leader).state
     const open = RawClient.open(cluster, leader, 'removed', { clusterId, nodeId, storageId: 'x' })
-    expect(await failureOf(open)).toBe('REMOVED')
+    expect(await codeOf(open)).toBe('REMOVED')
     await cluster.startNode(2)
     await cluster.until(() => cluster.failures.length > 0, 'a node that stops')
     expect(cluster.failures[0]!.cause).toMatchObject({ code: 'REMOVED' })

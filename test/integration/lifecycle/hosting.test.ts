@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { threadFlags } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
-import { directoryOfTest } from './hosting/service-process.ts'
+import { directoryForTest } from '../../support/directories.ts'
 
 const NIGHTLY = { tags: ['nightly'] }
 const CASES = join(import.meta.dirname, 'hosting/cases.js')
@@ -23,7 +23,7 @@ interface Launch {
 /** Returns what a function of cases.js returns, or the code, message and hint of its error. */
 async function run(
   name: string,
-  { flags = [], wrapper = [], env, cwd = directoryOfTest() }: Launch = {},
+  { flags = [], wrapper = [], env, cwd = directoryForTest() }: Launch = {},
 ): Promise<unknown> {
   const [command, ...args] = [...wrapper, process.execPath, ...flags, CASES, name]
   const { stdout } = await promisify(execFile)(command, args, {
@@ -41,7 +41,7 @@ test.runIf(CAN_UNSHARE)(
   'it also holds against a container with another network, until its holder is killed',
   { tags: ['linux', 'nightly'] },
   async () => {
-    const cwd = directoryOfTest()
+    const cwd = directoryForTest()
     expect(await run('readsItsFiles', { cwd, env: { SECOND_WRAPPER: 'unshare --net' } })).toEqual({
       secondNode: 'STORAGE_LOCKED',
       rows: 2,
@@ -57,7 +57,7 @@ test('a node with relative paths works after chdir', NIGHTLY, async () => {
 })
 
 test('a preload runs in the thread of the service only, and may itself open the node', async () => {
-  const cwd = directoryOfTest()
+  const cwd = directoryForTest()
   const preload = pathToFileURL(join(import.meta.dirname, 'hosting/preload.js')).href
   writeFileSync(join(cwd, 'counter.cjs'), "require('node:fs').appendFileSync('loads', 'r')")
   const flags = ['--import', preload, '--max-old-space-size=500', '--title=service']

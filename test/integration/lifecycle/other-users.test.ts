@@ -8,12 +8,13 @@ import { join } from 'node:path'
 import { file, openSynced } from '@quorumlite/sync/node'
 import { open } from 'quorumlite'
 import { describe, expect, test } from 'vitest'
+import { directoryForTest } from '../../support/directories.ts'
 import { AS_OTHER_USER, attack, socketNamesOf } from '../../support/other-user.ts'
-import { directoryOfTest, ServiceProcess } from './hosting/service-process.ts'
+import { ServiceProcess } from './hosting/service-process.ts'
 
 describe('another user', () => {
   test('who takes the names of all sockets after a stop or a kill delays no start and no guest', async () => {
-    const dataDir = join(directoryOfTest(), 'long'.repeat(50))
+    const dataDir = join(directoryForTest(), 'long'.repeat(50))
     const options = { dataDir, bootstrap: true }
     for (const end of ['close', 'kill'] as const) {
       const service = await ServiceProcess.start(options)
@@ -32,7 +33,7 @@ describe('another user', () => {
   })
 
   test('who holds many connections keeps no guest out, and displaces none', async () => {
-    const options = { dataDir: directoryOfTest(), bootstrap: true }
+    const options = { dataDir: directoryForTest(), bootstrap: true }
     await using _owner = await open(options)
     await using first = await open(options)
     const transaction = await first.db.begin({ readOnly: true })
@@ -44,7 +45,7 @@ describe('another user', () => {
   })
 
   test('who takes the name of its socket does not lock a device out', async () => {
-    const directory = directoryOfTest()
+    const directory = directoryForTest()
     const fetch = () => Promise.reject(new Error('offline'))
     const options = {
       url: 'http://service/',
@@ -63,7 +64,7 @@ describe('another user', () => {
   })
 
   test('inherits files of LevelDB from the process of the node, and none from a guest', async () => {
-    const options = { dataDir: directoryOfTest(), bootstrap: true }
+    const options = { dataDir: directoryForTest(), bootstrap: true }
     const inherited = (): string =>
       execFileSync('ls', ['-l', '/proc/self/fd'], { ...AS_OTHER_USER, cwd: '/', encoding: 'utf8' })
     {

@@ -7,8 +7,9 @@ import { promisify } from 'node:util'
 import { dialLocally } from '@quorumlite/transport'
 import { freeAddresses, generateSecret, open } from 'quorumlite'
 import { expect, onTestFinished, test } from 'vitest'
+import { directoryForTest } from '../../support/directories.ts'
 import { scaled } from '../../support/scale.mjs'
-import { directoryOfTest, type Report, ServiceProcess } from './hosting/service-process.ts'
+import { type Report, ServiceProcess } from './hosting/service-process.ts'
 
 const KILLS = scaled(2, { nightly: 200 })
 
@@ -19,7 +20,7 @@ async function opened(options: Parameters<typeof open>[0]) {
 }
 
 test('a second open uses the node, and takes it over when the first has closed', async () => {
-  const options = { dataDir: directoryOfTest(), bootstrap: true }
+  const options = { dataDir: directoryForTest(), bootstrap: true }
   const owner = await opened(options)
   await owner.db.execute('create table t (v)')
   const guest = await opened(options)
@@ -39,7 +40,7 @@ test('a second open uses the node, and takes it over when the first has closed',
 })
 
 test('a second open in the same thread, as after a hot reload, has local reads', async () => {
-  const options = { dataDir: directoryOfTest(), bootstrap: true }
+  const options = { dataDir: directoryForTest(), bootstrap: true }
   const all = await Promise.all([opened(options), opened(options)])
   for (const { db } of all) expect(db.local.get('select 1 as one')).toEqual({ one: 1 })
 
@@ -53,7 +54,7 @@ test('a second open in the same thread, as after a hot reload, has local reads',
 })
 
 test('a guest of another process has no local reads', async () => {
-  const options = { dataDir: directoryOfTest(), bootstrap: true }
+  const options = { dataDir: directoryForTest(), bootstrap: true }
   await opened(options)
   const script = `const ql = await require('quorumlite').open(${JSON.stringify(options)})
     try { ql.db.local.get('select 1') } finally { await ql.close() }`
@@ -64,7 +65,7 @@ test('a guest of another process has no local reads', async () => {
 })
 
 test('a process with the option guest waits for a node, and never runs it', async () => {
-  const options = { dataDir: directoryOfTest(), bootstrap: true }
+  const options = { dataDir: directoryForTest(), bootstrap: true }
   const reasons: string[] = []
   const opening = opened({ ...options, guest: true, onWaiting: (reason) => reasons.push(reason) })
   await expect.poll(() => reasons.join()).toContain('no node is running in')
@@ -78,7 +79,7 @@ test('a process with the option guest waits for a node, and never runs it', asyn
 })
 
 test('a client that cannot read the directory is refused at the local socket', async () => {
-  const dataDir = directoryOfTest()
+  const dataDir = directoryForTest()
   const { node } = await opened({ dataDir, bootstrap: true })
   const admitted = await dialLocally(dataDir, 'client', node.peerId)
   admitted.abort(new Error('done'))
@@ -89,8 +90,8 @@ test('a client that cannot read the directory is refused at the local socket', a
 })
 
 test('a guest starts the node again if that fails in its owner, and warns of options that it lacks', async () => {
-  const options = { dataDir: directoryOfTest(), bootstrap: true }
-  const exits = join(directoryOfTest(), 'exits.mjs')
+  const options = { dataDir: directoryForTest(), bootstrap: true }
+  const exits = join(directoryForTest(), 'exits.mjs')
   writeFileSync(exits, 'export const quit = () => process.exit(1)')
   const owner = await opened({ ...options, functions: exits })
   const warnings: string[] = []
@@ -111,7 +112,7 @@ test('a guest starts the node again if that fails in its owner, and warns of opt
 
 test('a guest that means another node or cluster is refused', async () => {
   const [own, other] = (await freeAddresses(2)) as [string, string]
-  const options = { dataDir: directoryOfTest(), peers: [own], secret: generateSecret() }
+  const options = { dataDir: directoryForTest(), peers: [own], secret: generateSecret() }
   await opened({ ...options, listen: [own] })
   await expect(open({ ...options, peers: [other] })).rejects.toThrow(
     /peers differs from the value used by process/,
@@ -127,7 +128,7 @@ test.for(['its expiry', 'a purge'])(
   'a node that %s has removed joins again by itself, and is ready only without its former data',
   { tags: ['nightly'] },
   async (cause) => {
-    const directory = directoryOfTest()
+    const directory = directoryForTest()
     const [first, second] = (await freeAddresses(2)) as [string, string]
     const shared = {
       peers: [first],
@@ -166,7 +167,7 @@ test(
   `after each of ${KILLS} kills of the process that runs the node, one of the other three takes over`,
   { tags: ['linux'] },
   async () => {
-    const options = { dataDir: directoryOfTest(), bootstrap: true, client: { timeoutMs: 60_000 } }
+    const options = { dataDir: directoryForTest(), bootstrap: true, client: { timeoutMs: 60_000 } }
     const start = async (): Promise<ServiceProcess> => {
       const service = await ServiceProcess.start(options)
       await service.ask('write')
@@ -224,7 +225,7 @@ test(
   { tags: ['nightly'] },
   async () => {
     const addresses = await freeAddresses(5)
-    const directory = directoryOfTest()
+    const directory = directoryForTest()
     const shared = { peers: addresses.slice(0, 3), secret: generateSecret() }
     const start = (i: number) =>
       opened({ ...shared, dataDir: join(directory, String(i)), listen: addresses.slice(i, i + 1) })

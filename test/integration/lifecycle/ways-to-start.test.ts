@@ -1,10 +1,9 @@
 // What every way to run a node has to do when it starts and stops.
 
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { request } from 'node:http'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { withResolvers } from '@quorumlite/runtime'
 import { connect, freeAddresses, open } from 'quorumlite'
@@ -12,6 +11,7 @@ import { openCluster } from 'quorumlite/admin'
 import { openArchive } from 'quorumlite/archive'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { quorumliteWith } from '../../support/command-line.ts'
+import { directoryForTest } from '../../support/directories.ts'
 
 interface Settings {
   readonly dataDir: string
@@ -53,8 +53,7 @@ const WAYS: Record<string, (settings: Settings) => Promise<Running>> = {
 }
 
 async function prepare(fleet: Settings['fleet']): Promise<Settings> {
-  const root = mkdtempSync(join(tmpdir(), 'quorumlite-start-'))
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }))
+  const root = directoryForTest('start')
   const [listen, health, http] = (await freeAddresses(3)) as [string, string, string]
   const secret = { file: join(root, 'secret') }
   const places = { dataDir: join(root, 'node'), archive: join(root, 'archive') }

@@ -1,10 +1,9 @@
 import { execFile } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
+import { MAIN } from '@quorumlite/harness/command-line'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { freeAddresses } from 'quorumlite'
 import { expect, test } from 'vitest'
 
-const MAIN = fileURLToPath(new URL('../../../packages/cli/dist/main.js', import.meta.url))
 const PATIENT = { timeout: 60_000 }
 
 /** The exit code and the output. */

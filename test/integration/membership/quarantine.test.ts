@@ -1,8 +1,8 @@
 // What becomes of the directories `set-aside-N`, with real nodes.
 
-import { cp, mkdtemp, readdir, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { recover, setDataAside } from '@quorumlite/node'
 import { freeAddresses, generateSecret, open, type OpenOptions, type Quorumlite } from 'quorumlite'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -24,7 +24,7 @@ async function expire(instance: Quorumlite): Promise<void> {
 }
 
 beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'quorumlite-aside-'))
+  directory = makeDirectory('aside')
   const [first, second] = (await freeAddresses(2)) as [string, string]
   const shared = {
     peers: [first],
@@ -43,7 +43,7 @@ beforeEach(async () => {
 
 afterEach(async () => {
   await leader.close()
-  await rm(directory, { recursive: true })
+  removeDirectory(directory)
 })
 
 test('the copy of an expiry is deleted, and that of a recovery stays and is shown', async () => {

@@ -1,10 +1,10 @@
 // The rules that all migrators have for foreign keys, and the files of other tools.
 import { createHash } from 'node:crypto'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Database } from '@quorumlite/client'
 import { splitStatements } from '@quorumlite/client/internal'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { QuorumliteDialect } from '@quorumlite/orms/kysely'
 import { QuorumliteError } from '@quorumlite/wire'
 import { Kysely, Migrator, sql } from 'kysely'
@@ -15,12 +15,12 @@ import * as temporary from '../../support/temporary-script.ts'
 
 const node = await createTestDatabase()
 const { client } = node
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-migrators-'))
+const directory = makeDirectory('migrators')
 let databases = 0
 
 afterAll(async () => {
   await node.close()
-  rmSync(directory, { recursive: true })
+  removeDirectory(directory)
 })
 
 async function databaseWith(script: string): Promise<Database> {
@@ -31,7 +31,7 @@ async function databaseWith(script: string): Promise<Database> {
 }
 
 function directoryWith(files: Record<string, string>): string {
-  const migrationsDir = mkdtempSync(join(directory, 'migrations-'))
+  const migrationsDir = makeDirectory('migrations', directory)
   for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(migrationsDir, name)), { recursive: true })
     writeFileSync(join(migrationsDir, name), text)

@@ -2,10 +2,10 @@
 // records.
 
 import { createHash, randomUUID } from 'node:crypto'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Database, StatementInput } from '@quorumlite/client'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { drizzle } from 'drizzle-orm/sqlite-proxy'
 import { migrate as migrateWithDrizzle } from 'drizzle-orm/sqlite-proxy/migrator'
 import { migrate, sql } from 'quorumlite'
@@ -13,12 +13,12 @@ import { createTestDatabase } from 'quorumlite/testing'
 import { afterAll, describe, expect, test, vi } from 'vitest'
 
 const node = await createTestDatabase()
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-orm-records-'))
+const directory = makeDirectory('orm-records')
 let databases = 0
 
 afterAll(async () => {
   await node.close()
-  rmSync(directory, { recursive: true })
+  removeDirectory(directory)
 })
 
 /** A migration that logs its number. `when` is its timestamp in Drizzle's journal. */
@@ -49,7 +49,7 @@ const column = async (db: Database, query: string): Promise<unknown[]> =>
 const logOf = (db: Database): Promise<unknown[]> => column(db, 'select n from log')
 
 function directoryWith(files: [name: string, text: string][]): string {
-  const migrationsDir = mkdtempSync(join(directory, 'migrations-'))
+  const migrationsDir = makeDirectory('migrations', directory)
   for (const [name, text] of files) {
     mkdirSync(dirname(join(migrationsDir, name)), { recursive: true })
     writeFileSync(join(migrationsDir, name), text)

@@ -1,19 +1,17 @@
 // Logs and metrics with real threads, sockets and processes.
 
 import { execFile } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { MAIN } from '@quorumlite/harness/command-line'
 import { Subprocess } from '@quorumlite/harness/subprocess'
 import { connect, freeAddresses, open } from 'quorumlite'
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
-import { ROOT } from '../../architecture/sources.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { directoryForSuite } from '../../support/directories.ts'
 
-const CLI = join(ROOT, 'packages/cli/dist/main.js')
 const timeout = 120_000
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-test-'))
-afterAll(() => rmSync(directory, { recursive: true }))
+const directory = directoryForSuite('test')
 
 const runNode = (...args: string[]): Promise<{ stdout: string }> =>
   promisify(execFile)(process.execPath, args, { timeout, killSignal: 'SIGKILL' })
@@ -37,7 +35,7 @@ test(
       '--json',
     ]
     const functions = join(import.meta.dirname, '../../support/sql-functions.js')
-    await using child = Subprocess.node([CLI, 'start', ...args, '--functions', functions])
+    await using child = Subprocess.node([MAIN, 'start', ...args, '--functions', functions])
     await expect.poll(() => child.stderr, { timeout }).toMatch(/"ready".*\n/)
     expect(JSON.parse(/.*"ready".*/.exec(child.stderr)![0])).toMatchObject({
       time: expect.any(String),
@@ -70,7 +68,7 @@ test(
     expect(text).not.toMatch(/tenant|select/)
 
     const top = await runNode(
-      CLI,
+      MAIN,
       'top',
       '-c',
       listen,
@@ -104,7 +102,7 @@ test('a start whose replica worker exits ends, and logs why', async () => {
   writeFileSync(preload, "if (require('worker_threads').workerData?.hostPort) process.exit(7)")
   vi.stubEnv('QUORUMLITE_THREAD_OPTIONS', `--require ${preload}`)
   onTestFinished(() => void vi.unstubAllEnvs())
-  const starting = runNode(CLI, 'start', '-b', '-d', join(directory, 'broken'), '--json')
+  const starting = runNode(MAIN, 'start', '-b', '-d', join(directory, 'broken'), '--json')
   await expect(starting).rejects.toMatchObject({
     code: 1,
     stderr: expect.stringContaining('could not start: a worker thread exited: exit code 7'),

@@ -2,6 +2,7 @@
 
 import type { Client } from '@quorumlite/client'
 import { clusterOf, type MemberPurge, type PurgeError } from '@quorumlite/cluster'
+import { rejectionOf } from '@quorumlite/harness/errors'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { afterEach, expect, test } from 'vitest'
 import { createMarkers, findOnDisk } from '../../support/find-markers.ts'
@@ -64,12 +65,7 @@ const statesOf = (members: readonly MemberPurge[]): string[] => members.map(({ s
 
 function failedPurge(timeoutMs?: number): Promise<PurgeError> {
   const purge = clusterOf(client).purge({ timeoutMs })
-  return cluster.run(
-    purge.then(
-      () => expect.unreachable('the purge has succeeded'),
-      (error) => error as PurgeError,
-    ),
-  )
+  return cluster.run(rejectionOf<PurgeError>(purge))
 }
 
 /** Writes until it is stopped. Resolves with the number of writes, which have all returned their rows. */

@@ -2,6 +2,7 @@ import { buffer } from 'node:stream/consumers'
 import type { Client, ConsistencyLevel } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { runCommand } from '@quorumlite/harness/command-line'
+import { rejectionOf } from '@quorumlite/harness/errors'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { encodeParameters, encodeStatement, QuorumliteError } from '@quorumlite/wire'
 import { createTestDatabase } from 'quorumlite/testing'
@@ -27,11 +28,7 @@ async function setUp(nodes = 1, limits = {}) {
   await cluster.run(fill(client))
   const other = client.database('tenant-7')
   await cluster.run(other.execute('update t set n = 7'))
-  const errorOf = (call: Promise<unknown>) =>
-    cluster.run(call).then(
-      () => expect.unreachable(),
-      (error: QuorumliteError) => error,
-    )
+  const errorOf = (call: Promise<unknown>) => rejectionOf(cluster.run(call))
   return { cluster, client, other, errorOf }
 }
 

@@ -1,8 +1,8 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { freeAddresses, generateSecret } from 'quorumlite'
 import { afterAll, expect, test } from 'vitest'
@@ -20,14 +20,14 @@ const COUNTERS = ['reads', 'localReads', 'staleReads', 'writes'] as const
 const FIELDS = COUNTERS.length + SERVICES.length
 const DAY_MS = 86_400_000
 
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-leases-'))
+const directory = makeDirectory('leases')
 const boardFile = join(directory, 'board')
 const children: Subprocess[] = []
 const shared = { peers: await freeAddresses(SERVICES.length), secret: generateSecret() }
 
 afterAll(async () => {
   await Promise.all(children.map((child) => child.kill()))
-  rmSync(directory, { recursive: true })
+  removeDirectory(directory)
 })
 
 function start(own: number): void {

@@ -1,19 +1,18 @@
 import { execFile } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
 const SERVICE = fileURLToPath(new URL('../../support/local-reads.js', import.meta.url))
 let directory: string
 
 beforeAll(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'quorumlite-local-'))
+  directory = makeDirectory('local')
 })
 
-afterAll(() => rm(directory, { recursive: true }))
+afterAll(() => removeDirectory(directory))
 
 // Runs in a separate process, because the threads of a node run the built packages. More tests
 // are in test/unit/quorumlite/local-database.test.ts.

@@ -1,14 +1,12 @@
 // One node with its real threads, each of which caches statements and schemas of its own.
 // test/unit/sqlite/connection/random-schemas.test.ts checks the tables of the commits.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { connect, freeAddresses, generateSecret, open, openReadReplica } from 'quorumlite'
 import { liveQuery } from 'quorumlite/changes'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { directoryForTest } from '../../support/directories.ts'
 import { RANDOM_SCHEMA_QUERIES, RandomSchema } from '../../support/random-schema.ts'
 import { SEED } from '../../support/seed.ts'
 import { Observer } from '../feed/live/observer.ts'
@@ -32,8 +30,7 @@ async function collect(rows: AsyncIterable<object>): Promise<object[]> {
 }
 
 test(`every read path agrees with a fresh connection, seed ${SEED}`, async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'quorumlite-schemas-'))
-  onTestFinished(() => rmSync(dataDir, { recursive: true }))
+  const dataDir = directoryForTest('schemas')
   const [addresses, secret] = [await freeAddresses(1), generateSecret()]
   await using node = await open({ dataDir, bootstrap: true, secret, listen: addresses })
   await using remote = await connect({ addresses, secret })

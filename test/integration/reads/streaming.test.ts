@@ -1,4 +1,5 @@
 import { type Client, StreamError } from '@quorumlite/client'
+import { rejectionOf } from '@quorumlite/harness/errors'
 import {
   type ClientRequestBody,
   NO_PARAMETERS,
@@ -48,10 +49,7 @@ const ENDLESS = `with recursive n(i) as (select id from event where id = 1 union
   select i from n`
 
 async function streamErrorOf(promise: Promise<unknown>): Promise<StreamError> {
-  const error = await run(promise).then(
-    () => undefined,
-    (cause: unknown) => cause,
-  )
+  const error = await rejectionOf<unknown>(run(promise))
   expect(error).toBeInstanceOf(StreamError)
   return error as StreamError
 }

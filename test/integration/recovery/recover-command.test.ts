@@ -1,16 +1,15 @@
 import { execFile } from 'node:child_process'
-import { mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { freeAddresses, open, generateSecret } from 'quorumlite'
 import { recover, setDataAside } from 'quorumlite/admin'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { directoryForSuite } from '../../support/directories.ts'
 import { quorumlite, valuesOf } from './support.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-recover-'))
-afterAll(() => rmSync(directory, { recursive: true, force: true }))
+const directory = directoryForSuite('recover')
 
 test('recover continues from the best directory, and keeps the data of the others', async () => {
   const peers = await freeAddresses(3)

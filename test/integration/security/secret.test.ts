@@ -1,16 +1,14 @@
 import { execFile } from 'node:child_process'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { inspect, promisify } from 'node:util'
+import { MAIN } from '@quorumlite/harness/command-line'
 import { open } from 'quorumlite'
-import { expect, onTestFinished, test } from 'vitest'
-
-const MAIN = join(import.meta.dirname, '../../../packages/cli/dist/main.js')
+import { expect, test } from 'vitest'
+import { directoryForTest } from '../../support/directories.ts'
 
 test('a secret of the command line opens a node, and is in none of its public objects', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'quorumlite-secret-'))
-  onTestFinished(() => rm(directory, { recursive: true }))
+  const directory = directoryForTest('secret')
   const file = join(directory, 'secret')
   await promisify(execFile)(process.execPath, [MAIN, 'secret', file])
   const secret = (await readFile(file, 'utf8')).trim()

@@ -1,15 +1,12 @@
 import type { Database, Transaction } from '@quorumlite/client'
+import { rejectionOf } from '@quorumlite/harness/errors'
 import type { QuorumliteError, SqlValue } from '@quorumlite/wire'
 import { beforeEach, describe, expect, expectTypeOf, test } from 'vitest'
 import { useCluster } from './support.ts'
 
 const on = useCluster({ seed: 32, nodes: 1 })
 
-const errorOf = (call: Promise<unknown>): Promise<QuorumliteError> =>
-  on.run(call).then(
-    () => expect.unreachable('the call succeeded'),
-    (error: QuorumliteError) => error,
-  )
+const errorOf = (call: Promise<unknown>): Promise<QuorumliteError> => rejectionOf(on.run(call))
 
 beforeEach(() => on.execute('create table t (v unique); insert into t values (1)'))
 

@@ -1,15 +1,13 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { exportToFile } from '../../../packages/cli/src/export-to-file.ts'
 import { readImage } from '../../../packages/cli/src/load/database-image.ts'
+import { directoryForSuite } from '../../support/directories.ts'
 import { useCluster } from './support.ts'
 
 const on = useCluster({ seed: 36, nodes: 3 })
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-files-'))
-
-afterAll(() => rmSync(directory, { recursive: true }))
+const directory = directoryForSuite('files')
 
 test('`load` and the shell refuse a script that is not UTF-8, with its line', async () => {
   const insert = "insert into t values ('Zürich');\n"

@@ -2,9 +2,9 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { readDatabaseFile } from 'quorumlite/admin'
 import { afterAll, describe, expect, test, vi } from 'vitest'
 import { readImage } from '../../../packages/cli/src/load/database-image.ts'
@@ -16,12 +16,12 @@ vi.mock('node:fs', async (importOriginal) => {
 })
 
 const on = useCluster({ seed: 37, nodes: 1 })
-const directory = fs.mkdtempSync(join(tmpdir(), 'quorumlite-load-'))
+const directory = makeDirectory('load')
 const hasStockShell = spawnSync('sqlite3', ['--version']).status === 0
 
-afterAll(() => fs.rmSync(directory, { recursive: true }))
+afterAll(() => removeDirectory(directory))
 
-const newPath = (): string => join(fs.mkdtempSync(join(directory, 'db-')), 'app.db')
+const newPath = (): string => join(makeDirectory('db', directory), 'app.db')
 const stock = (file: string, ...commands: string[]): string =>
   execFileSync('sqlite3', ['-bail', file, ...commands], { encoding: 'utf8' })
 

@@ -1,13 +1,13 @@
 // Mistakes in the options of a node are reported with their reason. The paths fail for root, too, which permissions would not.
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { type NodeOptions, openNode } from '@quorumlite/node'
 import { afterAll, expect, test } from 'vitest'
 
-const root = mkdtempSync(join(tmpdir(), 'quorumlite-open-'))
+const root = makeDirectory('open')
 const file = join(root, 'file')
 writeFileSync(file, '')
 mkdirSync(join(root, 'keyless', 'node.key'), { recursive: true, mode: 0o700 })
@@ -17,7 +17,7 @@ const taken = `127.0.0.1:${(server.address() as AddressInfo).port}`
 
 afterAll(() => {
   server.close()
-  rmSync(root, { recursive: true })
+  removeDirectory(root)
 })
 
 test.each<[string, Partial<NodeOptions>, string, string]>([
@@ -55,7 +55,7 @@ test.each<[string, Partial<NodeOptions>, string, string]>([
   ['a taken port', { listen: [taken] }, 'LISTEN_FAILED', 'address already in use'],
   ['a taken port for health checks', { health: taken }, 'LISTEN_FAILED', 'address already in use'],
 ])('%s', async (_, options, code, reason) => {
-  const dataDir = mkdtempSync(join(root, 'data-'))
+  const dataDir = makeDirectory('data', root)
   const opening = openNode({ dataDir, bootstrap: true, threads: 'inline', ...options })
   await expect(opening).rejects.toMatchObject({ code, message: expect.stringContaining(reason) })
 })

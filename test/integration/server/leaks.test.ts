@@ -1,10 +1,11 @@
 // Clients repeat the same mistakes many times. Each one gets a clear error. Afterwards, the nodes
 // must not hold any additional memory, pin, connection, statement, request or upload.
 
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Client } from '@quorumlite/client'
+import { codeOf } from '@quorumlite/harness/errors'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { encodeStatement, NO_PARAMETERS } from '@quorumlite/wire'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { exportToFile } from '../../../packages/cli/src/export-to-file.ts'
@@ -102,15 +103,6 @@ async function settle(): Promise<void> {
   await pause(1_000)
 }
 
-async function codeOf(work: Promise<unknown>): Promise<string> {
-  return run(
-    work.then(
-      () => 'done',
-      (error: unknown) => (error as { code: string }).code,
-    ),
-  )
-}
-
 const ENDLESS = 'with recursive n(i) as (select 1 union all select i + 1 from n)'
 
 describe('a query that would return without end', () => {
@@ -119,7 +111,7 @@ describe('a query that would return without end', () => {
       const query = client.query(`${ENDLESS} select i, (select max(id) from event) from n`, [], {
         rowsBytesMax: 1 << 20,
       })
-      expect(await codeOf(query)).toBe('RESULT_TOO_LARGE')
+      expect(await run(codeOf(query))).toBe('RESULT_TOO_LARGE')
     })
   })
 
@@ -127,7 +119,7 @@ describe('a query that would return without end', () => {
     await expectNothingLeft(async (round) => {
       const stop = new AbortController()
       const options = round % 2 ? { timeoutMs: 50 } : { signal: stop.signal }
-      const query = codeOf(client.query(`${ENDLESS} select i from n, event`, [], options))
+      const query = run(codeOf(client.query(`${ENDLESS} select i from n, event`, [], options)))
       cluster.clock.setTimer(50, () => stop.abort())
       expect(await query).toBe(round % 2 ? 'TIMEOUT' : 'ABORTED')
     })
@@ -136,7 +128,9 @@ describe('a query that would return without end', () => {
   test('ends within a transaction, which continues', async () => {
     await expectNothingLeft(async () => {
       const held = await run(client.begin({ readOnly: true, rowsBytesMax: 1 << 20 }))
-      expect(await codeOf(held.query(`${ENDLESS} select i from n`, []))).toBe('RESULT_TOO_LARGE')
+      expect(await run(codeOf(held.query(`${ENDLESS} select i from n`, [])))).toBe(
+        'RESULT_TOO_LARGE',
+      )
       expect(await run(held.query('select count(*) as n from event'))).toEqual([{ n: 20_000 }])
       await run(held.rollback())
     })
@@ -169,7 +163,7 @@ describe('a client that stops reading', () => {
       const rows = stream[Symbol.asyncIterator]()
       if (round % 2) await run(rows.next())
       await run(stream.close())
-      expect(await codeOf(rows.next())).toMatch(/CLOSED|done/)
+      expect(await run(codeOf(rows.next()))).toMatch(/CLOSED|^ok$/)
     })
   })
 })
@@ -184,7 +178,7 @@ describe('a statement that fails', () => {
     ['INVALID_ARGUMENT', 'select 1; select 2', []],
   ])('with %s leaves nothing behind: %s', async (code, sql, parameters) => {
     await expectNothingLeft(async () => {
-      expect(await codeOf(client.query(sql, parameters))).toBe(code)
+      expect(await run(codeOf(client.query(sql, parameters)))).toBe(code)
     })
   })
 
@@ -197,7 +191,7 @@ describe('a statement that fails', () => {
         'begin',
         `insert into event select 100000 + i, abs(-9223372036854775807 - i) from (${ENDLESS} select i from n limit 10)`,
       ]
-      const code = await codeOf(client.execute(failing[round % failing.length]!))
+      const code = await run(codeOf(client.execute(failing[round % failing.length]!)))
       expect(code).toMatch(/SQL_ERROR|CONSTRAINT_PRIMARYKEY|INVALID_PARAMETER|STATEMENT_REFUSED/)
     })
   })
@@ -205,14 +199,14 @@ describe('a statement that fails', () => {
 
 describe('an export', () => {
   test('to a full disk fails with a clear error', async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'quorumlite-leaks-'))
+    const directory = makeDirectory('leaks')
     const file = join(directory, 'x.db')
     await failFileWrites()
     await expectNothingLeft(async () => {
-      expect(await codeOf(exportToFile(client, file, { window: 1 }))).toBe('DISK_FULL')
+      expect(await run(codeOf(exportToFile(client, file, { window: 1 })))).toBe('DISK_FULL')
       expect(readdirSync(directory)).toEqual([])
     })
-    rmSync(directory, { recursive: true })
+    removeDirectory(directory)
   })
 
   test('with a slow reader does not delay a writer', async () => {

@@ -1,11 +1,9 @@
 import { execFile } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
 import { createRequire } from 'node:module'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { SLOW_STATEMENTS } from '@quorumlite/harness/hostile/slow-statements'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { directoryForTest } from '../../support/directories.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { preloading } from '../../support/preload.ts'
 
@@ -58,8 +56,7 @@ test.each([
   'all threads of a node continue after $sql',
   { timeout: 120_000 },
   async ({ sql, code, ways }) => {
-    const directory = await mkdtemp(join(tmpdir(), 'quorumlite-traps-'))
-    onTestFinished(() => rm(directory, { recursive: true, force: true }))
+    const directory = directoryForTest('traps')
     const args = [SERVICE, directory, sql]
     const { stdout } = await promisify(execFile)(process.execPath, args, {
       timeout: 110_000,

@@ -1,14 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { open } from 'quorumlite'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { directoryForTest } from '../../support/directories.ts'
 
 const ENDLESS = `insert into t with recursive n(i) as (select 1 union all select i + 1 from n) select max(i) from n`
 
 test('a real SQL worker is not called stalled while a statement runs for twelve election timeouts', async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'quorumlite-stalls-'))
-  onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }))
+  const dataDir = directoryForTest('stalls')
   const parts: string[] = []
   await using ql = await open({
     dataDir,

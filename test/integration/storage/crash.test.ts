@@ -19,10 +19,10 @@ test(
     const client = await cluster.connect()
     const load = await InsertLoad.start(client, 8)
     for (let round = 0; round < ROUNDS; round++) {
-      await acknowledgeMore(cluster, load, 20)
+      await acknowledgeMore(load, 20)
       await crashSome(cluster, random)
     }
-    await acknowledgeMore(cluster, load, 20)
+    await acknowledgeMore(load, 20)
     await expectExactlyOnce(cluster, load, client)
   },
   (ROUNDS + 5) * ROUND_TIMEOUT_MS,

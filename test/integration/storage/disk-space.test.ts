@@ -1,3 +1,4 @@
+import { codeOf } from '@quorumlite/harness/errors'
 import { QuorumliteError } from '@quorumlite/wire'
 import { describe, expect, test } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
@@ -25,13 +26,6 @@ function setFree(cluster: InlineCluster, machines: readonly number[], bytes: num
 async function passAWhile(cluster: InlineCluster, ms = 3_000): Promise<void> {
   const untilMs = cluster.clock.nowMs() + ms
   await cluster.until(() => cluster.clock.nowMs() >= untilMs, 'time')
-}
-
-async function codeOf(work: Promise<unknown>): Promise<string> {
-  return await work.then(
-    () => 'done',
-    (error: unknown) => (error instanceof QuorumliteError ? error.code : String(error)),
-  )
 }
 
 describe('little disk space', () => {

@@ -4,12 +4,12 @@
 // @module-tag posix
 
 import { join } from 'node:path'
+import { temporaryDirectory } from '@quorumlite/harness/temporary-directory'
 import { syncFile } from '@quorumlite/runtime'
 import { openStorage } from '@quorumlite/storage'
 import { ClassicLevel } from 'classic-level'
 import { afterEach, expect, test, vi } from 'vitest'
 import { checkpointAt, writeCheckpoint } from '../../conformance/storage-fixtures.ts'
-import { temporaryDirectory } from '../../unit/storage/fixtures.ts'
 import { entry, pageKey, pageWrite } from '../../unit/storage/model.ts'
 import { IDENTITY } from '../../unit/storage/sample-history.ts'
 
@@ -48,7 +48,7 @@ test.each([
   [true, ['blocks', 'flush', 'rows', 'flush']],
   [false, ['blocks', 'rows']],
 ])('with flushesDriveCache %s, a checkpoint consists of %j', async (flushesDriveCache, steps) => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const location = join(directory.location, 'data')
   await using storage = await openStorage({ location, flushesDriveCache })
   await storage.replica.append({
@@ -61,7 +61,7 @@ test.each([
 })
 
 test('a failed flush fails the storage, and the directory is still closed', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const location = join(directory.location, 'data')
   const storage = await openStorage({ location, flushesDriveCache: true })
   vi.mocked(syncFile).mockRejectedValueOnce(Object.assign(new Error('I/O error'), { code: 'EIO' }))

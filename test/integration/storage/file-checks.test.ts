@@ -3,6 +3,7 @@
 import fs from 'node:fs'
 import * as promises from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { temporaryDirectory } from '@quorumlite/harness/temporary-directory'
 import { type NodeStorage, openStorage } from '@quorumlite/storage'
 import { afterEach, expect, test, vi } from 'vitest'
 import {
@@ -12,7 +13,7 @@ import {
   writeCheckpoint,
 } from '../../conformance/storage-fixtures.ts'
 import { SEED } from '../../support/seed.ts'
-import { seededRandom, temporaryDirectory } from '../../unit/storage/fixtures.ts'
+import { seededRandom } from '../../unit/storage/fixtures.ts'
 import { IDENTITY } from '../../unit/storage/sample-history.ts'
 
 vi.mock('node:fs/promises', { spy: true })
@@ -74,7 +75,7 @@ test.each(Object.keys(LOSSES))(
   'a check detects a loss, and fails the storage: %s',
   async (name) => {
     for (const appends of [0, 10]) {
-      await using directory = await temporaryDirectory()
+      using directory = temporaryDirectory()
       const location = join(directory.location, 'data', 'storage')
       const storage = await openUsed(location)
       LOSSES[name]!(location)
@@ -87,7 +88,7 @@ test.each(Object.keys(LOSSES))(
 )
 
 test('a write that runs into the deletion first reports it too', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const storage = await openStorage({ location: directory.location })
   fs.rmSync(directory.location, { recursive: true })
   await expect(append(storage)).rejects.toMatchObject(LOST)
@@ -95,7 +96,7 @@ test('a write that runs into the deletion first reports it too', async () => {
 })
 
 test('close detects an exact copy, and leaves it usable', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const location = join(directory.location, 'storage')
   const storage = await openUsed(location)
   fs.renameSync(location, `${location}.moved`)
@@ -107,7 +108,7 @@ test('close detects an exact copy, and leaves it usable', async () => {
 })
 
 test('transient errors, new inode numbers and deleted markers are not a loss', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const location = join(directory.location, 'storage')
   await using storage = await openUsed(location)
   for (const code of ['EMFILE', 'EIO', 'ESTALE', 'EACCES']) {
@@ -128,7 +129,7 @@ test('transient errors, new inode numbers and deleted markers are not a loss', a
 })
 
 test(`files that the storage itself deletes during a check are not a loss (seed ${SEED})`, async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   await using storage = await openStorage({ location: directory.location, segmentBytes: 8192 })
   const { replica } = storage
   const random = seededRandom(SEED)

@@ -1,10 +1,10 @@
 // @module-tag linux
 
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { expect, test } from 'vitest'
 
 const traceable = spawnSync('strace', ['-V']).status === 0
@@ -17,7 +17,7 @@ const QUORUM = 2
 test.skipIf(!traceable)(
   `every acknowledged batch was synced by a quorum${why}`,
   async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'quorumlite-fsync-'))
+    const directory = makeDirectory('fsync')
     const file = (i: number): string => join(directory, `trace-${i}`)
     const traces = (): string[] =>
       [0, 1, 2].map((i) => (existsSync(file(i)) ? readFileSync(file(i), 'utf8') : ''))
@@ -44,7 +44,7 @@ test.skipIf(!traceable)(
         expect(trace).not.toMatch(/openat\(.*\.journal", O_(RDWR|WRONLY)\|O_CLOEXEC/)
       }
     } finally {
-      rmSync(directory, { recursive: true, force: true })
+      removeDirectory(directory)
     }
   },
   240_000,

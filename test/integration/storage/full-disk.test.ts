@@ -4,17 +4,10 @@
 // @module-tag linux
 
 import { spawnSync } from 'node:child_process'
-import {
-  appendFileSync,
-  mkdtempSync,
-  rmSync,
-  statfsSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { verifyDirectory } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
 import { open, type Quorumlite } from 'quorumlite'
@@ -28,10 +21,10 @@ const LEFT_BYTES = 56 * MIB
 
 /** Why this system does not allow the test. */
 const cannotMount = ((): string | undefined => {
-  const probe = mkdtempSync(join(tmpdir(), 'quorumlite-mount-'))
+  const probe = makeDirectory('mount')
   const { status, stderr, error } = mount(probe, 1)
   if (status === 0) spawnSync('umount', [probe])
-  rmSync(probe, { recursive: true })
+  removeDirectory(probe)
   return status === 0
     ? undefined
     : `no tmpfs can be mounted: ${error?.message ?? stderr.toString().trim()}`
@@ -47,7 +40,7 @@ let ballast: string
 
 beforeEach((context) => {
   if (cannotMount !== undefined) return context.skip(cannotMount)
-  directory = mkdtempSync(join(tmpdir(), 'quorumlite-full-'))
+  directory = makeDirectory('full')
   expect(mount(directory, MOUNTED_MIB).status).toBe(0)
   dataDir = join(directory, 'node')
   ballast = join(directory, 'ballast')
@@ -56,7 +49,7 @@ beforeEach((context) => {
 afterEach(() => {
   if (cannotMount !== undefined) return
   spawnSync('umount', ['-l', directory])
-  rmSync(directory, { recursive: true, force: true })
+  removeDirectory(directory)
 })
 
 function resize(mib: number): void {

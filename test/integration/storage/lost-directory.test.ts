@@ -4,17 +4,17 @@ import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import { join } from 'node:path'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { temporaryDirectory } from '@quorumlite/harness/temporary-directory'
 import { openNode } from '@quorumlite/node'
 import { open } from 'quorumlite'
 import { expect, test } from 'vitest'
 import { quorumlite } from '../../support/command-line.ts'
 import { recordOffsets } from '../../support/node-journal.ts'
-import { temporaryDirectory } from '../../unit/storage/fixtures.ts'
 
 const LOST = { code: 'STORAGE_LOST' }
 
 test('an idle node stops acknowledging writes when its directory is deleted', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const dataDir = join(directory.location, 'data')
   const ql = await open({ dataDir, bootstrap: true, threads: 'inline' })
   fs.rmSync(dataDir, { recursive: true })
@@ -26,7 +26,7 @@ test('an idle node stops acknowledging writes when its directory is deleted', as
 })
 
 test('close fails right after the loss, in the owner and in a guest', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const options = { dataDir: join(directory.location, 'data'), bootstrap: true }
   const owner = await open(options)
   const guest = await open(options)
@@ -40,7 +40,7 @@ test('close fails right after the loss, in the owner and in a guest', async () =
 })
 
 test('a guest does not take over a copy that has replaced the directory', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const dataDir = join(directory.location, 'data')
   const options = { dataDir, bootstrap: true, threads: 'inline' } as const
   const owner = await open(options)
@@ -75,13 +75,13 @@ test('a node exits when cp overwrites its files in place with an older copy', as
 })
 
 test('a takeover never bootstraps a cluster', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const options = { dataDir: directory.location, bootstrap: true, threads: 'inline' } as const
   await expect(openNode(options, undefined, true)).rejects.toMatchObject(LOST)
 })
 
 test('verify reports a truncated journal, and recover --salvage keeps the earlier writes', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const dataDir = directory.location
   const options = { dataDir, bootstrap: true, threads: 'inline' } as const
   const ql = await open(options)

@@ -3,9 +3,9 @@
 //
 // @module-tag linux
 
-import { mkdtempSync, readdirSync, readlinkSync, realpathSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readlinkSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { setDataAside, verifyDirectory } from '@quorumlite/node'
 import { type Client, open, type Quorumlite } from 'quorumlite'
 import { type Archive, backup, openArchive } from 'quorumlite/archive'
@@ -47,7 +47,7 @@ function pathOf(fd: string): string {
   }
 }
 
-const root = realpathSync(mkdtempSync(join(tmpdir(), 'quorumlite-open-files-')))
+const root = realpathSync(makeDirectory('open-files'))
 let source: Quorumlite
 let archive: Archive
 
@@ -65,18 +65,18 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await source.close()
-  rmSync(root, { recursive: true, force: true })
+  removeDirectory(root)
 })
 
 test('a past database can be opened, and leaves no files behind', async () => {
-  const scratchDirectory = mkdtempSync(join(root, 'scratch-'))
+  const scratchDirectory = makeDirectory('scratch', root)
   using past = await archive.open('main', { scratchDirectory })
   expect(past.get('select a from t')).toEqual({ a: 1 })
   expect(readdirSync(scratchDirectory)).toEqual([])
 })
 
 test('a restore whose upload stops halfway reports the cause, and leaves no files behind', async () => {
-  const scratchDirectory = mkdtempSync(join(root, 'scratch-'))
+  const scratchDirectory = makeDirectory('scratch', root)
   const cause = new Error('the connection was lost')
   const client = {
     databases: () => source.client.databases(),

@@ -2,9 +2,9 @@ import { execFile } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { temporaryDirectory } from '@quorumlite/harness/temporary-directory'
 import { openStorage } from '@quorumlite/storage'
 import { expect, test } from 'vitest'
-import { temporaryDirectory } from '../../unit/storage/fixtures.ts'
 
 const OPEN_STORAGE = `
 import('@quorumlite/storage')
@@ -13,7 +13,7 @@ import('@quorumlite/storage')
 
 // The journal's thread has started by then, but has had no write after which it could become idle.
 test('a process ends by itself after its storage has failed to open', async ({ signal }) => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const { location } = directory
   await (await openStorage({ location })).close()
   await writeFile(join(location, 'CURRENT'), 'no manifest\n')

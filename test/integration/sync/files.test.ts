@@ -2,12 +2,12 @@
 
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { type AddressInfo, connect, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { defineMutations } from '@quorumlite/sync'
 import { file, openSynced } from '@quorumlite/sync/node'
 import { createSyncHandler } from '@quorumlite/sync/server'
@@ -17,7 +17,7 @@ import { ROOT } from '../../architecture/sources.ts'
 
 const ADD = 'update counter set n = n + 1'
 const mutations = defineMutations({ add: (tx) => tx.execute(ADD) })
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-sync-'))
+const directory = makeDirectory('sync')
 const server = createServer()
 const offline = (): Promise<never> => Promise.reject(new TypeError('offline'))
 let ql: Quorumlite
@@ -39,7 +39,7 @@ beforeAll(async () => {
 afterAll(async () => {
   server.close().closeAllConnections()
   await ql.close()
-  rmSync(directory, { recursive: true })
+  removeDirectory(directory)
 })
 
 async function createCounter(

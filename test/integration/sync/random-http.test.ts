@@ -26,8 +26,7 @@ test('devices converge over HTTP, with each mutation once', async () => {
   await clients[0]!.createDatabase('ledger')
   const killLeader = async (): Promise<void> => {
     const leader = await cluster.leader(clients[0]!)
-    await cluster.nodes[leader]!.kill()
-    await cluster.startNode(leader)
+    await cluster.restart(leader)
   }
   const world = { clock: systemClock, clients, faults: { 'killed leader': killLeader }, serve }
   const counts = await runRandomSync(world, SEED, ROUNDS)

@@ -10,7 +10,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { PRODUCT_VERSION } from '../../../packages/core/node/src/api/product-version.ts'
 import { dialTransactionThread } from '../../../packages/quorumlite/src/process/transaction-thread/thread-socket.ts'
 import { WriterClient } from '../../../packages/quorumlite/src/process/transaction-thread/writer-client.ts'
-import { directoryOfTest } from '../lifecycle/hosting/service-process.ts'
+import { directoryForTest } from '../../support/directories.ts'
 
 const NIGHTLY = { tags: ['nightly'] }
 const KEY_FILE = 'socket-transactions.key'
@@ -42,7 +42,7 @@ async function untilLocal(
 }
 
 async function startMachine() {
-  const options = { dataDir: directoryOfTest(), bootstrap: true, secret: generateSecret() }
+  const options = { dataDir: directoryForTest(), bootstrap: true, secret: generateSecret() }
   const owner = await opened(options)
   await owner.db.execute('create table t (id integer primary key, v); insert into t values (1, 0)')
   const guest = await opened({ ...options, guest: true })
@@ -186,7 +186,7 @@ test('the thread needs both the secret and access to the directory', NIGHTLY, as
 
 test("a read-only transaction of a follower's guest runs on that follower", NIGHTLY, async () => {
   const [peers, secret] = [await freeAddresses(3), generateSecret()]
-  const machines = peers.map((it) => ({ dataDir: directoryOfTest(), peers, secret, listen: [it] }))
+  const machines = peers.map((it) => ({ dataDir: directoryForTest(), peers, secret, listen: [it] }))
   await Promise.all(machines.map(opened))
   for (const options of machines) {
     await using guest = await open({ ...options, guest: true })

@@ -1,5 +1,5 @@
 import type { Client, Database, Transaction } from '@quorumlite/client'
-import type { LocalWriter, QuorumliteError, SqlValue } from '@quorumlite/wire'
+import type { LocalWriter, SqlValue } from '@quorumlite/wire'
 import { expect, onTestFinished } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 
@@ -49,14 +49,6 @@ export async function withLocalCluster(
 export async function valuesOf(db: Database | Transaction, sql: string): Promise<SqlValue[]> {
   const options = { values: true } as const
   return (await ('name' in db ? db.query(sql, [], options) : db.query(sql, [], options))).flat()
-}
-
-/** Resolves with the code of the error, or with 'ok'. */
-export function codeOf(call: Promise<unknown>): Promise<string> {
-  return call.then(
-    () => 'ok',
-    (error: QuorumliteError) => error.code ?? error.message,
-  )
 }
 
 /** The value of a counter of the leader. */

@@ -3,12 +3,13 @@
 import type { Database, Transaction } from '@quorumlite/client'
 import { parseSql, SqlSession } from '@quorumlite/client/internal'
 import { clusterOf } from '@quorumlite/cluster'
+import { codeOf } from '@quorumlite/harness/errors'
 import { decodeRows, decodeStatementResult, encodeStatement } from '@quorumlite/wire'
 import { describe, expect, test, vi } from 'vitest'
 import type { InlineCluster } from '../../support/inline-cluster.ts'
 import { statement } from '../../support/raw-client.ts'
 import { startTenants } from '../access/tenants.ts'
-import { codeOf, counted, type LocalCluster, valuesOf, withLocalCluster } from './local-cluster.ts'
+import { counted, type LocalCluster, valuesOf, withLocalCluster } from './local-cluster.ts'
 
 const SCHEMA = `
   create table account (id integer primary key, balance integer not null);

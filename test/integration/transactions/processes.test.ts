@@ -7,9 +7,9 @@ import { freeAddresses, generateSecret, type OpenOptions } from 'quorumlite'
 import { expect, onTestFinished, test } from 'vitest'
 import { checkListAppend, type ListStep, type ListTransaction } from '../../checkers/list-append.ts'
 import { SeededRandom } from '../../sim/random.ts'
+import { directoryForTest } from '../../support/directories.ts'
 import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
-import { directoryOfTest } from '../lifecycle/hosting/service-process.ts'
 
 const KILLS = scaled(5, { nightly: 50 })
 const FAULTS = scaled(6, { nightly: 100 })
@@ -162,7 +162,7 @@ class Load {
 }
 
 async function startMachines(peers: string[], namespaces: string[][] = []): Promise<Machine[]> {
-  const [directory, secret] = [directoryOfTest(), generateSecret()]
+  const [directory, secret] = [directoryForTest(), generateSecret()]
   const machines = peers.map((address, i) => {
     const options = { dataDir: join(directory, String(i)), peers, secret, listen: [address] }
     return new Machine(options, namespaces[i])

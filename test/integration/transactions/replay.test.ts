@@ -1,8 +1,9 @@
 // When a transaction that has lost the write lock may run again, and in which order.
 
 import { clusterOf } from '@quorumlite/cluster'
+import { codeOf } from '@quorumlite/harness/errors'
 import { expect, test } from 'vitest'
-import { codeOf, valuesOf, withLocalCluster } from './local-cluster.ts'
+import { valuesOf, withLocalCluster } from './local-cluster.ts'
 
 const SCHEMA = 'create table note (id integer primary key, text)'
 const NOTE = 'insert into note (text) values (?) returning id'

@@ -1,8 +1,9 @@
 // Transactions that run in one write lock grant behave as if each had a BEGIN and a COMMIT of its own.
 
 import type { Client, Transaction } from '@quorumlite/client'
+import { codeOf } from '@quorumlite/harness/errors'
 import { expect, test } from 'vitest'
-import { codeOf, valuesOf, withLocalCluster } from './local-cluster.ts'
+import { valuesOf, withLocalCluster } from './local-cluster.ts'
 
 const SCHEMA = `
   create table account (id integer primary key, balance integer not null);

@@ -2,10 +2,11 @@
 
 import type { Client, Transaction } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
+import { codeOf } from '@quorumlite/harness/errors'
 import type { QuorumliteError } from '@quorumlite/wire'
 import { expect, test, vi } from 'vitest'
 import { NUMBERS } from '../../support/statistics.ts'
-import { codeOf, counted, type LocalCluster, valuesOf, withLocalCluster } from './local-cluster.ts'
+import { counted, type LocalCluster, valuesOf, withLocalCluster } from './local-cluster.ts'
 
 const SCHEMA = `create table t (id integer primary key, v unique check (v <> 'bad'), parent references t);
   create trigger refuse before delete on t begin select raise(fail, 'kept'); end;

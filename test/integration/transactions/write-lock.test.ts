@@ -4,8 +4,9 @@
 import type { Client, Database, Transaction } from '@quorumlite/client'
 import { parseSql, SqlSession } from '@quorumlite/client/internal'
 import { clusterOf } from '@quorumlite/cluster'
+import { codeOf } from '@quorumlite/harness/errors'
 import { describe, expect, test } from 'vitest'
-import { codeOf, type LocalCluster, valuesOf, withLocalCluster } from './local-cluster.ts'
+import { type LocalCluster, valuesOf, withLocalCluster } from './local-cluster.ts'
 
 const SCHEMA = `create table account (balance); insert into account values (0); create table tag (name)`
 const BALANCE = 'select balance from account'

@@ -1,10 +1,10 @@
 // Writes that take longer than the SQL worker gives them. test/unit/sql/writer/write-threads.test.ts tests the single parts.
 
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { readdirSync } from 'node:fs'
 import { parseSql, SqlSession } from '@quorumlite/client/internal'
 import type { Activity } from '@quorumlite/cluster'
+import { codeOf } from '@quorumlite/harness/errors'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { connect, migrate, open, type Database, type Quorumlite } from 'quorumlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { directoryScratchDisk } from '../../../packages/core/sql/src/writer/threads/directory-scratch-disk.ts'
@@ -17,14 +17,8 @@ const ENDLESS = `insert into t ${series(1e15)} select max(i) from n`
 const LONG = `insert into t ${series(5_000)} select i from n`
 const PATIENT = { timeoutMs: 120_000 }
 
-const outcomeOf = (call: Promise<unknown>): Promise<string> =>
-  call.then(
-    () => 'ok',
-    ({ code }) => code,
-  )
-
 describe('in real threads', () => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'quorumlite-long-writes-'))
+  const dataDir = makeDirectory('long-writes')
   let ql: Quorumlite
   let databases = 0
 
@@ -36,7 +30,7 @@ describe('in real threads', () => {
   })
   afterAll(async () => {
     await ql.close()
-    rmSync(dataDir, { recursive: true })
+    removeDirectory(dataDir)
   })
 
   async function createDatabase(): Promise<Database> {
@@ -82,7 +76,7 @@ describe('in real threads', () => {
     const db = await createDatabase()
     const abort = new AbortController()
     const { signal } = abort
-    const migration = outcomeOf(migrate(db, [{ name: '1', sql: ENDLESS }], { signal }))
+    const migration = codeOf(migrate(db, [{ name: '1', sql: ENDLESS }], { signal }))
     const { id } = await running(db)
     const behind = db.execute('insert into t values (1)', [], PATIENT)
     await find(db, { waitsFor: 'writer', blockedBy: id })
@@ -99,7 +93,7 @@ describe('in real threads', () => {
     const { id, token } = await ql.cluster.access.createToken('tenant')
     await using tenant = await connect({ addresses: ql.node.addresses, token, outcomeGraceMs: 0 })
     const write = ({ name }: Database) =>
-      outcomeOf(tenant.database(name).execute(ENDLESS, [], { ...PATIENT, migration: true }))
+      codeOf(tenant.database(name).execute(ENDLESS, [], { ...PATIENT, migration: true }))
     const writes = [write(first)]
     await running(first)
     writes.push(write(second))
@@ -111,12 +105,12 @@ describe('in real threads', () => {
 
   test('cancel, a drop and a timeout each end a write, and free its thread', async () => {
     const [a, b] = [await createDatabase(), await createDatabase()]
-    const writes = [a, b].map((db) => outcomeOf(db.execute(ENDLESS, [], PATIENT)))
+    const writes = [a, b].map((db) => codeOf(db.execute(ENDLESS, [], PATIENT)))
     await ql.cluster.cancel((await running(a)).id)
     await running(b)
     await ql.client.dropDatabase(b.name)
     expect(await Promise.all(writes)).toEqual(['CANCELLED', 'DATABASE_NOT_FOUND'])
-    expect(await outcomeOf(a.execute(ENDLESS, [], { timeoutMs: 200 }))).toBe('NOT_EXECUTED')
+    expect(await codeOf(a.execute(ENDLESS, [], { timeoutMs: 200 }))).toBe('NOT_EXECUTED')
     await a.transaction((tx) => tx.execute(LONG), { long: true })
   })
 
@@ -217,7 +211,7 @@ describe('in virtual time', () => {
     const holder = await cluster.connect()
     const held = await cluster.run(holder.begin({ long: true, durationMs: 3_600_000 }))
     const write = client.execute('insert into t values (1)', [], { timeoutMs: 100 })
-    expect(await cluster.run(outcomeOf(write))).toBe('NOT_EXECUTED')
+    expect(await cluster.run(codeOf(write))).toBe('NOT_EXECUTED')
     await cluster.run(held.commit())
     await cluster.close()
   })

@@ -5,17 +5,15 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   realpathSync,
-  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import type { LayerName } from '../layers.ts'
 import { isC, type Mutant, type NamedTest, inject } from './mutant.ts'
 import { runTest, type TestResult } from './run-test.ts'
@@ -72,7 +70,7 @@ export class MutantWorkspace implements Disposable {
   /** `root` is a repository in which everything is built, including the simulator. */
   constructor(root: string) {
     this.#root = root
-    this.#copy = mkdtempSync(join(tmpdir(), 'quorumlite-mutants-'))
+    this.#copy = makeDirectory('mutants')
     this.#add(FOR_SIMULATOR)
     this.#linkModules()
   }
@@ -179,6 +177,6 @@ export class MutantWorkspace implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    rmSync(this.#copy, { recursive: true, force: true })
+    removeDirectory(this.#copy)
   }
 }

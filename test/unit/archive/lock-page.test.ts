@@ -1,12 +1,9 @@
 // Only the pages around 1 GiB. Whole databases of that size are in .ci/nightly and in the benchmark.
 
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { PageBatch, StoredDatabase } from '@quorumlite/client'
 import { systemClock } from '@quorumlite/runtime'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { decodeLtx } from '../../../packages/extensions/archive/src/ltx/ltx-decoder.ts'
 import { LOCK_PAGE } from '../../../packages/extensions/archive/src/ltx/ltx-format.ts'
 import { hashPage } from '../../../packages/extensions/archive/src/ltx/page-hash.ts'
@@ -16,10 +13,10 @@ import { openStore } from '../../../packages/extensions/archive/src/open-store.t
 import { collect } from '../../../packages/extensions/archive/src/waiting.ts'
 import { LtxUpload } from '../../../packages/extensions/archive/src/write/ltx-upload.ts'
 import type { TimelineContext } from '../../../packages/extensions/archive/src/write/timeline-context.ts'
+import { directoryForTest } from '../../support/directories.ts'
 
 test('the lock page is left out of LTX files, and the catalog keeps what it has', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-lock-page-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = directoryForTest('lock-page')
   const layout = new Layout(openStore(directory, {}, new AbortController().signal), 'a-b')
   const context = {
     layout,

@@ -1,25 +1,24 @@
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync, promises, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { promises, symlinkSync, writeFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { inspect } from 'node:util'
 import { checkArchive, checkArchiveOptions, parseRestorePoint } from '@quorumlite/archive'
 import { createVirtualClock } from '@quorumlite/testing'
-import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { defaultCredentials } from '../../../packages/extensions/archive/src/stores/aws-environment.ts'
 import { readBytes } from '../../../packages/extensions/archive/src/stores/object-store.ts'
 import { openStore } from '../../../packages/extensions/archive/src/open-store.ts'
 import { collect } from '../../../packages/extensions/archive/src/waiting.ts'
 import { testObjectStore } from '../../conformance/object-store-cases.ts'
+import { directoryForSuite } from '../../support/directories.ts'
 import { failSystemCall } from '../../support/fail-system-call.ts'
 import { FakeS3, S3_FAULTS } from '../../support/fake-s3.ts'
 import { unusedPort } from '../transport/harnesses.ts'
 
 const { signal } = new AbortController()
-const directory = mkdtempSync(join(tmpdir(), 'quorumlite-stores-'))
-afterAll(() => rmSync(directory, { recursive: true }))
+const directory = directoryForSuite('stores')
 
 describe('a directory', () => {
   testObjectStore(() => openStore(join(directory, 'new'), {}, signal))

@@ -1,9 +1,8 @@
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Metrics } from '@quorumlite/wire'
 import { createTestDatabase } from 'quorumlite/testing'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { drawChart } from '../../../bench/src/peers/chart.ts'
 import { QuorumliteClient } from '../../../bench/src/peers/clients/quorumlite-client.ts'
 import { compareSamples, toResult, type Comparison } from '../../../bench/src/peers/comparison.ts'
@@ -19,6 +18,7 @@ import { webRequests } from '../../../bench/src/peers/loads/web-requests.ts'
 import type { StartWorkload, Workload } from '../../../bench/src/peers/loads/workload.ts'
 import { PathCounts } from '../../../bench/src/peers/path-counts.ts'
 import { findPostgres } from '../../../bench/src/peers/servers/programs.ts'
+import { directoryForTest } from '../../support/directories.ts'
 
 describe('a load fails if the database is wrong:', () => {
   async function run({ callers, background = [], verify }: Workload): Promise<void> {
@@ -160,8 +160,7 @@ test(
   "PostgreSQL is found by a link in PATH, or else in Debian's newest complete version",
   { tags: ['posix'] },
   () => {
-    const root = realpathSync(mkdtempSync(join(tmpdir(), 'quorumlite-programs-')))
-    onTestFinished(() => rmSync(root, { recursive: true }))
+    const root = realpathSync(directoryForTest('programs'))
     const server = ['postgres', 'initdb', 'pg_basebackup']
     for (const [version, names] of [
       ['9.6', server],

@@ -1,18 +1,18 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Database } from '@quorumlite/client'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { exportToFile } from '../../../packages/cli/src/export-to-file.ts'
 
 let directory: string
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'exports-'))
+  directory = makeDirectory('exports')
 })
 
 afterEach(() => {
-  rmSync(directory, { recursive: true })
+  removeDirectory(directory)
 })
 
 /** A database that returns each chunk when the test allows it. */

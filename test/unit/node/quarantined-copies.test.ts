@@ -1,12 +1,12 @@
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { resolveNodeOptions } from '@quorumlite/node'
 import { withResolvers } from '@quorumlite/runtime'
 import type { DiskQueue, NodeIdentity } from '@quorumlite/storage'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { quarantineFiles } from '../../../packages/core/node/src/lifecycle/data-directory.ts'
 import { QuarantinedCopies } from '../../../packages/core/node/src/lifecycle/quarantined-copies.ts'
+import { directoryForTest } from '../../support/directories.ts'
 
 test('a node is ready only when the copy from its expiry is deleted', async () => {
   const deletion = withResolvers<string[]>()
@@ -24,8 +24,7 @@ test('a node is ready only when the copy from its expiry is deleted', async () =
 })
 
 test('a diverged copy is kept, and a copy that release 0.6 has left is deleted', async () => {
-  const dataDir = await mkdtemp(join(tmpdir(), 'quorumlite-aside-'))
-  onTestFinished(() => rm(dataDir, { recursive: true }))
+  const dataDir = directoryForTest('aside')
   for (const [i, expiry] of ['ab ab\n', 'ab ab\n{"index":1,"termStarts":[]}\n'].entries()) {
     await mkdir(join(dataDir, `set-aside-${i + 1}`))
     await writeFile(join(dataDir, `set-aside-${i + 1}`, 'expired'), expiry)

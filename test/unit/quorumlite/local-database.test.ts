@@ -1,8 +1,8 @@
 import { MessageChannel } from 'node:worker_threads'
+import { thrownBy } from '@quorumlite/harness/errors'
 import { Publications, VersionHistory } from '@quorumlite/sql'
 import { type Connection, createEngine } from '@quorumlite/sqlite'
 import { systemClock } from '@quorumlite/runtime'
-import type { QuorumliteError } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 // Internal to their packages: users call open() or openNode().
 import { openSharedMemoryDatabases } from '../../../packages/core/node/src/host/local-databases.ts'
@@ -29,15 +29,6 @@ let close: () => void
 function use(copy: LocalCopy): void {
   ;({ pages, databases, close } = copy)
   local = createLocalDatabase({ name: 'main', databases, waitFor: () => Promise.resolve() })
-}
-
-const codeOf = (work: () => unknown): string => {
-  try {
-    work()
-  } catch (error) {
-    return (error as QuorumliteError).code
-  }
-  return 'nothing was thrown'
 }
 
 afterEach(() => close())
@@ -122,7 +113,7 @@ describe.each([
     const all = local.prepare('SELECT * FROM t')
     const open = Array.from({ length: 64 }, () => all.iterate())
     for (const rows of open) rows.next()
-    expect(codeOf(() => all.iterate().next())).toBe('TOO_MANY_REQUESTS')
+    expect(thrownBy(() => all.iterate().next()).code).toBe('TOO_MANY_REQUESTS')
     open[0]?.return?.()
     expect(all.iterate().next().value).toEqual({ id: 1, v: 'value 1' })
   })
@@ -151,8 +142,10 @@ describe.each([
         throw wrong
       }),
     ).toThrow(wrong)
-    expect(codeOf(() => local.snapshot(() => local.snapshot(() => 1)))).toBe('INVALID_ARGUMENT')
-    expect(codeOf(() => local.snapshot(() => Promise.resolve(1)))).toBe('INVALID_ARGUMENT')
+    expect(thrownBy(() => local.snapshot(() => local.snapshot(() => 1))).code).toBe(
+      'INVALID_ARGUMENT',
+    )
+    expect(thrownBy(() => local.snapshot(() => Promise.resolve(1))).code).toBe('INVALID_ARGUMENT')
     pages.commit('DELETE FROM t')
     expect(local.query('SELECT * FROM t')).toEqual([])
     pages.engine.collectReaders()
@@ -167,18 +160,22 @@ describe.each([
     ['SELECT 9007199254740993', 'INTEGER_OUT_OF_RANGE'],
     ['-- nothing', 'SQL_ERROR'],
   ])('refuses %j with %s', (sql, code) => {
-    expect(codeOf(() => local.query(sql))).toBe(code)
-    expect(codeOf(() => local.get(sql))).toBe(code)
+    expect(thrownBy(() => local.query(sql)).code).toBe(code)
+    expect(thrownBy(() => local.get(sql)).code).toBe(code)
     expect(local.get('SELECT 1 AS x')).toEqual({ x: 1 })
   })
 
   test('refuses invalid SQL in prepared statements, too', () => {
-    expect(codeOf(() => local.prepare('-- nothing').all())).toBe('INVALID_ARGUMENT')
-    expect(codeOf(() => local.prepare('-- nothing').iterate().next())).toBe('INVALID_ARGUMENT')
-    expect(codeOf(() => local.prepare('SELECT * FROM missing').get())).toBe('SQL_ERROR')
-    expect(codeOf(() => local.prepare('SELECT ?').iterate().next())).toBe('INVALID_PARAMETER')
+    expect(thrownBy(() => local.prepare('-- nothing').all()).code).toBe('INVALID_ARGUMENT')
+    expect(thrownBy(() => local.prepare('-- nothing').iterate().next()).code).toBe(
+      'INVALID_ARGUMENT',
+    )
+    expect(thrownBy(() => local.prepare('SELECT * FROM missing').get()).code).toBe('SQL_ERROR')
+    expect(thrownBy(() => local.prepare('SELECT ?').iterate().next()).code).toBe(
+      'INVALID_PARAMETER',
+    )
     const other = createLocalDatabase({ name: 'x', databases, waitFor: () => Promise.resolve() })
-    expect(codeOf(() => other.query('SELECT 1'))).toBe('DATABASE_NOT_FOUND')
+    expect(thrownBy(() => other.query('SELECT 1')).code).toBe('DATABASE_NOT_FOUND')
   })
 
   test('reads the new content after the database was replaced', async () => {
@@ -190,7 +187,7 @@ describe.each([
     left.return?.()
     pages.drop()
     await arrival()
-    expect(codeOf(() => all.all())).toBe('UNAVAILABLE')
+    expect(thrownBy(() => all.all()).code).toBe('UNAVAILABLE')
   })
 
   test('reads the new content with statements that were prepared before', async () => {
@@ -206,12 +203,12 @@ describe.each([
 
   test('does not mix versions when the database is replaced in a snapshot', () => {
     pages.fill(1_000)
-    const code = codeOf(() =>
+    const code = thrownBy(() =>
       local.snapshot(() => {
         pages.replace()
         local.query('SELECT v FROM t WHERE id > 900 ORDER BY v')
       }),
-    )
+    ).code
     expect(code).toBe('SNAPSHOT_TOO_OLD')
   })
 })
@@ -230,14 +227,14 @@ describe('the local copy of a node with threads', () => {
     use(await openThreaded({ timeLimitMs: 1 }))
     const endless =
       'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n'
-    expect(codeOf(() => local.get(endless))).toBe('INTERRUPTED')
+    expect(thrownBy(() => local.get(endless)).code).toBe('INTERRUPTED')
   })
 
   test('is closed with the node, and its reader detached', async () => {
     use(await openThreaded())
     local.query('SELECT * FROM t')
     databases.close()
-    expect(codeOf(() => local.query('SELECT * FROM t'))).toBe('CLOSED')
+    expect(thrownBy(() => local.query('SELECT * FROM t')).code).toBe('CLOSED')
     await arrival()
     await arrival()
     expect(pages.engine.attachReader()).toBe(0)

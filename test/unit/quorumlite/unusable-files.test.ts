@@ -1,11 +1,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@quorumlite/harness/temporary-directory'
 import { expect, test } from 'vitest'
 import { readCommitted } from '../../../packages/quorumlite/src/load/read-committed-file.ts'
-import { temporaryDirectory } from '../storage/fixtures.ts'
 
 test('a file whose WAL cannot be read is not loaded without its latest commits', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const path = join(directory.location, 'app.db')
   writeFileSync(path, 'pages')
   mkdirSync(`${path}-wal`)

@@ -2,20 +2,11 @@
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import {
-  closeSync,
-  mkdirSync,
-  mkdtempSync,
-  openSync,
-  realpathSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { closeSync, mkdirSync, openSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import {
   exposedAddress,
@@ -31,8 +22,8 @@ let directory: string
 const at = (name: string): string => join(directory, name)
 
 beforeEach(() => {
-  directory = realpathSync(mkdtempSync(join(tmpdir(), 'quorumlite-inspection-')))
-  return () => rmSync(directory, { recursive: true })
+  directory = realpathSync(makeDirectory('inspection'))
+  return () => removeDirectory(directory)
 })
 
 /** Starts a script that prints a line when it is ready, and then waits for its input. */

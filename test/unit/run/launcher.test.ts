@@ -2,17 +2,9 @@
 
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import {
-  chmodSync,
-  closeSync,
-  mkdtempSync,
-  openSync,
-  readdirSync,
-  readlinkSync,
-  rmSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, closeSync, openSync, readdirSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { findAccount } from '../../../packages/extensions/run/src/program/account.ts'
 import {
@@ -35,10 +27,10 @@ const NEVER_MS = 1e9
 let notes: string
 
 beforeEach(() => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-launcher-'))
+  const directory = makeDirectory('launcher')
   chmodSync(directory, 0o777)
   notes = join(directory, 'notes')
-  return () => rmSync(directory, { recursive: true })
+  return () => removeDirectory(directory)
 })
 
 const statusOf = (pid: number, field: string): string | undefined =>

@@ -1,17 +1,15 @@
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { readdirSync } from 'node:fs'
 import { connectInDirectory, listenInDirectory } from '@quorumlite/runtime'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { directoryForTest } from '../../support/directories.ts'
 import { attack, socketNamesOf } from '../../support/other-user.ts'
 
 test(
   'one of many simultaneous listeners gets the socket, also while an impostor has its name',
   { tags: ['linux'] },
   async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'quorumlite-socket-'))
-    onTestFinished(() => rmSync(directory, { recursive: true }))
+    const directory = directoryForTest('socket')
     const listen = () => listenInDirectory(directory, 'test', (socket) => socket.end('holder'))
     for (let round = 0; round < 4; round++) {
       expect(await connectInDirectory(directory, 'test')).toBeUndefined()

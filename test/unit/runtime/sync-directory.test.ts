@@ -1,12 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { createDirectory } from '@quorumlite/runtime'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { directoryForTest } from '../../support/directories.ts'
 
 test('the parent of each new directory is synced, and no other one', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'quorumlite-directories-'))
-  onTestFinished(() => rmSync(root, { recursive: true }))
+  const root = directoryForTest('directories')
   const syncedFor = async (location: string): Promise<string[]> => {
     const synced: string[] = []
     await createDirectory(location, async (parent) => void synced.push(relative(root, parent)))

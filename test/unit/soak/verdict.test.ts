@@ -1,7 +1,7 @@
+import { temporaryDirectory } from '@quorumlite/harness/temporary-directory'
 import { expect, test } from 'vitest'
 import { Journal } from '../../soak/journal.ts'
 import { judge } from '../../soak/verdict.ts'
-import { temporaryDirectory } from '../storage/fixtures.ts'
 
 test.each([
   { run: 'complete', checked: 5, text: 'Passed', exitCode: 0 },
@@ -11,7 +11,7 @@ test.each([
   { run: 'empty and interrupted', checked: 0, text: 'Interrupted', exitCode: 130 },
   { run: 'wrong and interrupted', checked: 5, text: 'FAILED', exitCode: 1 },
 ])('a run that is $run ends as $text', async ({ run, checked, text, exitCode }) => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const journal = new Journal(directory.location)
   journal.count('transactions checked', checked)
   if (run.includes('wrong')) journal.violate('a write was lost')

@@ -61,16 +61,6 @@ export function replicate(leader: PageStore, replica: PageStore): Uint8Array[] {
   return shipped
 }
 
-/** The error that a call throws. */
-export function thrownBy(call: () => unknown): unknown {
-  try {
-    call()
-  } catch (error) {
-    return error
-  }
-  throw new Error('nothing was thrown')
-}
-
 export interface Random {
   /** An integer in [0, below). */
   below(below: number): number

@@ -5,6 +5,7 @@ import { cp, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 
+import { temporaryDirectory } from '@quorumlite/harness/temporary-directory'
 import type { BlockLevel, PageMap, PageWrite } from '@quorumlite/pages'
 import {
   type ReplicaStorage,
@@ -26,7 +27,7 @@ import {
   pagesOf,
   writeCheckpoint,
 } from '../../conformance/storage-fixtures.ts'
-import { blockKey, reachableBlocks, storedBlocks, temporaryDirectory } from './fixtures.ts'
+import { blockKey, reachableBlocks, storedBlocks } from './fixtures.ts'
 import { filesOf, flipBit } from './sample-history.ts'
 import { verifyCollection } from './model.ts'
 
@@ -352,12 +353,12 @@ describe('with LevelDB', () => {
     storage: NodeStorage
     group: ReplicaStorage
   }> {
-    const directory = await temporaryDirectory()
+    const directory = temporaryDirectory()
     const { location } = directory
     const storage = await openStorage({ location })
     onTestFinished(async () => {
       await storage.close()
-      await directory[Symbol.asyncDispose]()
+      directory[Symbol.dispose]()
     })
     const group = storage.replica
     await group.append({ entries: entriesOf(1, 1, 1) })
@@ -414,7 +415,7 @@ describe('with LevelDB', () => {
     const { location, group } = await create()
     const pages = noise(1, 3)
     await writeTable(group, pages)
-    await using crashed = await temporaryDirectory()
+    using crashed = temporaryDirectory()
     await cp(location, crashed.location, { recursive: true })
     const [table] = await filesOf(join(crashed.location, 'blocks'), /\.ldb$/)
     await flipBit(table!, (await readFile(table!)).indexOf(pages[1]!.data!) + 100, 3)

@@ -5,11 +5,15 @@ import assert from 'node:assert/strict'
 import { cp, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { basename, join, relative } from 'node:path'
 
+import {
+  temporaryDirectory,
+  type TemporaryDirectory,
+} from '@quorumlite/harness/temporary-directory'
 import { openStorage } from '@quorumlite/storage'
 import { ClassicLevel } from 'classic-level'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 
-import { seededRandom, temporaryDirectory } from './fixtures.ts'
+import { seededRandom } from './fixtures.ts'
 import { logFragments } from './leveldb-log.ts'
 import {
   filesOf,
@@ -21,7 +25,7 @@ import {
 } from './sample-history.ts'
 import type { Model } from './model.ts'
 
-let directory: Awaited<ReturnType<typeof temporaryDirectory>>
+let directory: TemporaryDirectory
 let model: Model
 /** After a graceful close: all rows are in the log file. */
 let closedImage: string
@@ -31,7 +35,7 @@ let crashImage: string
 let tablesImage: string
 
 beforeAll(async () => {
-  directory = await temporaryDirectory()
+  directory = temporaryDirectory()
   const images = await createHistoryImages(directory.location)
   model = images.model
   closedImage = images.closed
@@ -42,7 +46,7 @@ beforeAll(async () => {
   await cp(images.location, tablesImage, { recursive: true })
 })
 
-afterAll(() => directory[Symbol.asyncDispose]())
+afterAll(() => directory[Symbol.dispose]())
 
 async function compactEverything(location: string): Promise<void> {
   const level = new ClassicLevel<Uint8Array, Uint8Array>(location, { keyEncoding: 'view' })

@@ -1,12 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { lockDirectory } from '../../../packages/core/storage/src/directory-lock.ts'
+import { directoryForTest } from '../../support/directories.ts'
 
 test('a directory is locked without the help of LevelDB, until the lock is disposed', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-lock-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = directoryForTest('lock')
   {
     using _lock = await lockDirectory(directory)
     await expect(lockDirectory(directory)).rejects.toMatchObject({ code: 'STORAGE_LOCKED' })

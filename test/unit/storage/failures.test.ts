@@ -4,13 +4,13 @@ import { spawnSync } from 'node:child_process'
 import { mkdir, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
+import { temporaryDirectory } from '@quorumlite/harness/temporary-directory'
 import { type NodeStorage, openStorage } from '@quorumlite/storage'
 import { createSimulatedDisk } from '@quorumlite/testing'
 import { MemoryLevel } from 'memory-level'
 import { describe, expect, it } from 'vitest'
 
 import { checkpointAt, collectAll, writeCheckpoint } from '../../conformance/storage-fixtures.ts'
-import { temporaryDirectory } from './fixtures.ts'
 import { IDENTITY } from './sample-history.ts'
 import { entry, pageKey, pageWrite } from './model.ts'
 
@@ -96,14 +96,14 @@ describe('a failed sync', () => {
 
 describe('a directory', () => {
   it('is accessible only to its owner', { tags: ['posix'] }, async () => {
-    await using directory = await temporaryDirectory()
+    using directory = temporaryDirectory()
     const location = join(directory.location, 'a', 'b')
     await (await openStorage({ location })).close()
     expect((await stat(location)).mode & 0o777).toBe(0o700)
   })
 
   it('that is in use fails with STORAGE_LOCKED, and can be opened afterwards', async () => {
-    await using directory = await temporaryDirectory()
+    using directory = temporaryDirectory()
     const { location } = directory
     const storage = await openStorage({ location })
     await withEntries(storage)
@@ -119,7 +119,7 @@ describe('a directory', () => {
   })
 
   it('with an invalid path fails with INVALID_ARGUMENT', async () => {
-    await using directory = await temporaryDirectory()
+    using directory = temporaryDirectory()
     const file = join(directory.location, 'file')
     await writeFile(file, '')
     for (const location of [file, join(file, 'below')]) {
@@ -150,7 +150,7 @@ it.skipIf(!isRoot)(
   'a full disk fails with DISK_FULL, and acknowledged data is available once there is free space (needs root to mount a tmpfs)',
   { tags: ['linux'] },
   async (context) => {
-    await using directory = await temporaryDirectory()
+    using directory = temporaryDirectory()
     const mounted = join(directory.location, 'disk')
     await mkdir(mounted)
     if (!mountTmpfs(mounted, '20m')) return context.skip('this user may not mount a tmpfs')

@@ -1,27 +1,17 @@
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
+import { temporaryDirectory } from '@quorumlite/harness/temporary-directory'
 import type { PageMap, Subtree } from '@quorumlite/pages'
 import { type SimulatedDisk, createSimulatedDisk } from '@quorumlite/testing'
 import { openStorage } from '@quorumlite/storage'
 import { MemoryLevel } from 'memory-level'
 import type { StorageFixture } from '../../conformance/storage-fixtures.ts'
 
-/** A directory that is deleted after the test. */
-export async function temporaryDirectory(): Promise<{ location: string } & AsyncDisposable> {
-  const location = await mkdtemp(join(tmpdir(), 'quorumlite-storage-'))
-  return {
-    location,
-    [Symbol.asyncDispose]: () => rm(location, { recursive: true, force: true }),
-  }
-}
-
 export async function levelFixture(): Promise<StorageFixture> {
-  const directory = await temporaryDirectory()
+  const directory = temporaryDirectory()
   return {
     open: (options = {}) => openStorage({ location: join(directory.location, 'data'), ...options }),
-    [Symbol.asyncDispose]: () => directory[Symbol.asyncDispose](),
+    [Symbol.asyncDispose]: async () => directory[Symbol.dispose](),
   }
 }
 

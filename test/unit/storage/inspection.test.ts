@@ -2,15 +2,15 @@
 
 import { promises, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@quorumlite/harness/temporary-directory'
 import { inspectStorage, openStorage } from '@quorumlite/storage'
 import { ClassicLevel } from 'classic-level'
 import { expect, test } from 'vitest'
 import { fingerprint } from '../../../packages/core/storage/src/leveldb/leveldb-directory.ts'
 import { failSystemCall } from '../../support/fail-system-call.ts'
-import { temporaryDirectory } from './fixtures.ts'
 
 test('a storage is inspected also where files cannot be linked', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const { location } = directory
   // The second start moves the rows of the first to a table.
   for (let i = 0; i < 2; i++) await (await openStorage({ location })).close()
@@ -22,7 +22,7 @@ test('a storage is inspected also where files cannot be linked', async () => {
 })
 
 test('a directory that cannot be written is named, and not reported as damaged', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const { location } = directory
   await (await openStorage({ location })).close()
   failSystemCall('mkdtemp', 'EROFS')
@@ -33,7 +33,7 @@ test('a directory that cannot be written is named, and not reported as damaged',
 })
 
 test('a database without rows is a finding, and does not become a new storage', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const level = new ClassicLevel(directory.location)
   await level.open()
   await level.close()
@@ -45,7 +45,7 @@ test('a database without rows is a finding, and does not become a new storage', 
 })
 
 test('only a missing directory passes for an empty one', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const path = join(directory.location, 'other')
   const empty = await fingerprint(directory.location)
   expect(await fingerprint(path)).toBe(empty)

@@ -4,6 +4,7 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
+import { temporaryDirectory } from '@quorumlite/harness/temporary-directory'
 import {
   inspectStorage,
   journalDirectory,
@@ -14,7 +15,6 @@ import { ClassicLevel } from 'classic-level'
 import { expect, it } from 'vitest'
 
 import { checkpointAt, collectAll, writeCheckpoint } from '../../conformance/storage-fixtures.ts'
-import { temporaryDirectory } from './fixtures.ts'
 import { logFragments } from './leveldb-log.ts'
 import { filesOf, IDENTITY, runSampleHistory, verifySampleHistory } from './sample-history.ts'
 import { entry, pageKey, pageWrite } from './model.ts'
@@ -56,7 +56,7 @@ async function journalIn(location: string): Promise<JournalFiles> {
 }
 
 it('every write to LevelDB is one synced batch, and none overlaps another', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const location = join(directory.location, 'data')
   const level = new RecordingLevel(location)
   const blocks = new RecordingLevel(join(directory.location, 'blocks'))
@@ -83,7 +83,7 @@ it('every write to LevelDB is one synced batch, and none overlaps another', asyn
 })
 
 it('LevelDB makes one record of its log of each acknowledged write', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const location = join(directory.location, 'data')
   const storage = await openStorage({ location })
   for (let i = 0; i < 50; i++) await storage.writeIdentity(IDENTITY)
@@ -96,7 +96,7 @@ it('LevelDB makes one record of its log of each acknowledged write', async () =>
 })
 
 it('many and compressed tables pass the inspection, unless one has a flipped bit', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const location = join(directory.location, 'data')
   const storage = await openStorage({ location })
   const group = storage.replica
@@ -140,7 +140,7 @@ it('many and compressed tables pass the inspection, unless one has a flipped bit
 })
 
 it('the test data for corruption is read back unchanged', async () => {
-  await using directory = await temporaryDirectory()
+  using directory = temporaryDirectory()
   const storage = await openStorage({ location: directory.location })
   const model = await runSampleHistory(storage)
   await storage.close()

@@ -1,6 +1,6 @@
-import { chmod, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { chmod, readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import {
   createIdentity,
   createSecretFile,
@@ -14,10 +14,10 @@ let directory: string
 let file: string
 
 beforeEach(async () => {
-  directory = await mkdtemp(path.join(tmpdir(), 'quorumlite-files-'))
+  directory = makeDirectory('files')
   file = path.join(directory, 'file')
 })
-afterEach(() => rm(directory, { recursive: true }))
+afterEach(() => removeDirectory(directory))
 
 describe('an identity', () => {
   it(

@@ -1,10 +1,9 @@
 // Peers in separate processes over TCP, because the result depends on the kernel. The child runs the built package.
 
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import {
   createIdentity,
   createPeerConnections,
@@ -30,7 +29,7 @@ let connections: PeerConnections
 let events: string[]
 
 beforeEach(async () => {
-  directory = await mkdtemp(path.join(tmpdir(), 'quorumlite-transport-'))
+  directory = makeDirectory('transport')
   childIdentity = await loadOrCreateIdentity(path.join(directory, 'child.key'))
   port = await unusedPort()
   const identity = await createIdentity()
@@ -65,7 +64,7 @@ afterEach(async () => {
   await child.kill()
   await connections.close()
   await transport.close()
-  await rm(directory, { recursive: true })
+  removeDirectory(directory)
 })
 
 async function startChild(): Promise<void> {

@@ -1,12 +1,11 @@
-import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { addSecret, createSecretFile, generateSecret, loadSecrets } from '@quorumlite/transport'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { directoryForTest } from '../../support/directories.ts'
 
 test('a file takes four secrets, and a fifth is refused', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-secret-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = directoryForTest('secret')
   const file = join(directory, 'cluster.secret')
   await createSecretFile(file)
   for (let added = 0; added < 3; added++) await addSecret(file)

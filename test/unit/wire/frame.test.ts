@@ -1,3 +1,4 @@
+import { thrownBy } from '@quorumlite/harness/errors'
 import {
   encodeFrame,
   FRAME_BYTES_MAX,
@@ -19,15 +20,6 @@ function header(length: number): Uint8Array {
 
 function encodeFrames(sent: readonly Uint8Array[]): Buffer {
   return Buffer.concat(sent.flatMap((body) => [header(body.length), body]))
-}
-
-function thrownBy(action: () => unknown): unknown {
-  try {
-    action()
-  } catch (error) {
-    return error
-  }
-  throw new Error('nothing was thrown')
 }
 
 describe('FrameReader', () => {

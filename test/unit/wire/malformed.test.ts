@@ -1,4 +1,5 @@
 import './with-long.ts'
+import { thrownBy } from '@quorumlite/harness/errors'
 import {
   decodeClientRequest,
   decodeStatement,
@@ -28,13 +29,9 @@ function decodesOrRefuses(decode: (bytes: Uint8Array) => unknown, bytes: Uint8Ar
 }
 
 function refusal(decode: () => unknown): QuorumliteError {
-  try {
-    decode()
-  } catch (error) {
-    expect(error).toBeInstanceOf(QuorumliteError)
-    return error as QuorumliteError
-  }
-  throw new Error('broken bytes were accepted')
+  const error = thrownBy(decode)
+  expect(error).toBeInstanceOf(QuorumliteError)
+  return error
 }
 
 describe.each(CODECS)('$name', ({ message, encode, decode }) => {

@@ -1,3 +1,4 @@
+import { thrownBy } from '@quorumlite/harness/errors'
 import {
   decodeCell,
   decodeParameters,
@@ -47,13 +48,9 @@ const INT64_MAX = 2n ** 63n - 1n
 const INT64_MIN = -(2n ** 63n)
 
 function failure(action: () => unknown): QuorumliteError {
-  try {
-    action()
-  } catch (error) {
-    expect(error).toBeInstanceOf(QuorumliteError)
-    return error as QuorumliteError
-  }
-  throw new Error('nothing was thrown')
+  const error = thrownBy(action)
+  expect(error).toBeInstanceOf(QuorumliteError)
+  return error
 }
 
 /** The decoded value: integers that are exact as numbers are decoded as numbers. */

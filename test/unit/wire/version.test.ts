@@ -1,19 +1,11 @@
-import { negotiate, OWN_VERSIONS, PROTOCOL_VERSION, QuorumliteError } from '@quorumlite/wire'
+import { thrownBy } from '@quorumlite/harness/errors'
+import { negotiate, OWN_VERSIONS, PROTOCOL_VERSION } from '@quorumlite/wire'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
 const range = fc
   .tuple(fc.integer({ min: 1, max: 12 }), fc.nat(6))
   .map(([versionMin, span]) => ({ versionMin, version: versionMin + span }))
-
-function refusal(action: () => unknown): QuorumliteError {
-  try {
-    action()
-  } catch (error) {
-    return error as QuorumliteError
-  }
-  throw new Error('the versions were accepted')
-}
 
 describe('negotiate', () => {
   test('agrees with itself', () => {
@@ -30,8 +22,8 @@ describe('negotiate', () => {
         }
         const highest = common.at(-1)
         if (highest === undefined) {
-          expect(refusal(() => negotiate(a, b)).code).toBe('PROTOCOL_VERSION')
-          expect(refusal(() => negotiate(b, a)).code).toBe('PROTOCOL_VERSION')
+          expect(thrownBy(() => negotiate(a, b)).code).toBe('PROTOCOL_VERSION')
+          expect(thrownBy(() => negotiate(b, a)).code).toBe('PROTOCOL_VERSION')
         } else {
           expect(negotiate(a, b)).toBe(highest)
           expect(negotiate(b, a)).toBe(highest)
@@ -43,9 +35,9 @@ describe('negotiate', () => {
 
   test('names the side to upgrade', () => {
     const own = { version: 5, versionMin: 4 }
-    const older = refusal(() => negotiate({ version: 3, versionMin: 1 }, own))
+    const older = thrownBy(() => negotiate({ version: 3, versionMin: 1 }, own))
     expect(older.hint).toBe('Upgrade the remote peer.')
-    const newer = refusal(() => negotiate({ version: 9, versionMin: 6 }, own))
+    const newer = thrownBy(() => negotiate({ version: 9, versionMin: 6 }, own))
     expect(newer.hint).toBe('Upgrade this process.')
   })
 
@@ -54,6 +46,6 @@ describe('negotiate', () => {
     { version: 3, versionMin: 0 },
     { version: 1, versionMin: 2 },
   ])('refuses the invalid range $versionMin to $version', (remote) => {
-    expect(refusal(() => negotiate(remote)).code).toBe('MALFORMED')
+    expect(thrownBy(() => negotiate(remote)).code).toBe('MALFORMED')
   })
 })

@@ -5,9 +5,9 @@ import { untilSucceeds } from '@quorumlite/harness/wait'
 export class RunningProgram extends Subprocess {
   /** Repeats `attempt` until it does not throw, while the program runs. */
   async until<T>(attempt: () => Promise<T>): Promise<T> {
-    const result = await untilSucceeds(async () => this.running && { value: await attempt() }).catch(
-      (cause: unknown) => Promise.reject(this.error('is not ready', cause)),
-    )
+    const result = await untilSucceeds(
+      async () => this.running && { value: await attempt() },
+    ).catch((cause: unknown) => Promise.reject(this.error('is not ready', cause)))
     if (!result) throw this.error(`exited with ${await this.closed}`)
     return result.value
   }

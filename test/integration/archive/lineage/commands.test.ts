@@ -1,16 +1,15 @@
 // What the command line shows of a fork, and how it ends one.
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { directoryForTest } from '../../../support/directories.ts'
 import { quorumlite } from '../../recovery/support.ts'
 import { DisklessService } from './diskless-service.ts'
 import { fork } from './fork.ts'
 
 function copyToDirectory({ s3 }: DisklessService): string {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-fork-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = directoryForTest('fork')
   for (const [key, bytes] of s3.objects) {
     mkdirSync(dirname(join(directory, key)), { recursive: true })
     writeFileSync(join(directory, key), bytes)

@@ -11,11 +11,11 @@ import { createVirtualClock, type VirtualClock } from '@quorumlite/testing'
 import type { QuorumliteError } from '@quorumlite/wire'
 import { seedStorage } from '../../../../packages/core/node/src/recovery/seed-directory.ts'
 import { toSeed } from '../../../../packages/quorumlite/src/archive/restore-cluster.ts'
+import { directoryForTest } from '../../../support/directories.ts'
 import { FakeS3 } from '../../../support/fake-s3.ts'
 import { InlineCluster } from '../../../support/inline-cluster.ts'
 import { SEED } from '../../../support/seed.ts'
 import { createStoppableClock, type StoppableClock } from '../../../support/stoppable-clock.ts'
-import { temporaryDirectory } from '../archived-cluster.ts'
 
 export const SILENCE_MS = 12_000
 const POLL_MS = 50
@@ -40,7 +40,7 @@ export class DisklessService {
   readonly clock: VirtualClock = createVirtualClock({ turnEvery: 50 })
   readonly s3: FakeS3 = new FakeS3(this.clock)
   readonly instances: Instance[] = []
-  readonly scratchDirectory: string = temporaryDirectory()
+  readonly scratchDirectory: string = directoryForTest()
   readonly settings: Settings
   readonly seed: number
   onClaim: (instance: Instance) => void = () => undefined

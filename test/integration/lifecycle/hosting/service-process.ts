@@ -1,5 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Subprocess } from '@quorumlite/harness/subprocess'
 import type { OpenOptions } from 'quorumlite'
@@ -31,7 +29,10 @@ export class ServiceProcess {
 
   /** Resolves when `open` has. */
   static async start(options: OpenOptions): Promise<ServiceProcess> {
-    const child = Subprocess.fork([join(import.meta.dirname, 'service.js'), JSON.stringify(options)])
+    const child = Subprocess.fork([
+      join(import.meta.dirname, 'service.js'),
+      JSON.stringify(options),
+    ])
     const service = new ServiceProcess(child)
     await service.#receive()
     return service
@@ -62,10 +63,4 @@ export class ServiceProcess {
     if (error) throw Object.assign(new Error(), error)
     return result
   }
-}
-
-export function directoryOfTest(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-hosting-'))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }))
-  return directory
 }

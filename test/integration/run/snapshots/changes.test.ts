@@ -3,7 +3,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
-import { tmpdir } from 'node:os'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { describe, expect, test, vi } from 'vitest'
 import { readTree } from '../../../../packages/extensions/run/src/directory/scan.ts'
 import { scrub } from '../../../../packages/extensions/run/src/directory/scrub.ts'
@@ -86,12 +86,12 @@ describe('a snapshot', () => {
   })
 
   test('fails if a bind mount in the directory is gone', async ({ skip, onTestFinished }) => {
-    const root = fs.mkdtempSync(join(tmpdir(), 'quorumlite-mount-'))
+    const root = makeDirectory('mount')
     const [volume, mountPoint] = [join(root, 'volume'), join(root, 'data', 'my uploads')]
     const unmount = (): unknown => spawnSync('umount', [mountPoint])
     onTestFinished(() => {
       unmount()
-      fs.rmSync(root, { recursive: true })
+      removeDirectory(root)
     })
     for (const path of [volume, mountPoint]) fs.mkdirSync(path, { recursive: true })
     skip(spawnSync('mount', ['--bind', volume, mountPoint]).status !== 0, 'mounting needs root')

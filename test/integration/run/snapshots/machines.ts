@@ -3,9 +3,9 @@
 import assert from 'node:assert'
 import { createHash, randomUUID } from 'node:crypto'
 import * as fs from 'node:fs'
-import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { Client } from '@quorumlite/client'
+import { makeDirectory } from '@quorumlite/harness/temporary-directory'
 import { createTestDatabase } from 'quorumlite/testing'
 import { beforeAll, expect, onTestFinished } from 'vitest'
 import { DiscardingSink } from '../../../../packages/extensions/run/src/directory/records.ts'
@@ -181,7 +181,7 @@ export class Secondary extends Machine {
 
 /** Returns a directory that is removed after the test. */
 export function createTempDirectory(): string {
-  const directory = fs.mkdtempSync(join(tmpdir(), 'quorumlite-snapshots-'))
+  const directory = makeDirectory('snapshots')
   onTestFinished(() => removeAll(directory, '.'))
   return directory
 }

@@ -103,7 +103,7 @@ test.runIf(hasPython).each([
     let ignoredPauses = 0
     const writers = {
       pause: () => void (ignoredPauses-- <= 0 && writer?.freeze()),
-      resume: () => void writer?.resume(),
+      resume: () => writer?.resume(),
     }
     const { primary, secondary, replicate } = await start({ writers })
     primary.write('left/moving/file')
@@ -145,7 +145,10 @@ test.runIf(hasPython).each([
 
 async function startBank(...args: string[]): Promise<Subprocess> {
   const script = join(import.meta.dirname, 'bank.py')
-  const bank = new Subprocess(['python3', script, ...args], { stdin: true, output: 'inherit-stderr' })
+  const bank = new Subprocess(['python3', script, ...args], {
+    stdin: true,
+    output: 'inherit-stderr',
+  })
   onTestFinished(() => bank.kill())
   await bank.nextLine()
   return bank

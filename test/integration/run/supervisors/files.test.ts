@@ -6,6 +6,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { Subprocess } from '@quorumlite/harness/subprocess'
+import { makeDirectory } from '@quorumlite/harness/temporary-directory'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { CAN_RUN, Deployment } from './support/deployment.ts'
 import { createFiles, hashFiles, query, readQuarantined } from './support/files.ts'
@@ -161,7 +162,7 @@ describe.runIf(CAN_RUN)('the directory', () => {
     const { deployment, machine } = await startMachine()
     const snapshots = await machine.metric('snapshots_total')
     const exported = async (): Promise<string> => {
-      const copy = fs.mkdtempSync(deployment.path('copy'))
+      const copy = makeDirectory('copy', deployment.path('.'))
       await deployment.program('export', copy)
       return query(copy, 'select max(value) from item')
     }

@@ -1,13 +1,12 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { generateToken } from '@quorumlite/transport'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { openCredentialSource } from '../../../../packages/core/client/src/connections/credential-source.ts'
+import { directoryForTest } from '../../../support/directories.ts'
 
 test('a token is read again for each handshake, and kept while its file is missing', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-token-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = directoryForTest('token')
   const file = join(directory, 'token')
   writeFileSync(file, generateToken(), { mode: 0o600 })
   const source = await openCredentialSource({ token: { file } })

@@ -1,18 +1,16 @@
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { resolveStopOptions } from '@quorumlite/node'
 import { connect, open, OptionError, generateSecret } from 'quorumlite'
 import { changes } from 'quorumlite/changes'
 import { createTestCluster, createTestDatabase } from 'quorumlite/testing'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { directoryForSuite } from '../../../support/directories.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'quorumlite-options-'))
+const root = directoryForSuite('options')
 const dataDir = join(root, 'data')
 const secret = generateSecret()
-
-afterAll(() => rmSync(root, { recursive: true }))
 
 const CALLS = {
   open: (options: object) => open({ dataDir, bootstrap: true, ...options }),

@@ -1,8 +1,8 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { directoryForTest } from '../../../support/directories.ts'
 import { MAIN, openLeader, type TestWorker, type TestWorkerOptions } from '../support/sql-worker.ts'
 
 let worker: TestWorker
@@ -41,8 +41,7 @@ function fileOf(requestId: number): Uint8Array {
 
 /** Runs a query with the `sqlite3` of the system. Returns one line for each row. */
 function inStockSqlite(file: Uint8Array, sql: string): string {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-export-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = directoryForTest('export')
   const path = join(directory, 'export.db')
   writeFileSync(path, file)
   const script = `PRAGMA integrity_check; ${sql}`

@@ -1,6 +1,7 @@
+import { thrownBy } from '@quorumlite/harness/errors'
 import { SqliteError, type Connection } from '@quorumlite/sqlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { type Database, openDatabase, openReader, rows, thrownBy, value } from '../support.ts'
+import { type Database, openDatabase, openReader, rows, value } from '../support.ts'
 
 let database: Database
 let connection: Connection
@@ -31,7 +32,7 @@ describe('prepare', () => {
 
   test('an error has its code, its name and its offset in the text', () => {
     const sql = "SELECT 'é𝄞', nosuchcolumn FROM sqlite_schema"
-    const error = thrownBy(() => connection.prepare(sql)) as SqliteError
+    const error = thrownBy<SqliteError>(() => connection.prepare(sql))
     expect(error).toBeInstanceOf(SqliteError)
     expect(error).toMatchObject({
       name: 'SQLITE_ERROR',
@@ -44,7 +45,7 @@ describe('prepare', () => {
   test('the offset counts from the beginning of the whole text', () => {
     const sql = "SELECT 'ü'; SELECT nosuchcolumn"
     const { tailOffset } = connection.prepare(sql)
-    const error = thrownBy(() => connection.prepare(sql, tailOffset)) as SqliteError
+    const error = thrownBy<SqliteError>(() => connection.prepare(sql, tailOffset))
     expect(sql.slice(error.offset)).toBe('nosuchcolumn')
   })
 
@@ -89,7 +90,7 @@ describe('exec and statements', () => {
 
   test('an error ends the script, and earlier statements keep their effect', () => {
     const script = 'CREATE TABLE t (a); SELECT nosuchcolumn; CREATE TABLE u (a)'
-    const error = thrownBy(() => connection.exec(script)) as SqliteError
+    const error = thrownBy<SqliteError>(() => connection.exec(script))
     expect(script.slice(error.offset)).toMatch(/^nosuchcolumn/)
     expect(rows(connection, 'SELECT name FROM sqlite_schema')).toEqual([['t']])
   })

@@ -1,3 +1,4 @@
+import { thrownBy } from '@quorumlite/harness/errors'
 import {
   ParameterError,
   SqliteError,
@@ -10,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { WasmStatement } from '../../../../packages/core/sqlite/src/connection/wasm-statement.ts'
 import type { WasmConnection } from '../../../../packages/core/sqlite/src/connection/wasm-connection.ts'
 import { SQLITE_STMTSTATUS_REPREPARE } from '../../../../packages/core/sqlite/src/module/abi.ts'
-import { type Database, openDatabase, thrownBy, value } from '../support.ts'
+import { type Database, openDatabase, value } from '../support.ts'
 
 let database: Database
 let connection: Connection

@@ -1,7 +1,8 @@
 // One connection runs the writes of all clients, so a request must not affect later ones.
+import { thrownBy } from '@quorumlite/harness/errors'
 import { SqliteError, type Connection } from '@quorumlite/sqlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { type Database, openDatabase, openReader, rows, thrownBy, value } from '../support.ts'
+import { type Database, openDatabase, openReader, rows, value } from '../support.ts'
 
 let database: Database
 let writer: Connection
@@ -16,9 +17,9 @@ beforeEach(async () => {
 afterEach(() => database[Symbol.dispose]())
 
 function expectRefused(connection: Connection, sql: string): void {
-  const error = thrownBy(() => connection.exec(sql))
+  const error = thrownBy<SqliteError>(() => connection.exec(sql))
   expect(error, sql).toBeInstanceOf(SqliteError)
-  expect((error as SqliteError).deniedReason, sql).toEqual(expect.stringMatching(/\S/))
+  expect(error.deniedReason, sql).toEqual(expect.stringMatching(/\S/))
 }
 
 describe.each(['writer', 'reader'] as const)('the %s profile refuses', (profile) => {

@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads'
+import { thrownBy } from '@quorumlite/harness/errors'
 import {
   ClosedError,
   createEngine,
@@ -7,15 +8,7 @@ import {
   SqliteError,
 } from '@quorumlite/sqlite'
 import { describe, expect, test } from 'vitest'
-import {
-  createDatabase,
-  openDatabase,
-  openReader,
-  openWriter,
-  rows,
-  thrownBy,
-  value,
-} from '../support.ts'
+import { createDatabase, openDatabase, openReader, openWriter, rows, value } from '../support.ts'
 
 describe('an engine', () => {
   test('reports the version and the options of SQLite', async () => {

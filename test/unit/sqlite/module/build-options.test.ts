@@ -1,7 +1,8 @@
 // What the usual builds of SQLite have is available to the SQL of clients.
+import { thrownBy } from '@quorumlite/harness/errors'
 import type { Connection } from '@quorumlite/sqlite'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { type Database, openDatabase, openReader, rows, thrownBy, value } from '../support.ts'
+import { type Database, openDatabase, openReader, rows, value } from '../support.ts'
 
 let database: Database
 let writer: Connection

@@ -1,6 +1,7 @@
 // Addresses above 2 GiB are negative if they are read as signed numbers. Here all allocations have
 // such addresses: the initial memory is that large (reserved, not used), and the heap begins after
 // it.
+import { thrownBy } from '@quorumlite/harness/errors'
 import {
   createEngine,
   createMemory,
@@ -11,15 +12,7 @@ import {
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import * as SQLite from 'wa-sqlite'
 import { PARAMETER_CORPUS, SQL_CORPUS } from '../sql-corpus.ts'
-import {
-  createDatabase,
-  openReader,
-  openWriter,
-  replicate,
-  rows,
-  thrownBy,
-  value,
-} from '../support.ts'
+import { createDatabase, openReader, openWriter, replicate, rows, value } from '../support.ts'
 
 const TWO_GIB = 2 ** 31
 

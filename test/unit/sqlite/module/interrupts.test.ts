@@ -1,15 +1,8 @@
 import { Worker } from 'node:worker_threads'
+import { thrownBy } from '@quorumlite/harness/errors'
 import { createEngine, SqliteError } from '@quorumlite/sqlite'
 import { describe, expect, test } from 'vitest'
-import {
-  createDatabase,
-  openDatabase,
-  openReader,
-  openWriter,
-  rows,
-  thrownBy,
-  value,
-} from '../support.ts'
+import { createDatabase, openDatabase, openReader, openWriter, rows, value } from '../support.ts'
 
 const ENDLESS =
   'WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n'

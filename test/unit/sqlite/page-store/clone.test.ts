@@ -1,15 +1,8 @@
 // Clones share pages, but changes of one database do not affect the other.
+import { thrownBy } from '@quorumlite/harness/errors'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { PageStoreError, type Connection, type PageStore } from '@quorumlite/sqlite'
-import {
-  type Database,
-  openDatabase,
-  openReader,
-  openWriter,
-  rows,
-  thrownBy,
-  value,
-} from '../support.ts'
+import { type Database, openDatabase, openReader, openWriter, rows, value } from '../support.ts'
 
 let database: Database
 let store: PageStore

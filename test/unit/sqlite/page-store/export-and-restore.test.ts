@@ -1,19 +1,12 @@
 // Export and restore of whole databases.
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { thrownBy } from '@quorumlite/harness/errors'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { createEngine, exportDatabase, type PageStore } from '@quorumlite/sqlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import {
-  type Database,
-  createDatabase,
-  openDatabase,
-  openReader,
-  rows,
-  thrownBy,
-  value,
-} from '../support.ts'
+import { createDatabase, type Database, openDatabase, openReader, rows, value } from '../support.ts'
 
 let database: Database
 let store: PageStore
@@ -77,7 +70,7 @@ describe('export', () => {
 
   test('can be opened by stock SQLite', async (context) => {
     if (!hasStockSqlite()) return context.skip(NO_STOCK_SQLITE)
-    const directory = mkdtempSync(join(tmpdir(), 'quorumlite-'))
+    const directory = makeDirectory('test')
     try {
       const path = join(directory, 'exported.db')
       writeFileSync(path, await sampleFile())
@@ -93,7 +86,7 @@ describe('export', () => {
       expect(rows(reader, "SELECT word FROM words ('cherry')")).toEqual([['cherry pie']])
       expect(value(reader, 'PRAGMA integrity_check')).toBe('ok')
     } finally {
-      rmSync(directory, { recursive: true })
+      removeDirectory(directory)
     }
   })
 })

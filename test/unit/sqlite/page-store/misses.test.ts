@@ -1,5 +1,6 @@
 // A database whose pages are on disk, in the engine that owns it and in a reader engine.
 // wasm/test/model.c tests the rules of the page table.
+import { thrownBy } from '@quorumlite/harness/errors'
 import {
   type Connection,
   createEngine,
@@ -12,7 +13,7 @@ import {
   type ReaderEngine,
 } from '@quorumlite/sqlite'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { createDatabase, openReader, openWriter, rows, thrownBy, value } from '../support.ts'
+import { createDatabase, openReader, openWriter, rows, value } from '../support.ts'
 
 const ROWS = 600
 const COUNT = 'SELECT count(*) FROM t'

@@ -1,4 +1,5 @@
 // Speculative, published and aborted versions, and what each connection sees.
+import { thrownBy } from '@quorumlite/harness/errors'
 import {
   createEngine,
   PageStoreError,
@@ -8,13 +9,12 @@ import {
 } from '@quorumlite/sqlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import {
-  type Database,
   createDatabase,
+  type Database,
   openDatabase,
   openReader,
   openWriter,
   rows,
-  thrownBy,
   value,
 } from '../support.ts'
 

@@ -1,6 +1,7 @@
+import { thrownBy } from '@quorumlite/harness/errors'
 import type { PageStore, PinnedVersion } from '@quorumlite/sqlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { type Database, openDatabase, thrownBy } from '../support.ts'
+import { type Database, openDatabase } from '../support.ts'
 
 let database: Database
 let store: PageStore

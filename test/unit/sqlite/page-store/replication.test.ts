@@ -1,4 +1,5 @@
 // Encoded commits produce the same content in other stores.
+import { thrownBy } from '@quorumlite/harness/errors'
 import {
   createEngine,
   PageStoreError,
@@ -8,17 +9,16 @@ import {
 } from '@quorumlite/sqlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import {
-  type Database,
-  type Random,
   createDatabase,
+  createRandom,
+  type Database,
   openDatabase,
   openReader,
   openWriter,
+  type Random,
   replicate,
   rows,
-  thrownBy,
   value,
-  createRandom,
 } from '../support.ts'
 import { SEED } from '../../../support/seed.ts'
 

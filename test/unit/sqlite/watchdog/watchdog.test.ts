@@ -1,7 +1,8 @@
+import { thrownBy } from '@quorumlite/harness/errors'
 import { SLOW_STATEMENTS } from '@quorumlite/harness/hostile/slow-statements'
 import { expect, test } from 'vitest'
 import { overflowStack } from '../../../support/overflow-stack.ts'
-import { openDatabase, openReader, openWriter, thrownBy, value } from '../support.ts'
+import { openDatabase, openReader, openWriter, value } from '../support.ts'
 
 /** A clock that advances whenever it is read. */
 function countingClock(): () => number {

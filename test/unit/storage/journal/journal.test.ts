@@ -3,18 +3,21 @@
 import { cp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
+import {
+  temporaryDirectory,
+  type TemporaryDirectory,
+} from '@quorumlite/harness/temporary-directory'
 import { createSimulatedDisk, type SimulatedDisk } from '@quorumlite/testing'
 import { openStorage, type ReplicaStorage, type NodeStorage } from '@quorumlite/storage'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 
 import { recordOffsets } from '../../../support/node-journal.ts'
-import { temporaryDirectory } from '../fixtures.ts'
 import { flipBit, createHistoryImages, verdictOn } from '../sample-history.ts'
 import { entry, lastIndexOf, type Model } from '../model.ts'
 
 const SEGMENT = join('journal', '00000001.journal')
 
-let directory: Awaited<ReturnType<typeof temporaryDirectory>>
+let directory: TemporaryDirectory
 let model: Model
 /** After a graceful close. */
 let closedImage: string
@@ -24,7 +27,7 @@ let offsets: number[]
 let end: number
 
 beforeAll(async () => {
-  directory = await temporaryDirectory()
+  directory = temporaryDirectory()
   const images = await createHistoryImages(directory.location)
   model = images.model
   closedImage = images.closed
@@ -34,7 +37,7 @@ beforeAll(async () => {
   end = offsets.at(-1)! + segment.readUInt32LE(offsets.at(-1)! + 8)
 })
 
-afterAll(() => directory[Symbol.asyncDispose]())
+afterAll(() => directory[Symbol.dispose]())
 
 function judge(
   image: string,
@@ -370,7 +373,7 @@ it('a missing database is detected by its journal', async () => {
 })
 
 it('the directory of a busy log does not grow', async () => {
-  await using scratch = await temporaryDirectory()
+  using scratch = temporaryDirectory()
   const location = join(scratch.location, 'data')
   const storage = await openStorage({ location, segmentBytes: 1 << 20 })
   const group = storage.replica

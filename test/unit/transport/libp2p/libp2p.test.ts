@@ -1,4 +1,5 @@
 import net from 'node:net'
+import { rejectionOf } from '@quorumlite/harness/errors'
 import {
   type Channel,
   createIdentity,
@@ -32,13 +33,6 @@ async function start(options: Parameters<typeof openLibp2pTransport>[0] = {}): P
   return transport
 }
 
-async function errorOf(promise: Promise<unknown>): Promise<unknown> {
-  return promise.then(
-    () => undefined,
-    (error: unknown) => error,
-  )
-}
-
 describe('a libp2p channel', () => {
   it('survives a peer that resets its connection in the middle of a frame', async () => {
     const target = await start({ listen: [LOOPBACK] })
@@ -70,18 +64,18 @@ describe('a libp2p transport', () => {
   it('fails if it cannot listen', async () => {
     const port = await unusedPort()
     await start({ listen: [`/ip4/127.0.0.1/tcp/${port}`] })
-    const taken = await errorOf(openLibp2pTransport({ listen: [`/ip4/127.0.0.1/tcp/${port}`] }))
+    const taken = await rejectionOf(openLibp2pTransport({ listen: [`/ip4/127.0.0.1/tcp/${port}`] }))
     expect(taken).toMatchObject({ code: 'LISTEN_FAILED' })
     const oneOfTwo = openLibp2pTransport({ listen: [LOOPBACK, `/ip4/127.0.0.1/tcp/${port}`] })
-    expect(await errorOf(oneOfTwo)).toMatchObject({ code: 'LISTEN_FAILED' })
-    const nonsense = await errorOf(openLibp2pTransport({ listen: ['localhost'] }))
+    expect(await rejectionOf(oneOfTwo)).toMatchObject({ code: 'LISTEN_FAILED' })
+    const nonsense = await rejectionOf(openLibp2pTransport({ listen: ['localhost'] }))
     expect(nonsense).toMatchObject({ code: 'INVALID_ARGUMENT' })
   })
 
   it('reports a host name that does not resolve as unreachable, not as refused', async () => {
     const { peerId } = await createIdentity()
     const dialer = await start()
-    const error = await errorOf(
+    const error = await rejectionOf(
       dialer.open(`/dns4/nowhere.invalid/tcp/4001/p2p/${peerId}`, PROTOCOL),
     )
     expect(error).toBeInstanceOf(DialError)
@@ -109,7 +103,7 @@ describe('a libp2p transport', () => {
     const { port } = server.address() as net.AddressInfo
     const dialer = await start()
     const address = `/ip4/127.0.0.1/tcp/${port}/p2p/${peerId}`
-    const error = await errorOf(dialer.open(address, PROTOCOL, { timeoutMs: 300 }))
+    const error = await rejectionOf(dialer.open(address, PROTOCOL, { timeoutMs: 300 }))
     expect(error).toBeInstanceOf(DialError)
     expect((error as DialError).failure).toBe(failure)
     for (const socket of sockets) socket.destroy()
@@ -158,7 +152,7 @@ describe('a libp2p transport', () => {
 
   it('refuses to dial itself', async () => {
     const transport = await start({ listen: [LOOPBACK] })
-    const error = await errorOf(transport.open(transport.addresses[0]!, PROTOCOL))
+    const error = await rejectionOf(transport.open(transport.addresses[0]!, PROTOCOL))
     expect(error).toBeInstanceOf(QuorumliteError)
     expect((error as QuorumliteError).code).toBe('INVALID_ARGUMENT')
   })
@@ -169,7 +163,7 @@ describe('a libp2p transport', () => {
     await new Promise((resolve) => server.once('listening', resolve))
     const { port } = server.address() as net.AddressInfo
     const dialer = await start()
-    const opening = errorOf(dialer.open(`/ip4/127.0.0.1/tcp/${port}/p2p/${peerId}`, PROTOCOL))
+    const opening = rejectionOf(dialer.open(`/ip4/127.0.0.1/tcp/${port}/p2p/${peerId}`, PROTOCOL))
     await dialer.close()
     expect(await opening).toMatchObject({ code: 'CLOSED' })
     server.close()

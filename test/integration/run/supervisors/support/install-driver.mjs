@@ -1,8 +1,9 @@
 // Installs better-sqlite3 into the user's cache, unless it is there, and prints its path.
 
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { CACHE, installAddon } from '../../../../support/install-addon.mjs'
 
 const PACKAGE = 'better-sqlite3@12.11.1'
@@ -10,12 +11,12 @@ const project = join(CACHE, `run-${PACKAGE}-abi${process.versions.modules}`)
 
 if (!existsSync(project)) {
   mkdirSync(CACHE, { recursive: true })
-  const fresh = mkdtempSync(`${project}-`)
+  const fresh = makeDirectory('install', CACHE)
   const flags = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--loglevel=error']
   execFileSync('npm', ['install', PACKAGE, '--prefix', fresh, ...flags])
   installAddon(fresh, 'better-sqlite3', 'better_sqlite3.node')
   // Another test file may have been faster.
-  if (existsSync(project)) rmSync(fresh, { recursive: true })
+  if (existsSync(project)) removeDirectory(fresh)
   else renameSync(fresh, project)
 }
 console.log(join(project, 'node_modules/better-sqlite3'))

@@ -2,7 +2,12 @@ import assert from 'node:assert'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Subprocess } from '@quorumlite/harness/subprocess'
-import { type MachinePorts, type SupervisedMachine, supervisorArguments, supervisorMetric } from '@quorumlite/harness/supervised-machines'
+import {
+  type MachinePorts,
+  type SupervisedMachine,
+  supervisorArguments,
+  supervisorMetric,
+} from '@quorumlite/harness/supervised-machines'
 import { expect } from 'vitest'
 
 export interface StartOptions {
