@@ -2,7 +2,6 @@
 
 import { clusterOf, type Activity } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
-import { codeOf } from '@quorumlite/harness/errors'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { encodeStatement } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
@@ -42,6 +41,12 @@ async function start({ readLeases = true } = {}): Promise<
   }
 }
 
+const outcomeOf = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => 'ok',
+    ({ code }) => code,
+  )
+
 test('lists a transaction and what waits for it, and cancelling it lets those run', async () => {
   const { cluster, root, run, codeOf, tokenFor, connect, work, cancel, values } = await start()
   const token = await tokenFor('app', 'write', 'shop')
@@ -49,11 +54,11 @@ test('lists a transaction and what waits for it, and cancelling it lets those ru
   await run(tx.execute(`insert into t values ('private') -- comment`))
   await cluster.clock.advance(300)
   const shop = root.database('shop')
-  const waiting = codeOf(
+  const waiting = outcomeOf(
     shop.batch(['insert into t values (1)', "update t set v = 2 where v = 'x'"]),
   )
   await cluster.clock.advance(20)
-  const next = codeOf(shop.begin())
+  const next = outcomeOf(shop.begin())
 
   const [holder, write, begin, ...others] = await work()
   expect(holder).toEqual({
@@ -98,7 +103,7 @@ test('one of coalesced writes is cancelled alone', async () => {
   const shop = root.database('shop')
   const tx = await run((await cluster.connect()).database('shop').begin())
   const texts = ['values (1)', 'select 2', 'values (3)'].map((end) => `insert into t ${end}`)
-  const writes = Promise.all(texts.map((sql) => codeOf(shop.execute(sql))))
+  const writes = Promise.all(texts.map((sql) => outcomeOf(shop.execute(sql))))
   const listed = await work()
   expect(listed).toHaveLength(4)
   expect(await cancel(listed.find(({ sql }) => sql?.includes('select'))!.id)).toBe('cancelled')
@@ -114,7 +119,7 @@ test('no copy of a cancelled write runs, also under another leader', async () =>
   const raw = await openRaw(token)
   await raw.openSession()
   const request = write(raw.key(), 'insert into t values (1)', 'shop')
-  const first = codeOf(raw.send(request).answer)
+  const first = outcomeOf(raw.send(request).answer)
   expect(await cancel((await work())[1]!.id)).toBe('cancelled')
   expect(await run(first)).toBe('CANCELLED')
   await run(tx.rollback())
@@ -135,7 +140,7 @@ test('under random cancellations and changes of the leader, each write runs once
     for (let value = next++; !isOver; value = next++) {
       const sql = `insert into t values (${value})`
       const call = inTransaction ? db.transaction((tx) => tx.execute(sql)) : db.execute(sql)
-      const outcome = await codeOf(call)
+      const outcome = await outcomeOf(call)
       if (outcome === 'ok') acknowledged.push(value)
       else errors.add(outcome)
     }
@@ -168,7 +173,7 @@ test('a write that has run waits for the majority, and is not reported as cancel
   const { cluster, root, run, work, cancel, values, audits } = await start()
   for (const peer of ['peer-1', 'peer-2'])
     cluster.network.setDelay({ minMs: 300, maxMs: 300 }, 'peer-0', peer)
-  const written = codeOf(root.database('shop').execute('insert into t values (1)'))
+  const written = outcomeOf(root.database('shop').execute('insert into t values (1)'))
   const [listed] = await work()
   expect(listed).toMatchObject({ kind: 'write', state: 'waiting', waitsFor: 'majority' })
   expect(await cancel(listed!.id)).toBe('finished')
@@ -180,10 +185,10 @@ test('a write that has run waits for the majority, and is not reported as cancel
 test('reads on a follower wait for the leader or their client, and are cancelled there', async () => {
   const { cluster, run, tokenFor, openRaw, work, cancel } = await start({ readLeases: false })
   const raw = await openRaw(await tokenFor('app', 'admin', 'shop'), 2)
-  const unread = codeOf(raw.send(query(MANY_ROWS, { database: 'shop', window: 1 })).answer)
+  const unread = outcomeOf(raw.send(query(MANY_ROWS, { database: 'shop', window: 1 })).answer)
   await cluster.clock.advance(50)
   cluster.network.setDelay({ minMs: 300, maxMs: 300 }, 'peer-2', 'peer-0')
-  const late = codeOf(raw.send(query('select 1', { database: 'shop' })).answer)
+  const late = outcomeOf(raw.send(query('select 1', { database: 'shop' })).answer)
   const listed = await work()
   expect(listed).toMatchObject([
     { nodeId: 3, kind: 'query', state: 'waiting', waitsFor: 'client' },
@@ -200,7 +205,7 @@ test('a cancelled client loses its work and its connection, and connects again',
   const holder = await run(root.database('shop').begin())
   const db = await connect(await tokenFor('app', 'write', 'shop'))
   const snapshot = await run(db.begin({ readOnly: true, readFrom: 1 }))
-  const waiting = codeOf(db.execute('insert into t values (1)'))
+  const waiting = outcomeOf(db.execute('insert into t values (1)'))
   const { client } = (await work()).find(({ principal }) => principal === 'app')!
   expect(await cancel(client)).toBe('cancelled')
   expect(await run(waiting)).toBe('CANCELLED')

@@ -66,7 +66,7 @@ test('activity --json lists the client of the command', async () => {
 test('top fills a terminal, follows its size, and gives it back', async () => {
   const streams = new FakeTerminal({ isTTY: true, columns: 100 })
   const written = vi.spyOn(streams.output, 'write')
-  const exit = quorumliteWith({ streams }, 'top', '-i', '100', ...connection())
+  const exit = quorumliteWith({ streams }, 'top', '-i', '100ms', ...connection())
   await expect.poll(() => streams.text).toContain('node')
   streams.takeText()
   streams.output.columns = 30
