@@ -158,7 +158,8 @@ export class ProcessCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#clients.map((client) => client.close()))
-    for (const node of this.nodes) await node[Symbol.asyncDispose]()
+    // The array has holes for nodes that were never started.
+    for (const node of this.nodes.filter(Boolean)) await node[Symbol.asyncDispose]()
     removeDirectory(this.directory)
   }
 }

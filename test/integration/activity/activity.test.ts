@@ -2,6 +2,7 @@
 
 import { clusterOf, type Activity } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
+import { codeOf as outcomeOf } from '@quorumlite/harness/errors'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { encodeStatement } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
@@ -40,12 +41,6 @@ async function start({ readLeases = true } = {}): Promise<
       (await run(root.database('shop').query('select v from t'))).map(({ v }) => v),
   }
 }
-
-const outcomeOf = (call: Promise<unknown>): Promise<string> =>
-  call.then(
-    () => 'ok',
-    ({ code }) => code,
-  )
 
 test('lists a transaction and what waits for it, and cancelling it lets those run', async () => {
   const { cluster, root, run, codeOf, tokenFor, connect, work, cancel, values } = await start()

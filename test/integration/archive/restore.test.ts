@@ -207,7 +207,7 @@ test('a restored cluster has the policy for roles, and ends an archiver and top 
   await backup(client, at('with-policy'))
   fs.writeFileSync(at('secret'), secret, { mode: 0o600 })
   const connection = ['-c', peers[0]!, '-s', at('secret')]
-  await using top = Subprocess.node([BIN, 'top', ...connection, '-n', '0', '-i', '200'])
+  await using top = Subprocess.node([BIN, 'top', ...connection, '-n', '0', '-i', '200ms'])
   await top.nextLine()
   await Promise.all(originals.map((node) => node.close()))
   await restoreCluster(at('with-policy'), { dataDir: at('successor'), withoutPrincipals: true })

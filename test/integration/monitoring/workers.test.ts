@@ -74,7 +74,7 @@ test(
       listen,
       '-s',
       file,
-      '-i100',
+      '-i100ms',
       `--timeout=${timeout}ms`,
     )
     expect(top.stdout).toMatch(/1 of 1 node ready[^]* leader [^]*tenant: with n/)
