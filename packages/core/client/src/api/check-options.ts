@@ -70,7 +70,7 @@ const CALL_RULES: Readonly<Record<string, OptionRule>> = {
   drainMs: rule.number(0),
   values: rule.boolean,
   columnTypes: rule.boolean,
-  tables: rule.internal(rule.boolean),
+  tables: rule.boolean,
   readOnly: rule.boolean,
   long: rule.boolean,
   concurrent: rule.boolean,

@@ -169,11 +169,7 @@ export interface QueryOptions extends OperationOptions, ReadOptions, AttachOptio
 }
 
 export interface DescribeOptions extends OperationOptions, ReadOptions, AttachOptions {
-  /**
-   * Adds `tables` to the description: the tables that the result of a query depends on.
-   *
-   * @internal
-   */
+  /** Adds `tables` to the description: the tables that the result of a query depends on. */
   readonly tables?: boolean
 }
 

@@ -37,8 +37,6 @@ export interface StatementDescription {
    * The tables that the query's result depends on, including the tables underlying views and
    * virtual tables. Null if any commit could change the result, or if the statement writes. Present
    * only with the `tables` option.
-   *
-   * @internal
    */
   readonly tables?: readonly string[] | null
 }
