@@ -7,7 +7,7 @@ import { openArchive } from '@quorumlite/archive'
 import { connect } from '@quorumlite/client'
 import { changes, enableChanges, liveQuery } from '@quorumlite/feed'
 import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
-import { openLibp2pTransport, toMultiaddr } from '@quorumlite/transport'
+import { openLibp2pTransport, toMultiaddr, withPeer } from '@quorumlite/transport'
 import { open } from 'quorumlite'
 import { afterAll, expect, test } from 'vitest'
 
@@ -18,7 +18,8 @@ const { db } = ql
 await db.execute('create table t (v)')
 await enableChanges(db)
 const transport = await openLibp2pTransport()
-const { addresses } = ql.node
+const { addresses, peerId } = ql.node
+const multiaddr = withPeer(toMultiaddr(addresses[0]!), peerId)
 const secret = { file: join(dataDir, 'cluster.secret') }
 afterAll(async () => {
   await transport.close()
@@ -41,7 +42,7 @@ const CALLS: Record<string, (signal: AbortSignal, i: number) => Promise<unknown>
   'change feeds': (signal) => readAll(changes(db, { signal })),
   'calls of an archive': async (signal) => (await openArchive(directory)).list({ signal }),
   // All dials of one client share a signal.
-  dials: (signal) => transport.open(toMultiaddr(addresses[0]!), '/unknown/1', { signal }),
+  dials: (signal) => transport.open(multiaddr, '/unknown/1', { signal }),
   connects: (signal) =>
     connect({ addresses, secret, transport, signal }).then((client) => client.close()),
 }
