@@ -1,8 +1,17 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
+import { randomUUID } from 'node:crypto'
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { join, resolve } from 'node:path'
 import { ROOT } from '../architecture/sources.ts'
-import { directoryForSuite } from '../support/directories.ts'
+import { CACHE } from '../support/install-addon.mjs'
 
 /** Release 0.6.0. Each later release is a commit that changes the version. */
 const BASE_RELEASE = '631fcb1dbaf4ae205945335f8b4d935d1b72c375'
@@ -12,17 +21,36 @@ const run = (cwd: string, command: string, ...args: string[]): string =>
 const git = (...args: string[]): string => run(ROOT, 'git', ...args)
 
 /**
- * Returns a built checkout of the previous release: QUORUMLITE_PREVIOUS_BUILD, or one that is built
- * for this test file. Undefined if the git history does not reach back to it.
+ * Returns a built checkout of the previous release: QUORUMLITE_PREVIOUS_BUILD, or one in the user's
+ * cache, which the first call builds. Undefined if the git history does not reach back to it.
  */
 export function buildPreviousRelease(): string | undefined {
   const built = process.env['QUORUMLITE_PREVIOUS_BUILD']
   if (built) return resolve(built)
   if (spawnSync('git', ['cat-file', '-e', BASE_RELEASE], { cwd: ROOT }).status !== 0) return
-  const directory = directoryForSuite('previous')
+  const commit = findPreviousRelease()
+  const cached = join(CACHE, `release-${commit}-${process.platform}-${process.arch}`)
+  if (existsSync(cached)) return cached
+  // The rename makes a build visible only when it is complete.
+  const directory = `${cached}.part-${randomUUID()}`
+  mkdirSync(directory, { recursive: true })
+  try {
+    build(commit, directory)
+    renameSync(directory, cached)
+  } catch (error) {
+    // Another test file may have finished the same build first.
+    if (!existsSync(cached)) throw error
+  } finally {
+    rmSync(directory, { recursive: true, force: true })
+  }
+  return cached
+}
+
+function build(commit: string, directory: string): void {
   const archive = join(directory, 'release.tar')
-  git('archive', '--output', archive, findPreviousRelease())
+  git('archive', '--output', archive, commit)
   run(directory, 'tar', '-xf', archive)
+  rmSync(archive)
   // The types of a release were checked when it was made.
   const config = join(directory, 'tsconfig.base.json')
   writeFileSync(
@@ -31,7 +59,6 @@ export function buildPreviousRelease(): string | undefined {
   )
   run(directory, 'npm', 'ci', '--prefer-offline', '--no-audit', '--no-fund')
   run(directory, 'npm', 'run', '--silent', 'build', '--', '--filter=./packages/**')
-  return directory
 }
 
 /** The last release before the checked-out code. It uses no tags, because a clone may lack them. */
