@@ -9,7 +9,7 @@ process.env['QUORUMLITE_SEED'] ||= String(randomInt(1, 1e9))
 
 /** `npm test` runs all unit tests but these, which take more than a second, and the nightly ones. */
 const SLOW_UNIT_TESTS = [
-  'test/unit/archive/{encrypted-store,store-responses,stores}.test.ts',
+  'test/unit/archive/{encrypted-store,listings,store-responses,stores}.test.ts',
   'test/unit/bench/peers.test.ts',
   'test/unit/checkers/register.test.ts',
   'test/unit/cli/table.test.ts',
@@ -36,7 +36,7 @@ const SLOW_UNIT_TESTS = [
 const QUICK_OTHER_TESTS = [
   'test/architecture*.test.ts',
   'test/workflows.test.ts',
-  'test/docs/{commands,errors,formats,limits,links}.test.ts',
+  'test/docs/{commands,errors,formats,guarantees,limits,links}.test.ts',
   'test/integration/client/driver.test.ts',
   'test/integration/leadership/killed-leader.test.ts',
   'test/integration/server/server.test.ts',
@@ -48,7 +48,8 @@ const QUICK_OTHER_TESTS = [
 /**
  * These take long, and a change rarely breaks them. `npm run test:all` and .ci/nightly run them,
  * and .ci/run does not. Each feature keeps a test with real nodes in .ci/run, and so does everything
- * that protects acknowledged writes in the log, the checkpoints and the snapshots.
+ * that protects acknowledged writes in the log, the checkpoints and the snapshots. Each guarantee
+ * links to a test that .ci/run runs, which test/docs/guarantees.test.ts checks.
  */
 const NIGHTLY_TESTS = [
   'test/installed.test.ts',
@@ -56,43 +57,36 @@ const NIGHTLY_TESTS = [
   'test/deploy/*.test.ts',
   'test/docs/{deployment,erase-data,grow-and-shrink,tutorial}.test.ts',
   'test/examples/{fastify-kysely,offline,tenants}.test.ts',
-  'test/integration/archive/{clocks,damage,diverged,embedded,failure-scenarios,hostile-objects,key-rotation,packing,reference-implementations}.test.ts',
-  'test/integration/archive/{random,real-stores,single-archiver,start-and-stop,surroundings,total-loss,verification}.test.ts',
+  'test/integration/archive/{embedded,failure-scenarios,real-stores,reference-implementations,start-and-stop,surroundings,total-loss}.test.ts',
   'test/integration/archive/lineage/{chains,commands}.test.ts',
   'test/integration/availability/{busy-client,hung-names,relay-over-tcp}.test.ts',
   'test/integration/bench/suites.test.ts',
-  'test/integration/checkpoint/{memory-shortage,page-memory}.test.ts',
   'test/integration/cli/{fleet,shell-script}.test.ts',
   'test/integration/console/commands.test.ts',
-  'test/integration/databases/{chinook,large-database,large-loads}.test.ts',
+  'test/integration/databases/{chinook,large-database}.test.ts',
   'test/integration/feed/{random,live/random-writes}.test.ts',
   'test/integration/fleet/{archive,deployments,fencing,new-address,operations,processes,recovery,relocation,routing,tools,write-rate}.test.ts',
-  'test/integration/formation/{addresses,healing,processes}.test.ts',
-  'test/integration/functions/threads.test.ts',
-  'test/integration/http/{bank,budget,fleet,restores,server,websocket}.test.ts',
+  'test/integration/formation/{addresses,processes}.test.ts',
+  'test/integration/http/{bank,budget,fleet,restores,websocket}.test.ts',
   'test/integration/keys/processes.test.ts',
-  'test/integration/lifecycle/{bad-input,deployments,host-process,other-runtimes,other-users,ways-to-start}.test.ts',
-  'test/integration/limits/{configured-times,query-memory,results-in-parts,round-robin}.test.ts',
+  'test/integration/lifecycle/{bad-input,deployments,other-runtimes,other-users,ways-to-start}.test.ts',
+  'test/integration/limits/{configured-times,query-memory}.test.ts',
   'test/integration/membership/{command-line,deployments,quarantine}.test.ts',
   'test/integration/migrations/migrators.test.ts',
   'test/integration/monitoring/{start-reports,workers}.test.ts',
-  'test/integration/outbox/random.test.ts',
   'test/integration/purge/real-disks.test.ts',
   'test/integration/read-replica/random.test.ts',
   'test/integration/reads/random-schemas.test.ts',
-  'test/integration/recovery/{mistakes,recover-command}.test.ts',
-  'test/integration/run/snapshots/random.test.ts',
+  'test/integration/recovery/recover-command.test.ts',
   'test/integration/run/supervisors/{files,first-start,operations,primary-election,random-faults,setup}.test.ts',
   'test/integration/semantics/{pragmas,shadow-tables}.test.ts',
   'test/integration/server/{leaks,long-messages}.test.ts',
   // .ci/run runs the simulator itself, with more seeds.
   'test/integration/simulator/{regressions,seeds}.test.ts',
-  'test/integration/sqlite/traps.test.ts',
-  'test/integration/sync/{failure-scenarios,random,random-http}.test.ts',
+  'test/integration/sync/{failure-scenarios,random-http}.test.ts',
   'test/integration/transactions/processes.test.ts',
   'test/integration/writes/{large-commits,large-transaction,large-values}.test.ts',
   'test/sqllogictest/sqllogictest.test.ts',
-  'test/unit/archive/listings.test.ts',
   'test/unit/http/work-in-steps.test.ts',
   'test/unit/raft/fuzz.test.ts',
   'test/unit/sql/{databases/little-memory,watchdog/stopped-writes}.test.ts',
@@ -100,8 +94,14 @@ const NIGHTLY_TESTS = [
   'test/unit/storage/{damage,write-numbers}.test.ts',
   'test/unit/transport/libp2p/floods.test.ts',
   'test/unit/wire/malformed.test.ts',
-  'test/upgrades/{archive,automatic-restore,fleet-and-devices,mixed-cluster,shared-directory}.test.ts',
+  'test/upgrades/{automatic-restore,fleet-and-devices,shared-directory}.test.ts',
 ]
+
+/** The test files that .ci/run runs, without their tests that have the tag `nightly`. */
+export const PER_CHANGE_TESTS: string[] = globSync('test/**/*.test.ts', {
+  cwd: import.meta.dirname,
+  ignore: [...defaultExclude, ...NIGHTLY_TESTS],
+})
 
 /** Every other test file is in the project `slow`, or in `slow-isolated` if it cannot share a process. */
 const SLOW_TESTS = globSync(['test/*.test.ts', 'test/!(unit)/**/*.test.ts', ...SLOW_UNIT_TESTS], {

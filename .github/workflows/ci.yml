@@ -40,6 +40,11 @@ jobs:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: npm install --global "$(node --print 'require("./package.json").packageManager')"
+      # The script installs Litestream with micromamba.
+      - uses: mamba-org/setup-micromamba@v2
+        if: startsWith(matrix.part, 'slow')
+        with:
+          init-shell: none
       - run: .ci/run ${{ matrix.part }}
 
   platforms:

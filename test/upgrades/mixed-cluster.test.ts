@@ -183,34 +183,42 @@ test.runIf(release)(
   },
 )
 
-test.runIf(release)('a held cluster version allows a rollback after the last node', async () => {
-  await bootstrapCluster(HELD)
-  await client.execute('create table t as select 1 as a')
-  await writeCheckpoint(0)
-  await client.execute('insert into t values (2)')
-  await cluster.nodes[0]!.kill()
-  await start(0, OLD)
-  await client.execute('insert into t values (3)')
-  expect(await client.query('select a from t')).toEqual([{ a: 1 }, { a: 2 }, { a: 3 }])
-})
+test.runIf(release)(
+  'a held cluster version allows a rollback after the last node',
+  { tags: ['nightly'] },
+  async () => {
+    await bootstrapCluster(HELD)
+    await client.execute('create table t as select 1 as a')
+    await writeCheckpoint(0)
+    await client.execute('insert into t values (2)')
+    await cluster.nodes[0]!.kill()
+    await start(0, OLD)
+    await client.execute('insert into t values (3)')
+    expect(await client.query('select a from t')).toEqual([{ a: 1 }, { a: 2 }, { a: 3 }])
+  },
+)
 
-test.runIf(release)('each release backs up a node of the other', async () => {
-  await bootstrapCluster(OLD)
-  const backUp = (main: string, name: string): Promise<unknown> => {
-    const from = ['--connect', cluster.addresses.join(), '--secret', cluster.secretFile]
-    return promisify(execFile)(process.execPath, [
-      main,
-      'backup',
-      ...from,
-      join(cluster.directory, name),
-    ])
-  }
-  await client.execute('create table t (a)')
-  await expect(backUp(commandLineOf(ROOT), 'of-old')).resolves.toBeDefined()
-  await cluster.nodes[0]!.stop()
-  await start(0, NEW)
-  await expect(backUp(OLD.main, 'of-new')).resolves.toBeDefined()
-})
+test.runIf(release)(
+  'each release backs up a node of the other',
+  { tags: ['nightly'] },
+  async () => {
+    await bootstrapCluster(OLD)
+    const backUp = (main: string, name: string): Promise<unknown> => {
+      const from = ['--connect', cluster.addresses.join(), '--secret', cluster.secretFile]
+      return promisify(execFile)(process.execPath, [
+        main,
+        'backup',
+        ...from,
+        join(cluster.directory, name),
+      ])
+    }
+    await client.execute('create table t (a)')
+    await expect(backUp(commandLineOf(ROOT), 'of-old')).resolves.toBeDefined()
+    await cluster.nodes[0]!.stop()
+    await start(0, NEW)
+    await expect(backUp(OLD.main, 'of-new')).resolves.toBeDefined()
+  },
+)
 
 function connectOldDriver(): Promise<Client> {
   return previous.connect({

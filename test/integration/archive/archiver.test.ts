@@ -4,7 +4,9 @@ import { join } from 'node:path'
 import { Heartbeat, openArchive, type ArchiveProgress } from '@quorumlite/archive'
 import { clusterOf } from '@quorumlite/cluster'
 import { systemClock } from '@quorumlite/runtime'
+import type { LogPosition } from '@quorumlite/wire'
 import { describe, expect, test } from 'vitest'
+import type { FakeS3 } from '../../support/fake-s3.ts'
 import { ArchivedCluster, sample, TABLE } from './archived-cluster.ts'
 import { SMALL_LIMITS } from './workload.ts'
 
@@ -86,6 +88,30 @@ describe('an outage of the store', () => {
     await world.cluster.until(() => archiver.status.state === 'following', 'first round')
     await archiver.stop()
   })
+})
+
+test('after the loss of all disks, the archive has every write of three intervals before', async () => {
+  const intervalMs = 1_000
+  const world = await ArchivedCluster.start()
+  const { cluster, client } = world
+  await world.write('main')
+  // Files are rare, so that the log segments have to provide the writes.
+  const archiver = await world.follow({ ltxEveryMs: 3_600_000 })
+  const acknowledged: { position: LogPosition; atMs: number }[] = []
+  const losses: { s3: FakeS3; atMs: number }[] = []
+  for (let i = 1; i <= 50; i++) {
+    const { position } = await cluster.run(client.execute('insert into t (v) values (?)', [i]))
+    acknowledged.push({ position, atMs: cluster.clock.nowMs() })
+    await world.wait(0.17 * intervalMs)
+    // After a loss, nothing more reaches the store.
+    if (i > 20 && i % 5 === 0) losses.push({ s3: world.s3.copy(), atMs: cluster.clock.nowMs() })
+  }
+  await archiver.stop()
+  for (const { s3, atMs } of losses) {
+    const { position } = acknowledged.findLast((write) => write.atMs <= atMs - 3 * intervalMs)!
+    const { index } = await world.restore(await world.open(s3), 'main')
+    expect(index).toBeGreaterThanOrEqual(position.index)
+  }
 })
 
 describe('an interval without an archiver', () => {

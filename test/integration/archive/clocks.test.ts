@@ -29,6 +29,7 @@ test.each([
   [-20, 2_000],
 ])(
   'times around a clock that was off by %i years are restored, with rounds every %i ms',
+  { tags: ['nightly'] },
   async (years, ltxEveryMs) => {
     const world = await ArchivedCluster.start()
     await world.write('main')
@@ -49,7 +50,7 @@ test.each([
   },
 )
 
-test('a time that the log has twice is ambiguous', async () => {
+test('a time that the log has twice is ambiguous', { tags: ['nightly'] }, async () => {
   const world = await ArchivedCluster.start()
   const archiver = await world.follow()
   const [early] = await writeFor(world, 2)

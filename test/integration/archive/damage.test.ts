@@ -3,10 +3,14 @@
 import { ArchiveError, describeMoment, type Archive } from '@quorumlite/archive'
 import { expect, test } from 'vitest'
 import { SeededRandom } from '../../sim/random.ts'
+import { scaledStride } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
 import { ArchivedCluster, type Sample } from './archived-cluster.ts'
 
 type Damage = (bytes: Buffer, other: Buffer) => Buffer | undefined
+
+/** At the default scale, the test damages about one object of each kind. */
+const STRIDE = scaledStride(30)
 
 const random = new SeededRandom(SEED)
 const below = (count: number): number => Math.floor(random.next() * count)
@@ -78,11 +82,13 @@ test('a damaged object is named, and never gives another state', async () => {
   const { world, samples } = await record()
   const outcomes = new Set<string>()
   const catalogs = world.s3.keys(/\.json\.gz$/)
+  // No other object can stand in for this one.
+  const [firstSnapshot] = world.s3.keys(/\/main~\d+\/0009\//)
   // The first segment only tells where the log begins.
   const kinds = [world.s3.keys(/\.seg$/).slice(1), world.s3.keys(/\.ltx$/), catalogs]
   expect(kinds.map((keys) => keys.length >= 5)).toEqual([true, true, true])
   for (const keys of kinds) {
-    for (const key of keys) {
+    for (const key of keys.filter((each, i) => i % STRIDE === 0 || each === firstSnapshot)) {
       for (const [kind, damage] of Object.entries(DAMAGES)) {
         const s3 = world.s3.copy()
         const other = s3.objects.get(random.pick(keys.filter((each) => each !== key)))!

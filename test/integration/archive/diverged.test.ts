@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { listHistories } from '../../../packages/extensions/archive/src/objects/histories.ts'
 import { packTimeline } from '../../../packages/extensions/archive/src/packing.ts'
 import { openStore } from '../../../packages/extensions/archive/src/open-store.ts'
+import { scaled } from '../../support/scale.mjs'
 import { ArchivedCluster, type Sample } from './archived-cluster.ts'
 
 /** The copy is started after all that the original does in these tests. */
@@ -60,56 +61,64 @@ const CASES = [
   { copy: 'no longer has the log of that time', lost: 3, written: 30, restarts: 3 },
 ]
 
-test.each(CASES)('a backup begins a branch if the copy $copy', async (given) => {
-  const twins = await startTwins()
-  const [original, copy] = twins
-  const lost = await writeRows(original, given.lost)
-  await original.backup()
-  copyObjects(original, copy)
-  await copy.wait(LATER_MS)
-  await restart(copy)
-  await writeRows(copy, given.written)
-  for (let i = 1; i < given.restarts; i++) await restart(copy)
-  await copy.backup({ quick: true })
-  const last = await copy.write('main')
-  await copy.backup({ quick: true })
-  await expectBoth(twins, [lost, last])
-})
+test.each(CASES)(
+  'a backup begins a branch if the copy $copy',
+  { tags: ['nightly'] },
+  async (given) => {
+    const twins = await startTwins()
+    const [original, copy] = twins
+    const lost = await writeRows(original, given.lost)
+    await original.backup()
+    copyObjects(original, copy)
+    await copy.wait(LATER_MS)
+    await restart(copy)
+    await writeRows(copy, given.written)
+    for (let i = 1; i < given.restarts; i++) await restart(copy)
+    await copy.backup({ quick: true })
+    const last = await copy.write('main')
+    await copy.backup({ quick: true })
+    await expectBoth(twins, [lost, last])
+  },
+)
 
-test.each(CASES)('an archiver begins a branch and reports it if the copy $copy', async (given) => {
-  const twins = await startTwins()
-  const [original, copy] = twins
-  const first = await original.follow({ ltxEveryMs: 3_600_000 })
-  const lost = await writeRows(original, given.lost)
-  await first.stop()
-  copyObjects(original, copy)
-  await copy.wait(LATER_MS)
-  await restart(copy)
-  await writeRows(copy, given.written)
-  for (let i = 1; i < given.restarts; i++) await restart(copy)
-  let archiver = await copy.follow()
-  const last = await copy.write('main')
-  await copy.wait(12_000)
-  expect(archiver.status.error).toMatchObject({
-    code: 'ARCHIVE_IN_USE',
-    message: expect.stringContaining('older copies of its disks'),
-  })
-  await archiver.stop()
-  await expectBoth(twins, [lost, last])
-  await expect(copy.restore(await copy.open(), 'main')).rejects.toMatchObject({
-    code: 'ARCHIVE_AMBIGUOUS',
-  })
-
-  for (const startAnew of [true, false]) {
-    archiver = await copy.follow({ startAnew })
-    expect(archiver.status.error).toBeUndefined()
+test.each(CASES.slice(0, scaled(2, { nightly: CASES.length })))(
+  'an archiver begins a branch and reports it if the copy $copy',
+  async (given) => {
+    const twins = await startTwins()
+    const [original, copy] = twins
+    const first = await original.follow({ ltxEveryMs: 3_600_000 })
+    const lost = await writeRows(original, given.lost)
+    await first.stop()
+    copyObjects(original, copy)
+    await copy.wait(LATER_MS)
+    await restart(copy)
+    await writeRows(copy, given.written)
+    for (let i = 1; i < given.restarts; i++) await restart(copy)
+    let archiver = await copy.follow()
+    const last = await copy.write('main')
+    await copy.wait(12_000)
+    expect(archiver.status.error).toMatchObject({
+      code: 'ARCHIVE_IN_USE',
+      message: expect.stringContaining('older copies of its disks'),
+    })
     await archiver.stop()
-  }
-  expect(await copy.restore(await copy.open(), 'main')).toMatchObject({ sha256: last.sha256 })
-})
+    await expectBoth(twins, [lost, last])
+    await expect(copy.restore(await copy.open(), 'main')).rejects.toMatchObject({
+      code: 'ARCHIVE_AMBIGUOUS',
+    })
+
+    for (const startAnew of [true, false]) {
+      archiver = await copy.follow({ startAnew })
+      expect(archiver.status.error).toBeUndefined()
+      await archiver.stop()
+    }
+    expect(await copy.restore(await copy.open(), 'main')).toMatchObject({ sha256: last.sha256 })
+  },
+)
 
 test.each(['its disk', 'its memory'])(
   'a running archiver does not continue the segments that a copy of %s has added',
+  { tags: ['nightly'] },
   async (kind) => {
     const twins = await startTwins()
     const [first, second] = twins
@@ -128,7 +137,7 @@ test.each(['its disk', 'its memory'])(
   },
 )
 
-test('restarts and failovers begin no branch', async () => {
+test('restarts and failovers begin no branch', { tags: ['nightly'] }, async () => {
   const world = await ArchivedCluster.start({ nodes: 3 })
   const { cluster } = world
   const archiver = await world.follow()
@@ -147,47 +156,55 @@ test('restarts and failovers begin no branch', async () => {
   expect(await world.restore(archive, 'main')).toMatchObject({ sha256: last.sha256 })
 })
 
-test('a copy from a time whose objects are packed begins a branch, which is packed by itself', async () => {
-  const twins = await startTwins()
-  const [original, copy] = twins
-  const backUpAndPack = async (world: ArchivedCluster): Promise<Sample> => {
-    const samples: Sample[] = []
-    for (let i = 0; i < 4; i++) {
-      samples.push(await world.write('main'))
-      await world.backup({ quick: true })
+test(
+  'a copy from a time whose objects are packed begins a branch, which is packed by itself',
+  { tags: ['nightly'] },
+  async () => {
+    const twins = await startTwins()
+    const [original, copy] = twins
+    const backUpAndPack = async (world: ArchivedCluster): Promise<Sample> => {
+      const samples: Sample[] = []
+      for (let i = 0; i < 4; i++) {
+        samples.push(await world.write('main'))
+        await world.backup({ quick: true })
+      }
+      const { cluster, s3 } = world
+      const store = openStore(
+        s3.url,
+        { ...s3.options, clock: cluster.clock },
+        new AbortController().signal,
+      )
+      const layout = (await cluster.run(listHistories(store))).find(
+        ({ branch }) => branch === twins.indexOf(world) + 1,
+      )!
+      await cluster.run(packTimeline(layout, { looseMs: 0, objectsMin: 1, filesMin: 1 }))
+      expect(s3.keys(new RegExp(`^${layout.id}/log/.*pack$`))).toHaveLength(1)
+      return samples.at(-1)!
     }
-    const { cluster, s3 } = world
-    const store = openStore(
-      s3.url,
-      { ...s3.options, clock: cluster.clock },
-      new AbortController().signal,
-    )
-    const layout = (await cluster.run(listHistories(store))).find(
-      ({ branch }) => branch === twins.indexOf(world) + 1,
-    )!
-    await cluster.run(packTimeline(layout, { looseMs: 0, objectsMin: 1, filesMin: 1 }))
-    expect(s3.keys(new RegExp(`^${layout.id}/log/.*pack$`))).toHaveLength(1)
-    return samples.at(-1)!
-  }
-  const lost = await backUpAndPack(original)
-  copyObjects(original, copy)
-  await copy.wait(LATER_MS)
-  await restart(copy)
-  await expectBoth(twins, [lost, await backUpAndPack(copy)])
-})
+    const lost = await backUpAndPack(original)
+    copyObjects(original, copy)
+    await copy.wait(LATER_MS)
+    await restart(copy)
+    await expectBoth(twins, [lost, await backUpAndPack(copy)])
+  },
+)
 
-test('a copy begins a branch even if both histories end in the same term without writes', async () => {
-  const twins = await startTwins()
-  const [original, copy] = twins
-  await restart(original)
-  await original.write('main')
-  await original.backup()
-  await restart(original)
-  const { index, timeline } = await original.backup()
-  copyObjects(original, copy)
-  await copy.wait(LATER_MS)
-  await restart(copy)
-  await copy.write('main', "insert into t (v) values ('other')")
-  await restart(copy)
-  expect(await copy.backup({ quick: true })).toMatchObject({ index, timeline: `${timeline}-2` })
-})
+test(
+  'a copy begins a branch even if both histories end in the same term without writes',
+  { tags: ['nightly'] },
+  async () => {
+    const twins = await startTwins()
+    const [original, copy] = twins
+    await restart(original)
+    await original.write('main')
+    await original.backup()
+    await restart(original)
+    const { index, timeline } = await original.backup()
+    copyObjects(original, copy)
+    await copy.wait(LATER_MS)
+    await restart(copy)
+    await copy.write('main', "insert into t (v) values ('other')")
+    await restart(copy)
+    expect(await copy.backup({ quick: true })).toMatchObject({ index, timeline: `${timeline}-2` })
+  },
+)

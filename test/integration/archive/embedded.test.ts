@@ -1,17 +1,8 @@
 // The option `archive` of `open`, with its thread.
 
 import * as fs from 'node:fs'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import {
-  freeAddresses,
-  type NodeEvent,
-  open,
-  type OpenOptions,
-  type Quorumlite,
-  generateSecret,
-} from 'quorumlite'
+import { freeAddresses, open, type OpenOptions, type Quorumlite, generateSecret } from 'quorumlite'
 import { recover } from 'quorumlite/admin'
 import { openArchive } from 'quorumlite/archive'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -117,39 +108,6 @@ test('the archiver moves with the leader, and the status names nodes that would 
   await nodes[2].close()
   nodes[2] = await startNode(2, urls[2])
   await expect.poll(() => problemsOf(ql)).toContain('ARCHIVE_NOT_SHARED')
-})
-
-test('wrong credentials are reported without themselves, and the node serves', async () => {
-  const keys: string[] = []
-  const store = createServer((request, response) => {
-    keys.push(/Credential=(\w+)/.exec(request.headers.authorization ?? '')?.[1] ?? '')
-    // As S3 does, the answer repeats the key.
-    const error = `<Code>InvalidAccessKeyId</Code><AWSAccessKeyId>${keys.at(-1)}</AWSAccessKeyId>`
-    request.resume().on('end', () => response.writeHead(403).end(`<Error>${error}</Error>`))
-  })
-  await new Promise<void>((resolve) => store.listen(0, '127.0.0.1', resolve))
-  onTestFinished(() => void store.close())
-  const url = `s3://bucket/path?endpoint=http://127.0.0.1:${(store.address() as AddressInfo).port}`
-  const credentials = async () => ({
-    accessKeyId: 'hiddenId',
-    secretAccessKey: 'hiddenKey',
-    sessionToken: 'hiddenToken',
-  })
-  const events: NodeEvent[] = []
-  await using ql = await start('refused', {
-    archive: { url, credentials },
-    onEvent: (it) => events.push(it),
-  })
-  await ql.db.execute('create table t (a)')
-  await expect.poll(() => problemsOf(ql)).toMatch(/cannot write to the archive.*ARCHIVE_REFUSED/)
-  expect(events).toContainEqual({
-    kind: 'archiveFailed',
-    message: expect.stringContaining('InvalidAccessKeyId'),
-  })
-  expect(new Set(keys)).toEqual(new Set(['hiddenId']))
-  const metrics = await ql.metrics('prometheus')
-  expect(metrics).toContain('quorumlite_archive_failing 1')
-  expect(JSON.stringify([events, metrics, await ql.cluster.status()])).not.toContain('hidden')
 })
 
 test('a wrong URL is a warning of the process, and a wrong interval an error', async () => {

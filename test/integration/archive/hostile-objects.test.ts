@@ -26,7 +26,7 @@ import { SEED } from '../../support/seed.ts'
 import { ArchivedCluster } from './archived-cluster.ts'
 import { SMALL_LIMITS } from './workload.ts'
 
-const MUTATIONS = scaled(100, { nightly: 3000 })
+const MUTATIONS = scaled(20, { nightly: 3000 })
 const ODD_NUMBERS = [-1, 0, 1, 2, 0.5, 2 ** 28 - 1, 2 ** 32, 2 ** 53 - 1, 1e300]
 const ODD_TEXTS = ['', '../../etc', 'main', 'created', 'copied']
 const ODD_OTHERS = [null, undefined, true, [], {}, [[]], [null], [[1, 2 ** 28 - 2]]]
@@ -162,12 +162,16 @@ test(`${MUTATIONS} random mutations of decoded objects give a result or a typed 
   expect([...codes]).toEqual(['ARCHIVE_DAMAGED'])
 })
 
-test('a catalog that gives a database the id of a dropped one is damage', async () => {
-  const world = await record()
-  const s3 = world.s3.copy()
-  editCatalog(s3, s3.keys(/\.gz$/).at(-1)!, (it) => (it.databases[0].id = it.dropped[0].id))
-  await expect((await world.open(s3)).verify()).rejects.toMatchObject({ code: 'ARCHIVE_DAMAGED' })
-})
+test(
+  'a catalog that gives a database the id of a dropped one is damage',
+  { tags: ['nightly'] },
+  async () => {
+    const world = await record()
+    const s3 = world.s3.copy()
+    editCatalog(s3, s3.keys(/\.gz$/).at(-1)!, (it) => (it.databases[0].id = it.dropped[0].id))
+    await expect((await world.open(s3)).verify()).rejects.toMatchObject({ code: 'ARCHIVE_DAMAGED' })
+  },
+)
 
 test('objects that are made to exhaust the reader are damage', async () => {
   const world = await record()
@@ -255,32 +259,36 @@ test('objects that are made to exhaust the reader are damage', async () => {
   await expect(collect(decodeLtx(file, 1, endless()))).rejects.toThrow(/is corrupt after page/)
 })
 
-test('the catalog of the largest cluster is accepted, and one that would be refused is not written', async () => {
-  const world = await record()
-  const s3 = world.s3.copy()
-  const store = openStore(s3.url, s3.options, new AbortController().signal)
-  const layout = new Layout(store, s3.keys(/\.gz$/)[0]!.split('/')[0]!)
-  const model = await readCatalog(layout, (await layout.listCatalogs()).catalogs.at(-1)!)
-  const withHoles = (count: number): ArchiveCatalog => {
-    const [entry] = model.databases
-    const holes = Array.from({ length: count }, (_, i) => [100_000 + 2 * i, 1] as const)
-    const base = { ...entry!.base, pageCount: 200_000, holes }
-    const named = Array.from({ length: DATABASES_MAX }, (_, i) => ({
-      id: i + 1,
-      name: `${i}`.padEnd(64, 'x'),
-    }))
-    return {
-      ...model,
-      databases: named.map((each) => ({ ...entry!, ...each, base })),
-      dropped: named.map((each) => ({ ...model.dropped[0]!, ...each })),
-      tokens: Array.from({ length: ACCESS_RECORDS_MAX }, (_, i) => ({
-        ...model.tokens[0]!,
-        id: `${i}`.padStart(16, '0'),
-        principal: 'p'.repeat(64),
-      })),
+test(
+  'the catalog of the largest cluster is accepted, and one that would be refused is not written',
+  { tags: ['nightly'] },
+  async () => {
+    const world = await record()
+    const s3 = world.s3.copy()
+    const store = openStore(s3.url, s3.options, new AbortController().signal)
+    const layout = new Layout(store, s3.keys(/\.gz$/)[0]!.split('/')[0]!)
+    const model = await readCatalog(layout, (await layout.listCatalogs()).catalogs.at(-1)!)
+    const withHoles = (count: number): ArchiveCatalog => {
+      const [entry] = model.databases
+      const holes = Array.from({ length: count }, (_, i) => [100_000 + 2 * i, 1] as const)
+      const base = { ...entry!.base, pageCount: 200_000, holes }
+      const named = Array.from({ length: DATABASES_MAX }, (_, i) => ({
+        id: i + 1,
+        name: `${i}`.padEnd(64, 'x'),
+      }))
+      return {
+        ...model,
+        databases: named.map((each) => ({ ...entry!, ...each, base })),
+        dropped: named.map((each) => ({ ...model.dropped[0]!, ...each })),
+        tokens: Array.from({ length: ACCESS_RECORDS_MAX }, (_, i) => ({
+          ...model.tokens[0]!,
+          id: `${i}`.padStart(16, '0'),
+          principal: 'p'.repeat(64),
+        })),
+      }
     }
-  }
-  s3.objects.set(layout.catalog(model), Buffer.from(encodeCatalog(layout, withHoles(50))))
-  expect((await readCatalog(layout, model)).databases.length).toBe(DATABASES_MAX)
-  expect(() => encodeCatalog(layout, withHoles(100))).toThrow(/too large to restore/)
-})
+    s3.objects.set(layout.catalog(model), Buffer.from(encodeCatalog(layout, withHoles(50))))
+    expect((await readCatalog(layout, model)).databases.length).toBe(DATABASES_MAX)
+    expect(() => encodeCatalog(layout, withHoles(100))).toThrow(/too large to restore/)
+  },
+)

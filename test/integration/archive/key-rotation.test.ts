@@ -61,26 +61,30 @@ test('a key stays in the file unless no object needs it', async () => {
   await expect(world.open(s3, oldKeys)).rejects.toMatchObject({ code: 'ARCHIVE_WRONG_KEYS' })
 })
 
-test('an upload that outlasts the retirement of its key does not appear', async () => {
-  const { file, oldId } = await createKeyFile()
-  const s3 = new FakeS3()
-  let nowMs = 0
-  const options = { ...s3.options, keys: { file }, clock: { ...systemClock, nowMs: () => nowMs } }
-  const store = openStore(s3.url, options, new AbortController().signal)
-  async function* slowly(): AsyncGenerator<Uint8Array> {
-    yield Buffer.alloc(10)
-    await addArchiveKey(file)
-    await retire(s3, file, oldId)
-    nowMs += 4_000
-  }
-  const key = `${'a'.repeat(32)}-${'b'.repeat(32)}/db/long`
-  await expect(store.create(key, slowly())).rejects.toThrow(/was retired during an upload/)
-  expect(s3.objects.has(key)).toBe(false)
-})
+test(
+  'an upload that outlasts the retirement of its key does not appear',
+  { tags: ['nightly'] },
+  async () => {
+    const { file, oldId } = await createKeyFile()
+    const s3 = new FakeS3()
+    let nowMs = 0
+    const options = { ...s3.options, keys: { file }, clock: { ...systemClock, nowMs: () => nowMs } }
+    const store = openStore(s3.url, options, new AbortController().signal)
+    async function* slowly(): AsyncGenerator<Uint8Array> {
+      yield Buffer.alloc(10)
+      await addArchiveKey(file)
+      await retire(s3, file, oldId)
+      nowMs += 4_000
+    }
+    const key = `${'a'.repeat(32)}-${'b'.repeat(32)}/db/long`
+    await expect(store.create(key, slowly())).rejects.toThrow(/was retired during an upload/)
+    expect(s3.objects.has(key)).toBe(false)
+  },
+)
 
 test(
   'the commands rotate the key of a running node, which stops while its file is out of date',
-  { tags: ['posix'] },
+  { tags: ['posix', 'nightly'] },
   async () => {
     await using cluster = await ProcessCluster.prepare(1)
     const at = (name: string): string => join(cluster.directory, name)

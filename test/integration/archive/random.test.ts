@@ -19,7 +19,9 @@ import { packArchive } from './pack-archive.ts'
 import { change, NAMES, SMALL_LIMITS, unlessTyped } from './workload.ts'
 
 const ROUNDS = scaled(1, { nightly: 30 })
-const POSITIONS = 100
+const POSITIONS = scaled(10, { nightly: 100 })
+const DURATION_MS = scaled(5_000, { nightly: 20_000 })
+const FIRST_CRASH_STEP = 20
 /** More than a round takes, so that catalogs have databases whose files are behind. */
 const TENANTS = Array.from({ length: 10 }, (_, i) => `tenant-${i}`)
 
@@ -60,10 +62,11 @@ function recordInto(applied: Applied): ClusterObserver {
   }
 }
 
-/** Runs the workload with two archivers, until it has at least this many samples in the archive. */
+/** Runs the workload with two archivers, for at least `durationMs` and one leader crash. */
 async function run(
   seed: number,
   keepMs: number,
+  durationMs: number,
 ): Promise<{ world: ArchivedCluster; samples: Sample[]; applied: Applied }> {
   const random = new SeededRandom(seed)
   const applied: Applied = new Map()
@@ -104,17 +107,17 @@ async function run(
   for (const name of TENANTS) await cluster.run(client.createDatabase(name))
   const writeTenant = (name: string, step: number): Promise<unknown> =>
     client.database(name).execute(`pragma user_version = ${step}`).catch(unlessTyped)
-  const endMs = cluster.clock.nowMs() + 20_000
+  const endMs = cluster.clock.nowMs() + durationMs
   // Requests that time out can delay all rounds for longer than `keepMs`.
   const awaitsRetention = (): boolean =>
     keepMs !== Infinity && !hasDeletedAllKinds(s3) && cluster.clock.nowMs() < endMs + 120_000
   const isShort = (): boolean => samples.length < 2 * POSITIONS || cluster.clock.nowMs() < endMs
-  for (let step = 0; isShort() || awaitsRetention(); step++) {
+  for (let step = 0; step <= FIRST_CRASH_STEP || isShort() || awaitsRetention(); step++) {
     const tenants = [random.pick(TENANTS), random.pick(TENANTS)].map((it) => writeTenant(it, step))
     const copied = step % 30 === 0 && client.copyDatabase(random.pick(TENANTS), random.pick(NAMES))
     const work = Promise.all([writer(), writer(), ...tenants, copied && copied.catch(unlessTyped)])
     await world.wait(random.next() * random.pick([10, 300]))
-    if (step % 40 === 20) {
+    if (step % 40 === FIRST_CRASH_STEP) {
       const leader = await cluster.awaitLeader()
       cluster.crash(leader, random.pick([undefined, 'any']))
       await cluster.awaitLeader()
@@ -189,11 +192,11 @@ async function expectCluster(archive: Archive, { name, position, sha256 }: Sampl
 test.each(seeds(ROUNDS))(
   'restores equal the replica at random positions, seed %i',
   async (seed) => {
-    const { world, samples, applied } = await run(seed, Infinity)
+    const { world, samples, applied } = await run(seed, Infinity, DURATION_MS)
     const s3 = world.s3.copy()
     await expectOneChain(s3)
     expect(new Set(world.s3.created).size).toBe(world.s3.created.length)
-    for (const looseMs of [16_000, 12_000, 8_000]) await packArchive(s3.url, s3.options, looseMs)
+    for (const share of [0.8, 0.6, 0.4]) await packArchive(s3.url, s3.options, share * DURATION_MS)
     const archive = await world.open(s3)
     const [{ ranges }] = (await archive.list()) as [Awaited<ReturnType<Archive['list']>>[number]]
     const covered = samples.filter((each) => isIn(ranges, each))
@@ -229,8 +232,9 @@ test.each(seeds(ROUNDS))(
 
 test.each(seeds(ROUNDS))(
   'retention by two archivers keeps all listed states, seed %i',
+  { tags: ['nightly'] },
   async (seed) => {
-    const { world, samples } = await run(seed + 1_000_000, 12_000)
+    const { world, samples } = await run(seed + 1_000_000, 12_000, 20_000)
     const archive = await world.open()
     const { ranges } = (await archive.list())[0]!
     expect(ranges[0]!.from.timeMs).toBeLessThanOrEqual(world.cluster.clock.wallMs() - 12_000)

@@ -1,4 +1,4 @@
-// The archive in the real MinIO, and read by the real Litestream. .ci/run installs both.
+// The archive in the real MinIO, and read by the real Litestream. .ci/nightly installs both.
 
 import { createReadStream } from 'node:fs'
 import { rm } from 'node:fs/promises'

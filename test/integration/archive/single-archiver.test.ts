@@ -2,8 +2,11 @@
 
 import { expect, test } from 'vitest'
 import { SeededRandom } from '../../sim/random.ts'
+import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
 import { ArchivedCluster, type Sample } from './archived-cluster.ts'
+
+const OVERWRITES = scaled(1, { nightly: 3 })
 
 async function startWithoutConditions(): Promise<ArchivedCluster> {
   const world = await ArchivedCluster.start()
@@ -42,7 +45,7 @@ test('two archivers that overwrite each other cause errors at most, and the one 
     const segments = world.s3.created.filter((key) => key.endsWith('.seg'))
     return segments.length - new Set(segments).size
   }
-  while (samples.length < 30 || (overwritten() < 3 && samples.length < 500)) {
+  while (samples.length < 30 || (overwritten() < OVERWRITES && samples.length < 500)) {
     samples.push(await world.write('main'))
     await world.wait(Math.floor(random.next() * 60))
   }

@@ -56,16 +56,20 @@ describe('a backup', () => {
     await expect(world.backup()).rejects.toMatchObject({ code: 'ARCHIVE_DAMAGED' })
   })
 
-  test('with quick downloads no file, and still replaces a missing one', async () => {
-    const world = await ArchivedCluster.start()
-    const { sha256 } = await world.write('main', BALLAST)
-    await world.backup({ quick: true })
-    remove(world.s3, world.s3.keys(SNAPSHOTS)[0]!)
-    await world.backup({ quick: true })
-    const downloads = world.s3.requests.filter(({ method }) => method === 'GET')
-    expect(downloads.filter(({ key }) => key.endsWith('.ltx'))).toEqual([])
-    expect(await world.restore(await world.open(), 'main')).toMatchObject({ sha256 })
-  })
+  test(
+    'with quick downloads no file, and still replaces a missing one',
+    { tags: ['nightly'] },
+    async () => {
+      const world = await ArchivedCluster.start()
+      const { sha256 } = await world.write('main', BALLAST)
+      await world.backup({ quick: true })
+      remove(world.s3, world.s3.keys(SNAPSHOTS)[0]!)
+      await world.backup({ quick: true })
+      const downloads = world.s3.requests.filter(({ method }) => method === 'GET')
+      expect(downloads.filter(({ key }) => key.endsWith('.ltx'))).toEqual([])
+      expect(await world.restore(await world.open(), 'main')).toMatchObject({ sha256 })
+    },
+  )
 })
 
 describe('an archiver', () => {
@@ -89,7 +93,7 @@ describe('an archiver', () => {
     expect(restored).toMatchObject({ sha256, damaged: [] })
   })
 
-  test('reports damage for as long as it cannot repair it', async () => {
+  test('reports damage for as long as it cannot repair it', { tags: ['nightly'] }, async () => {
     const world = await ArchivedCluster.start()
     await world.write('main')
     const archiver = await world.follow({ drainMs: 0 })
@@ -103,24 +107,28 @@ describe('an archiver', () => {
     await archiver.stop()
   })
 
-  test('continues the verification of its predecessor, and does not repeat it early', async () => {
-    const world = await ArchivedCluster.start()
-    const { cluster, client, s3 } = world
-    await world.write('main')
-    for (let i = 0; i < 40; i++) await cluster.run(client.copyDatabase('main', `tenant-${i}`))
-    let verifiedAtMs: number | undefined
-    // None of these runs for as long as a whole pass takes.
-    for (let life = 0; life < 8; life++) {
-      const archiver = await world.follow({ everyMs: 100, ltxEveryMs: 500, drainMs: 0 })
-      await world.wait(2_000)
-      ;({ verifiedAtMs } = archiver.status)
-      await archiver.stop()
-    }
-    expect(verifiedAtMs).toBeGreaterThan(0)
-    const reads = s3.requests.filter(({ method, key }) => method === 'GET' && SNAPSHOTS.test(key))
-    expect(new Set(reads.map(({ key }) => key)).size).toBe(41)
-    expect(reads.length).toBeLessThan(2 * 41)
-  })
+  test(
+    'continues the verification of its predecessor, and does not repeat it early',
+    { tags: ['nightly'] },
+    async () => {
+      const world = await ArchivedCluster.start()
+      const { cluster, client, s3 } = world
+      await world.write('main')
+      for (let i = 0; i < 40; i++) await cluster.run(client.copyDatabase('main', `tenant-${i}`))
+      let verifiedAtMs: number | undefined
+      // None of these runs for as long as a whole pass takes.
+      for (let life = 0; life < 8; life++) {
+        const archiver = await world.follow({ everyMs: 100, ltxEveryMs: 500, drainMs: 0 })
+        await world.wait(2_000)
+        ;({ verifiedAtMs } = archiver.status)
+        await archiver.stop()
+      }
+      expect(verifiedAtMs).toBeGreaterThan(0)
+      const reads = s3.requests.filter(({ method, key }) => method === 'GET' && SNAPSHOTS.test(key))
+      expect(new Set(reads.map(({ key }) => key)).size).toBe(41)
+      expect(reads.length).toBeLessThan(2 * 41)
+    },
+  )
 
   test('says at its end what the archive lacks', async () => {
     const world = await ArchivedCluster.start()
@@ -175,21 +183,25 @@ describe('an overwritten value', () => {
     expect(await world.restore(await world.open(), 'main')).toMatchObject({ sha256: last.sha256 })
   })
 
-  test('leaves an archive whose archivers stop at their first commit', async () => {
-    const { world, holders, erase } = await startWithValue()
-    await world.backup()
-    await erase()
-    for (let ms = 0; ms <= 2 * KEEP_MS; ms += KEEP_MS / 4) {
-      await world.write('main', 'insert into t (v) values (1)')
-      await (await world.startArchiver({ keepMs: KEEP_MS, ltxEveryMs: 3_600_000 })).stop()
-      await world.wait(KEEP_MS / 4)
-    }
-    const copy = world.s3.copy()
-    await (await world.open(copy)).prune({ keepMs: KEEP_MS })
-    expect(holders().filter((key) => copy.objects.has(key))).toEqual([])
-  })
+  test(
+    'leaves an archive whose archivers stop at their first commit',
+    { tags: ['nightly'] },
+    async () => {
+      const { world, holders, erase } = await startWithValue()
+      await world.backup()
+      await erase()
+      for (let ms = 0; ms <= 2 * KEEP_MS; ms += KEEP_MS / 4) {
+        await world.write('main', 'insert into t (v) values (1)')
+        await (await world.startArchiver({ keepMs: KEEP_MS, ltxEveryMs: 3_600_000 })).stop()
+        await world.wait(KEEP_MS / 4)
+      }
+      const copy = world.s3.copy()
+      await (await world.open(copy)).prune({ keepMs: KEEP_MS })
+      expect(holders().filter((key) => copy.objects.has(key))).toEqual([])
+    },
+  )
 
-  test('leaves an archive of backups with keep', async () => {
+  test('leaves an archive of backups with keep', { tags: ['nightly'] }, async () => {
     const { world, holders, erase } = await startWithValue()
     await world.backup({ keepMs: KEEP_MS })
     expect(holders()).not.toEqual([])

@@ -51,9 +51,13 @@ test('a node catches up with a log that changes more databases than fit into mem
   await end()
 })
 
-test('writes continue although they change more databases than fit into memory between two checkpoints', async () => {
-  await start(300_000)
-  await insertIntoAll(0)
-  for (const { node } of cluster.machines) await expectRows(node!.info.nodeId)
-  await end()
-})
+test(
+  'writes continue although they change more databases than fit into memory between two checkpoints',
+  { tags: ['nightly'] },
+  async () => {
+    await start(300_000)
+    await insertIntoAll(0)
+    for (const { node } of cluster.machines) await expectRows(node!.info.nodeId)
+    await end()
+  },
+)

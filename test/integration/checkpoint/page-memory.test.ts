@@ -126,117 +126,141 @@ test('a database of ten times the page memory is queried, changed, cloned, expor
   }
 })
 
-test('a start reads no page, and a database that fits is loaded when it is first used', async () => {
-  await start(1)
-  await cluster.run(insert(MEMORY_PAGES / 2))
-  await cluster.run(client.copyDatabase('main', 'unused'))
-  await cluster.run(replica(0).checkpoint())
-  await cluster.stopNode(0)
-  blocksRead = 0
-  await cluster.startNode(0)
-  await cluster.clock.advance(5_000)
-  expect([blocksRead, usage(0).pageBytes]).toEqual([0, 0])
-  await cluster.run(client.query('select v from t where id = 1'))
-  await cluster.clock.advance(100)
-  expect(usage(0).pageBytes).toBe(replica(0).state.databases.find('main')!.pageCount * PAGE_BYTES)
-  blocksRead = 0
-  expect(await totalOn(0)).toEqual({ n: MEMORY_PAGES / 2, sum: MEMORY_PAGES / 2 })
-  expect(blocksRead).toBe(0)
-})
+test(
+  'a start reads no page, and a database that fits is loaded when it is first used',
+  { tags: ['nightly'] },
+  async () => {
+    await start(1)
+    await cluster.run(insert(MEMORY_PAGES / 2))
+    await cluster.run(client.copyDatabase('main', 'unused'))
+    await cluster.run(replica(0).checkpoint())
+    await cluster.stopNode(0)
+    blocksRead = 0
+    await cluster.startNode(0)
+    await cluster.clock.advance(5_000)
+    expect([blocksRead, usage(0).pageBytes]).toEqual([0, 0])
+    await cluster.run(client.query('select v from t where id = 1'))
+    await cluster.clock.advance(100)
+    expect(usage(0).pageBytes).toBe(replica(0).state.databases.find('main')!.pageCount * PAGE_BYTES)
+    blocksRead = 0
+    expect(await totalOn(0)).toEqual({ n: MEMORY_PAGES / 2, sum: MEMORY_PAGES / 2 })
+    expect(blocksRead).toBe(0)
+  },
+)
 
-test('writes wait for a checkpoint at half of the page memory, and the leader goes on applying', async () => {
-  await start(1)
-  const release = holdCheckpoints(0)
-  const inserting = insert(4 * MEMORY_PAGES)
-  await cluster.clock.advance(2_000)
-  expect(usage(0).dirtyPages).toBeGreaterThanOrEqual(MEMORY_PAGES / 2)
-  expect(usage(0).dirtyPages).toBeLessThan(MEMORY_PAGES / 2 + 2 * ROWS_PER_WRITE)
-  await cluster.run(client.createDatabase('other'))
-  expect(await totalOn(0)).toEqual({ n: MEMORY_PAGES / 2, sum: MEMORY_PAGES / 2 })
-  release()
-  await cluster.run(inserting)
-  expect(await totalOn(0)).toEqual({ n: 4 * MEMORY_PAGES, sum: 4 * MEMORY_PAGES })
-})
+test(
+  'writes wait for a checkpoint at half of the page memory, and the leader goes on applying',
+  { tags: ['nightly'] },
+  async () => {
+    await start(1)
+    const release = holdCheckpoints(0)
+    const inserting = insert(4 * MEMORY_PAGES)
+    await cluster.clock.advance(2_000)
+    expect(usage(0).dirtyPages).toBeGreaterThanOrEqual(MEMORY_PAGES / 2)
+    expect(usage(0).dirtyPages).toBeLessThan(MEMORY_PAGES / 2 + 2 * ROWS_PER_WRITE)
+    await cluster.run(client.createDatabase('other'))
+    expect(await totalOn(0)).toEqual({ n: MEMORY_PAGES / 2, sum: MEMORY_PAGES / 2 })
+    release()
+    await cluster.run(inserting)
+    expect(await totalOn(0)).toEqual({ n: 4 * MEMORY_PAGES, sum: 4 * MEMORY_PAGES })
+  },
+)
 
 test.each([
   ['whole', {}],
   ['fragmented', { fragmentBytesMax: PAGE_BYTES + 100 }],
-])('a follower pauses between %s commits until its checkpoint has ended', async (_, limits) => {
-  await start(3, limits)
-  const leader = await cluster.awaitLeader()
-  const follower = (leader + 1) % 3
-  const expectPause = async (): Promise<void> => {
-    await cluster.clock.advance(1_000)
-    expect(usage(follower).dirtyPages).toBeGreaterThanOrEqual(MEMORY_PAGES / 2)
-    expect(usage(follower).dirtyPages).toBeLessThan(MEMORY_PAGES)
-  }
-  holdCheckpoints(follower)
-  await cluster.run(insert(4 * MEMORY_PAGES))
-  await expectPause()
-  const { raft, state } = replica(follower)
-  expect(raft.commit).toBe(replica(leader).raft.commit)
-  expect(state.appliedIndex).toBeLessThan(raft.commit)
-  expect(state.isAtCommitBoundary).toBe(true)
-
-  // The same in the replay of its log.
-  cluster.crash(follower, 'none')
-  const release = holdCheckpoints(follower)
-  await cluster.launchNode(follower)
-  await expectPause()
-  release()
-  let dirtyMax = 0
-  await cluster.until(() => {
-    dirtyMax = Math.max(dirtyMax, usage(follower).dirtyPages)
-    const { node } = cluster.machines[follower]!
-    return node?.server.replica.published.index === replica(leader).published.index
-  }, 'the replay')
-  expect(dirtyMax).toBeLessThan(MEMORY_PAGES)
-  expect(await totalOn(follower)).toEqual({ n: 4 * MEMORY_PAGES, sum: 4 * MEMORY_PAGES })
-})
-
-test('a long read keeps its blocks through checkpoints and garbage collections, until it ends', async () => {
-  await start(1)
-  const rows = 3 * MEMORY_PAGES
-  await cluster.run(insert(rows))
-  await cluster.run(replica(0).checkpoint())
-  const reading = await cluster.run(client.begin({ readOnly: true }))
-  await cluster.run(reading.query('select v from t where id = 1'))
-  const blocks = (): number => countBlocks(cluster.machines[0]!.disk)
-  for (let round = 0; round < 4; round++) {
-    for (let part = 0; part < 8; part++) {
-      await cluster.run(client.execute('update t set v = v + 1 where id % 8 = ?', [part]))
+])(
+  'a follower pauses between %s commits until its checkpoint has ended',
+  { tags: ['nightly'] },
+  async (_, limits) => {
+    await start(3, limits)
+    const leader = await cluster.awaitLeader()
+    const follower = (leader + 1) % 3
+    const expectPause = async (): Promise<void> => {
+      await cluster.clock.advance(1_000)
+      expect(usage(follower).dirtyPages).toBeGreaterThanOrEqual(MEMORY_PAGES / 2)
+      expect(usage(follower).dirtyPages).toBeLessThan(MEMORY_PAGES)
     }
-    await cluster.run(replica(0).checkpoint())
-  }
-  await cluster.until(() => blocks() < 2.6 * rows, 'a garbage collection', 4_000)
-  expect(blocks()).toBeGreaterThan(2 * rows)
-  expect(await cluster.run(reading.query(TOTAL))).toEqual([{ n: rows, sum: rows }])
-  await cluster.run(reading.commit())
-  await cluster.until(() => blocks() < 1.3 * rows, 'the next one')
-  expect(await totalOn(0)).toEqual({ n: rows, sum: 5 * rows })
-})
+    holdCheckpoints(follower)
+    await cluster.run(insert(4 * MEMORY_PAGES))
+    await expectPause()
+    const { raft, state } = replica(follower)
+    expect(raft.commit).toBe(replica(leader).raft.commit)
+    expect(state.appliedIndex).toBeLessThan(raft.commit)
+    expect(state.isAtCommitBoundary).toBe(true)
 
-test('pages are evicted and loaded under load, with copies and crashes', async () => {
-  const random = createSeededRandom(SEED)
-  // Small limits, so that checkpoints, evictions and snapshots happen often.
-  const log = { checkpointLogBytes: 8 << 10, trailingEntries: 8, keptEntriesMax: 32 }
-  await start(3, { ...log, pageMemoryBytes: 16 * PAGE_BYTES, checkpointPagesPerBatch: 2 })
-  const load = await cluster.run(InsertLoad.start(client, 2))
-  const copies = CopyLoad.start(client, createSeededRandom(SEED + 1), () => load.acknowledgedCount)
-  for (let round = 0; round < 20; round++) {
-    await crashAtStep(cluster, randomInteger(random, 0, 2), randomInteger(random, 1, 120))
-  }
-  const goal = copies.made + 3
-  const isEnough = (): boolean => copies.made >= goal && usage(0).evictions > 20
-  await cluster.until(isEnough, 'copies after the last crash, and evictions')
-  await cluster.run(copies.stop())
-  const outcome = await cluster.run(load.stop())
-  expect(outcome.rejected).toEqual([])
-  const audit = await cluster.run(auditInserts(client, outcome))
-  expect(audit).toEqual({ lost: [], doubled: [], surplus: [] })
-  await untilEqual()
-  expect(await cluster.run(copies.audit())).toEqual([])
-  // A crash of its receiver ends a transfer.
-  isExpected = ({ kind, message }) =>
-    kind === 'snapshotFailed' && !/checksum|corrupt|damaged|block/.test(message)
-})
+    // The same in the replay of its log.
+    cluster.crash(follower, 'none')
+    const release = holdCheckpoints(follower)
+    await cluster.launchNode(follower)
+    await expectPause()
+    release()
+    let dirtyMax = 0
+    await cluster.until(() => {
+      dirtyMax = Math.max(dirtyMax, usage(follower).dirtyPages)
+      const { node } = cluster.machines[follower]!
+      return node?.server.replica.published.index === replica(leader).published.index
+    }, 'the replay')
+    expect(dirtyMax).toBeLessThan(MEMORY_PAGES)
+    expect(await totalOn(follower)).toEqual({ n: 4 * MEMORY_PAGES, sum: 4 * MEMORY_PAGES })
+  },
+)
+
+test(
+  'a long read keeps its blocks through checkpoints and garbage collections, until it ends',
+  { tags: ['nightly'] },
+  async () => {
+    await start(1)
+    const rows = 3 * MEMORY_PAGES
+    await cluster.run(insert(rows))
+    await cluster.run(replica(0).checkpoint())
+    const reading = await cluster.run(client.begin({ readOnly: true }))
+    await cluster.run(reading.query('select v from t where id = 1'))
+    const blocks = (): number => countBlocks(cluster.machines[0]!.disk)
+    for (let round = 0; round < 4; round++) {
+      for (let part = 0; part < 8; part++) {
+        await cluster.run(client.execute('update t set v = v + 1 where id % 8 = ?', [part]))
+      }
+      await cluster.run(replica(0).checkpoint())
+    }
+    await cluster.until(() => blocks() < 2.6 * rows, 'a garbage collection', 4_000)
+    expect(blocks()).toBeGreaterThan(2 * rows)
+    expect(await cluster.run(reading.query(TOTAL))).toEqual([{ n: rows, sum: rows }])
+    await cluster.run(reading.commit())
+    await cluster.until(() => blocks() < 1.3 * rows, 'the next one')
+    expect(await totalOn(0)).toEqual({ n: rows, sum: 5 * rows })
+  },
+)
+
+test(
+  'pages are evicted and loaded under load, with copies and crashes',
+  { tags: ['nightly'] },
+  async () => {
+    const random = createSeededRandom(SEED)
+    // Small limits, so that checkpoints, evictions and snapshots happen often.
+    const log = { checkpointLogBytes: 8 << 10, trailingEntries: 8, keptEntriesMax: 32 }
+    await start(3, { ...log, pageMemoryBytes: 16 * PAGE_BYTES, checkpointPagesPerBatch: 2 })
+    const load = await cluster.run(InsertLoad.start(client, 2))
+    const copies = CopyLoad.start(
+      client,
+      createSeededRandom(SEED + 1),
+      () => load.acknowledgedCount,
+    )
+    for (let round = 0; round < 20; round++) {
+      await crashAtStep(cluster, randomInteger(random, 0, 2), randomInteger(random, 1, 120))
+    }
+    const goal = copies.made + 3
+    const isEnough = (): boolean => copies.made >= goal && usage(0).evictions > 20
+    await cluster.until(isEnough, 'copies after the last crash, and evictions')
+    await cluster.run(copies.stop())
+    const outcome = await cluster.run(load.stop())
+    expect(outcome.rejected).toEqual([])
+    const audit = await cluster.run(auditInserts(client, outcome))
+    expect(audit).toEqual({ lost: [], doubled: [], surplus: [] })
+    await untilEqual()
+    expect(await cluster.run(copies.audit())).toEqual([])
+    // A crash of its receiver ends a transfer.
+    isExpected = ({ kind, message }) =>
+      kind === 'snapshotFailed' && !/checksum|corrupt|damaged|block/.test(message)
+  },
+)

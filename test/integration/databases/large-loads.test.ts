@@ -83,58 +83,72 @@ describe('in a cluster', () => {
     }
   }
 
-  test('a load is one commit, and may take longer than its timeout while it makes progress', async () => {
-    const before = commits(leader)
-    const seen: ImportProgress[] = []
-    const options = { timeoutMs: 500, onProgress: (it: ImportProgress) => seen.push(it) }
-    const loading = load(() => slowly(200), options)
-    await cluster.until(() => seen.length > 2, 'some chunks')
-    await cluster.run(client.execute("insert into t values ('meanwhile')"))
-    await cluster.until(() => parts() > 0, 'the draft')
-    cluster.network.setDelay({ minMs: 40, maxMs: 40 })
-    const startedMs = cluster.clock.nowMs()
-    expect(await cluster.run(loading)).toBe('ok')
-    expect(cluster.clock.nowMs() - startedMs).toBeGreaterThan(options.timeoutMs)
-    expect(commits(leader)).toBe(before + 2)
-    await expectRows(ROWS)
-    const uploaded = seen.filter(({ phase }) => phase === 'uploading')
-    expect(uploaded.at(-1)).toEqual({
-      phase: 'uploading',
-      bytes: file.length,
-      bytesTotal: undefined,
-    })
-    expect(seen.at(-1)).toMatchObject({ phase: 'replicating', bytesTotal: file.length })
-  })
+  test(
+    'a load is one commit, and may take longer than its timeout while it makes progress',
+    { tags: ['nightly'] },
+    async () => {
+      const before = commits(leader)
+      const seen: ImportProgress[] = []
+      const options = { timeoutMs: 500, onProgress: (it: ImportProgress) => seen.push(it) }
+      const loading = load(() => slowly(200), options)
+      await cluster.until(() => seen.length > 2, 'some chunks')
+      await cluster.run(client.execute("insert into t values ('meanwhile')"))
+      await cluster.until(() => parts() > 0, 'the draft')
+      cluster.network.setDelay({ minMs: 40, maxMs: 40 })
+      const startedMs = cluster.clock.nowMs()
+      expect(await cluster.run(loading)).toBe('ok')
+      expect(cluster.clock.nowMs() - startedMs).toBeGreaterThan(options.timeoutMs)
+      expect(commits(leader)).toBe(before + 2)
+      await expectRows(ROWS)
+      const uploaded = seen.filter(({ phase }) => phase === 'uploading')
+      expect(uploaded.at(-1)).toEqual({
+        phase: 'uploading',
+        bytes: file.length,
+        bytesTotal: undefined,
+      })
+      expect(seen.at(-1)).toMatchObject({ phase: 'replicating', bytesTotal: file.length })
+    },
+  )
 
-  test('a load ends without a trace if it makes no progress, or at its signal', async () => {
-    expect(await cluster.run(load(() => slowly(2_000), { timeoutMs: 1_000 }))).toBe('NOT_EXECUTED')
-    const abort = new AbortController()
-    const loading = load(file, { signal: abort.signal })
-    await cluster.until(() => parts() > 2, 'some parts')
-    abort.abort()
-    expect(await cluster.run(loading)).toBe('ABORTED')
-    await expectRows(1)
-  })
+  test(
+    'a load ends without a trace if it makes no progress, or at its signal',
+    { tags: ['nightly'] },
+    async () => {
+      expect(await cluster.run(load(() => slowly(2_000), { timeoutMs: 1_000 }))).toBe(
+        'NOT_EXECUTED',
+      )
+      const abort = new AbortController()
+      const loading = load(file, { signal: abort.signal })
+      await cluster.until(() => parts() > 2, 'some parts')
+      abort.abort()
+      expect(await cluster.run(loading)).toBe('ABORTED')
+      await expectRows(1)
+    },
+  )
 
-  test('the node ends a load without progress whose client is gone', async () => {
-    const holder = await cluster.run(client.begin({ durationMs: 60_000 }))
-    const raw = await RawClient.open(cluster, leader, 'gone')
-    await raw.openSession()
-    const value = { upload: 1, offset: 0, data: file, database: 'main' }
-    await raw.ask({ kind: 'importChunk', value })
-    const operation = {
-      kind: 'import',
-      value: { database: 'main', upload: 1, create: false },
-    } as const
-    raw.send({ kind: 'write', value: { request: raw.key(), operation } }, { timeoutMs: 2_000 })
-    await wait({ cluster }, 1_000)
-    raw.channel.abort(new Error('the client is gone'))
-    await wait({ cluster }, 1_000)
-    expect(scratchOf(leader).openFiles).toBe(1)
-    await wait({ cluster }, 3_000)
-    expect(scratchOf(leader).openFiles).toBe(0)
-    await cluster.run(holder.rollback())
-  })
+  test(
+    'the node ends a load without progress whose client is gone',
+    { tags: ['nightly'] },
+    async () => {
+      const holder = await cluster.run(client.begin({ durationMs: 60_000 }))
+      const raw = await RawClient.open(cluster, leader, 'gone')
+      await raw.openSession()
+      const value = { upload: 1, offset: 0, data: file, database: 'main' }
+      await raw.ask({ kind: 'importChunk', value })
+      const operation = {
+        kind: 'import',
+        value: { database: 'main', upload: 1, create: false },
+      } as const
+      raw.send({ kind: 'write', value: { request: raw.key(), operation } }, { timeoutMs: 2_000 })
+      await wait({ cluster }, 1_000)
+      raw.channel.abort(new Error('the client is gone'))
+      await wait({ cluster }, 1_000)
+      expect(scratchOf(leader).openFiles).toBe(1)
+      await wait({ cluster }, 3_000)
+      expect(scratchOf(leader).openFiles).toBe(0)
+      await cluster.run(holder.rollback())
+    },
+  )
 
   describe.each([
     ['during its upload', () => scratchOf(leader).usedBytes > file.length / 2],
@@ -208,6 +222,7 @@ describe('in a cluster', () => {
 
     test.each([false, true])(
       'shows none until it ends; the leader crashes: %s',
+      { tags: ['nightly'] },
       async (crashes) => {
         const abort = new AbortController()
         const loading = load(file, { signal: abort.signal }, 'new')
@@ -225,72 +240,91 @@ describe('in a cluster', () => {
       },
     )
 
-    test('succeeds beside one that fails, and after a change of the leader', async () => {
-      const loading = load(file, {}, 'new')
-      await cluster.until(() => parts() > 0, 'the draft')
-      expect(await cluster.run(load(new Uint8Array(9), {}, 'new'))).not.toBe('ok')
-      expect(await cluster.run(loading)).toBe('ok')
-      const next = load(file, {}, 'next')
-      await cluster.until(() => parts() > 0, 'the draft')
-      cluster.crash(leader, 'suffix')
-      expect(await cluster.run(next)).toBe('ok')
-      expect(await names()).toEqual(['main', 'new', 'next'])
-    })
-  })
-
-  test('the uploads for one database take at most twice its size limit together', async () => {
-    await cluster.run(client.setSizeLimit(128 << 10))
-    const raw = await RawClient.open(cluster, leader, 'uploader')
-    const upload = (id: number, database: string): Promise<unknown> =>
-      raw.ask(chunk(id, 100 << 10, 0, database))
-    await upload(1, 'main')
-    await upload(2, 'main')
-    await expect(upload(3, 'main')).rejects.toMatchObject({
-      code: 'TOO_MANY_REQUESTS',
-      message: expect.stringContaining('twice its size limit'),
-      retryable: true,
-    })
-    await upload(4, 'other')
-    await expect(raw.ask(chunk(4, 1, 100 << 10, 'main'))).rejects.toThrow('the same database')
-    // A new start frees what the upload had.
-    await upload(2, 'other')
-    await upload(3, 'main')
-    await cluster.run(raw.channel.close())
-  })
-
-  test('an upload ends as soon as it exceeds the quota of a token or the size limit', async () => {
-    const tenant = await cluster.connect({
-      secret: undefined,
-      token: await tokenOf({ cluster, client }, 'tenant'),
-    })
-    await expect(cluster.run(tenant.importDatabase('main', slowly))).rejects.toThrow(
-      'scratchBytesPerPrincipalMax',
+    test(
+      'succeeds beside one that fails, and after a change of the leader',
+      { tags: ['nightly'] },
+      async () => {
+        const loading = load(file, {}, 'new')
+        await cluster.until(() => parts() > 0, 'the draft')
+        expect(await cluster.run(load(new Uint8Array(9), {}, 'new'))).not.toBe('ok')
+        expect(await cluster.run(loading)).toBe('ok')
+        const next = load(file, {}, 'next')
+        await cluster.until(() => parts() > 0, 'the draft')
+        cluster.crash(leader, 'suffix')
+        expect(await cluster.run(next)).toBe('ok')
+        expect(await names()).toEqual(['main', 'new', 'next'])
+      },
     )
-    await cluster.run(tenant.close())
-    await cluster.run(client.setSizeLimit(128 << 10))
-    expect(await cluster.run(load(file))).toBe('DATABASE_FULL')
-    expect(scratchOf(leader).peakBytes).toBeLessThanOrEqual(128 << 10)
   })
+
+  test(
+    'the uploads for one database take at most twice its size limit together',
+    { tags: ['nightly'] },
+    async () => {
+      await cluster.run(client.setSizeLimit(128 << 10))
+      const raw = await RawClient.open(cluster, leader, 'uploader')
+      const upload = (id: number, database: string): Promise<unknown> =>
+        raw.ask(chunk(id, 100 << 10, 0, database))
+      await upload(1, 'main')
+      await upload(2, 'main')
+      await expect(upload(3, 'main')).rejects.toMatchObject({
+        code: 'TOO_MANY_REQUESTS',
+        message: expect.stringContaining('twice its size limit'),
+        retryable: true,
+      })
+      await upload(4, 'other')
+      await expect(raw.ask(chunk(4, 1, 100 << 10, 'main'))).rejects.toThrow('the same database')
+      // A new start frees what the upload had.
+      await upload(2, 'other')
+      await upload(3, 'main')
+      await cluster.run(raw.channel.close())
+    },
+  )
+
+  test(
+    'an upload ends as soon as it exceeds the quota of a token or the size limit',
+    { tags: ['nightly'] },
+    async () => {
+      const tenant = await cluster.connect({
+        secret: undefined,
+        token: await tokenOf({ cluster, client }, 'tenant'),
+      })
+      await expect(cluster.run(tenant.importDatabase('main', slowly))).rejects.toThrow(
+        'scratchBytesPerPrincipalMax',
+      )
+      await cluster.run(tenant.close())
+      await cluster.run(client.setSizeLimit(128 << 10))
+      expect(await cluster.run(load(file))).toBe('DATABASE_FULL')
+      expect(scratchOf(leader).peakBytes).toBeLessThanOrEqual(128 << 10)
+    },
+  )
 })
 
-test('in real threads, a database is restored from its backup, vacuumed, and its table rebuilt', async () => {
-  const directory = makeDirectory('large-loads')
-  const limits = {
-    pageMemoryBytes: LIMITS.pageMemoryBytes,
-    experimental: { importBytesMax: LIMITS.importBytesMax },
-  }
-  try {
-    await using ql = await open({ dataDir: join(directory, 'node'), bootstrap: true, limits })
-    await ql.client.importDatabase('main', new Blob([file as Uint8Array<ArrayBuffer>]))
-    await backup(ql.client, join(directory, 'backup'))
-    const archive = await openArchive(join(directory, 'backup'))
-    await archive.restoreInto(ql.client, 'main', { as: 'restored' })
-    const restored = ql.client.database('restored')
-    await restored.execute('vacuum')
-    const sql = 'create table new (filler not null); insert into new select * from t; drop table t'
-    await migrate(restored, [{ name: '1', sql }])
-    expect(await restored.query('select * from new')).toEqual(await ql.db.query('select * from t'))
-  } finally {
-    removeDirectory(directory)
-  }
-})
+test(
+  'in real threads, a database is restored from its backup, vacuumed, and its table rebuilt',
+  { tags: ['nightly'] },
+  async () => {
+    const directory = makeDirectory('large-loads')
+    const limits = {
+      pageMemoryBytes: LIMITS.pageMemoryBytes,
+      experimental: { importBytesMax: LIMITS.importBytesMax },
+    }
+    try {
+      await using ql = await open({ dataDir: join(directory, 'node'), bootstrap: true, limits })
+      await ql.client.importDatabase('main', new Blob([file as Uint8Array<ArrayBuffer>]))
+      await backup(ql.client, join(directory, 'backup'))
+      const archive = await openArchive(join(directory, 'backup'))
+      await archive.restoreInto(ql.client, 'main', { as: 'restored' })
+      const restored = ql.client.database('restored')
+      await restored.execute('vacuum')
+      const sql =
+        'create table new (filler not null); insert into new select * from t; drop table t'
+      await migrate(restored, [{ name: '1', sql }])
+      expect(await restored.query('select * from new')).toEqual(
+        await ql.db.query('select * from t'),
+      )
+    } finally {
+      removeDirectory(directory)
+    }
+  },
+)

@@ -13,7 +13,7 @@ import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
 import { duckDBContents, expectedInDuckDB } from '../../support/sink-contents.ts'
 
-const ROUNDS = scaled(12, { nightly: 100 })
+const ROUNDS = scaled(3, { nightly: 100 })
 const BULK_ROWS = 120
 const TENANTS = scaled(60, { nightly: 900 })
 
@@ -68,7 +68,7 @@ afterAll(async () => {
   removeDirectory(directory)
 })
 
-describe('under random SQL', { tags: ['nightly'] }, () => {
+describe('under random SQL', () => {
   test('the copies of each tenant, and that of one database, equal them, also after a crash', async () => {
     const directoryOf = (round: number): string => join(directory, `duckdb-${round}`)
     mkdirSync(directoryOf(0))

@@ -60,7 +60,7 @@ const head = (path: string, more: string): string =>
   `POST ${path} HTTP/1.1\r\nhost: a\r\nauthorization: Bearer ${token}\r\n${more}\r\n\r\n`
 
 describe('limits', () => {
-  test('have the defaults that docs/reference/http-api.md states', () => {
+  test('have the defaults that docs/reference/http-api.md states', { tags: ['nightly'] }, () => {
     const units: Record<string, number> = { MiB: 1 << 20, s: 1000 }
     const rows = read('docs/reference/http-api.md').matchAll(
       /^\| `(\w+)` \| ([\d,]+) ?(MiB|s)? \|/gm,
@@ -74,6 +74,7 @@ describe('limits', () => {
 
   test.each(['/v2/pipeline', '/db/execute', '/db/load'])(
     '%s refuses large and slow bodies',
+    { tags: ['nightly'] },
     async (path) => {
       const url = await serve({ limits: { bodyBytesMax: 1000, bodyTimeoutMs: 300 } })
       const chunk = `400\r\n${' '.repeat(1024)}\r\n`
@@ -88,16 +89,20 @@ describe('limits', () => {
     },
   )
 
-  test('the results of a request share one limit, and a write beyond it is not committed', async () => {
-    const stream = new HranaStream(await serve({ limits: { responseBytesMax: 100_000 } }), token)
-    const results = await stream.run(
-      'select zeroblob(60000)',
-      'insert into t values (1) returning zeroblob(60000)',
-    )
-    expect([results, await count()]).toEqual([['ok', 'RESPONSE_TOO_LARGE'], 0])
-  })
+  test(
+    'the results of a request share one limit, and a write beyond it is not committed',
+    { tags: ['nightly'] },
+    async () => {
+      const stream = new HranaStream(await serve({ limits: { responseBytesMax: 100_000 } }), token)
+      const results = await stream.run(
+        'select zeroblob(60000)',
+        'insert into t values (1) returning zeroblob(60000)',
+      )
+      expect([results, await count()]).toEqual([['ok', 'RESPONSE_TOO_LARGE'], 0])
+    },
+  )
 
-  test('white space makes no other token of a token', async () => {
+  test('white space makes no other token of a token', { tags: ['nightly'] }, async () => {
     let logins = 0
     const url = await serve({ createTransport: () => (logins++, openLibp2pTransport()) })
     for (const password of [token, `${token} `, `\n${token}`]) {
@@ -118,71 +123,71 @@ describe('limits', () => {
     ])
   })
 
-  test('a token with a transaction keeps its client while others replace each other', async () => {
-    const url = await serve({ limits: { tokensMax: 2 } })
-    const stream = new HranaStream(url, token)
-    await stream.run('begin', 'insert into t values (1)')
-    for (let i = 0; i < 3; i++)
-      expect(
-        await new HranaStream(url, await fixture.tokenFor('read', 'main')).run('select 1'),
-      ).toEqual(['1'])
-    expect([await stream.run('commit'), await count()]).toEqual([['ok'], 1])
-  })
+  test(
+    'a token with a transaction keeps its client while others replace each other',
+    { tags: ['nightly'] },
+    async () => {
+      const url = await serve({ limits: { tokensMax: 2 } })
+      const stream = new HranaStream(url, token)
+      await stream.run('begin', 'insert into t values (1)')
+      for (let i = 0; i < 3; i++)
+        expect(
+          await new HranaStream(url, await fixture.tokenFor('read', 'main')).run('select 1'),
+        ).toEqual(['1'])
+      expect([await stream.run('commit'), await count()]).toEqual([['ok'], 1])
+    },
+  )
 })
 
-test(
-  'a write without an answer is reported as unknown, never as failed or rolled back',
-  { tags: ['nightly'] },
-  async () => {
-    let isDeaf = false
-    const createTransport = async (): Promise<Dialer> => {
-      const transport = await openLibp2pTransport()
-      return {
-        peerId: transport.peerId,
-        close: () => transport.close(),
-        async open(...args) {
-          const channel = await transport.open(...args)
-          const onFrame = channel.onFrame.bind(channel)
-          channel.onFrame = (listener) =>
-            onFrame(listener && ((frame) => void (isDeaf || listener(frame))))
-          return channel
-        },
-      }
+test('a write without an answer is reported as unknown, never as failed or rolled back', async () => {
+  let isDeaf = false
+  const createTransport = async (): Promise<Dialer> => {
+    const transport = await openLibp2pTransport()
+    return {
+      peerId: transport.peerId,
+      close: () => transport.close(),
+      async open(...args) {
+        const channel = await transport.open(...args)
+        const onFrame = channel.onFrame.bind(channel)
+        channel.onFrame = (listener) =>
+          onFrame(listener && ((frame) => void (isDeaf || listener(frame))))
+        return channel
+      },
     }
-    await fixture.ql.client.copyDatabase('main', 'second')
-    const url = await serve({ createTransport, limits: { timeoutMs: 2000 } })
-    const insert = 'insert into t values (1)'
-    const open = new HranaStream(`${url}/d/second`, token)
-    await new HranaStream(url, token).run(insert)
-    await open.run('begin', insert)
-    isDeaf = true
-    const answers = await Promise.all([
-      new HranaStream(url, token).run(insert, CLOSE),
-      new HranaStream(url, token).run(transactionOf(insert, insert), CLOSE),
-      open.run('commit', 'rollback', 'commit'),
-      ...['', '?transaction'].map(async (flags) => {
-        const response = await send(`${url}/db/execute${flags}`, token, [insert])
-        return [response.status, await response.json()]
-      }),
-    ])
-    const unknown = 'OUTCOME_UNKNOWN'
-    const ofRqlite = [
-      409,
-      { results: [], code: unknown, error: expect.stringContaining('may have been committed') },
-    ]
-    expect(answers).toEqual([
-      [unknown, 'ok'],
-      [unknown, 'ok'],
-      [unknown, unknown, 'SQLITE_ERROR'],
-      ofRqlite,
-      ofRqlite,
-    ])
-    expect([await count(), await count('second')]).toEqual([6, 1])
-    isDeaf = false
-  },
-)
+  }
+  await fixture.ql.client.copyDatabase('main', 'second')
+  const url = await serve({ createTransport, limits: { timeoutMs: 2000 } })
+  const insert = 'insert into t values (1)'
+  const open = new HranaStream(`${url}/d/second`, token)
+  await new HranaStream(url, token).run(insert)
+  await open.run('begin', insert)
+  isDeaf = true
+  const answers = await Promise.all([
+    new HranaStream(url, token).run(insert, CLOSE),
+    new HranaStream(url, token).run(transactionOf(insert, insert), CLOSE),
+    open.run('commit', 'rollback', 'commit'),
+    ...['', '?transaction'].map(async (flags) => {
+      const response = await send(`${url}/db/execute${flags}`, token, [insert])
+      return [response.status, await response.json()]
+    }),
+  ])
+  const unknown = 'OUTCOME_UNKNOWN'
+  const ofRqlite = [
+    409,
+    { results: [], code: unknown, error: expect.stringContaining('may have been committed') },
+  ]
+  expect(answers).toEqual([
+    [unknown, 'ok'],
+    [unknown, 'ok'],
+    [unknown, unknown, 'SQLITE_ERROR'],
+    ofRqlite,
+    ofRqlite,
+  ])
+  expect([await count(), await count('second')]).toEqual([6, 1])
+  isDeaf = false
+})
 
-describe('listening', () => {
+describe('listening', { tags: ['nightly'] }, () => {
   const path = (name: string): string => join(fixture.directory, name)
 
   /** Writes NAME.pem and NAME.key. Returns false if openssl is not installed. */
@@ -304,6 +309,7 @@ describe('listening', () => {
 
 test.each([false, true])(
   'a service loads the gateway only if it has one: %s',
+  { tags: ['nightly'] },
   async (hasGateway) => {
     const hooks = `import { writeSync } from 'node:fs'
     export const load = (url, context, next) => (writeSync(1, url + '\\n'), next(url, context))`

@@ -113,7 +113,7 @@ describe('are as large as those of queries', () => {
   })
 })
 
-describe('while a client does not read', () => {
+describe('while a client does not read', { tags: ['nightly'] }, () => {
   test('its writes to other databases are refused if their results are large', async () => {
     await start(TIGHT)
     const raw = await openRaw('careless')
@@ -160,7 +160,7 @@ describe('while a client does not read', () => {
   })
 })
 
-describe('a client that reads', () => {
+describe('a client that reads', { tags: ['nightly'] }, () => {
   test('gets all results of concurrent calls that exceed its limit together', async () => {
     await start(TIGHT)
     const databases = DATABASES.map((name) => client.database(name))

@@ -3,43 +3,17 @@
 
 import { clusterOf } from '@quorumlite/cluster'
 import { DEFAULT_NODE_LIMITS } from '@quorumlite/node'
-import { sleep } from '@quorumlite/runtime'
 import { toPrometheusText } from '@quorumlite/wire'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { Coverage } from '../../sim/coverage.ts'
 import { DeploymentRun } from '../../sim/deployment/run.ts'
 import { Trace } from '../../sim/trace.ts'
-import type { InlineNodeOptions } from '../../support/inline-cluster.ts'
-import { type Instance, Instances, type Naming } from '../../support/instances.ts'
+import type { Instance } from '../../support/instances.ts'
 import { SEED } from '../../support/seed.ts'
+import { deploy } from './deploy.ts'
 
 /** A vote returns after 30 s, and after twice that if the leader has it. */
 const RETURN_MS = 90_000
-
-async function deploy(naming: Naming, extras: number, node: InlineNodeOptions = {}) {
-  const instances = new Instances({ seed: SEED, node }, naming)
-  const { inline } = instances
-  onTestFinished(() => instances.running.forEach((each) => instances.kill(each)))
-  const first = await instances.add(3)
-  await instances.whenReady()
-  const added = await instances.add(extras, { joinOnly: true })
-  await instances.whenReady()
-  const client = await inline.connect({ addresses: ['/memory/host-0'] })
-  await inline.run(client.execute('create table t (v)'))
-  const close = (...some: Instance[]) =>
-    inline.run(Promise.all(some.map((it) => instances.close(it))))
-  const wait = (ms: number) => inline.run(sleep(inline.clock, ms), ms + 1)
-  const idOf = (instance: Instance) => instances.nodeOf(instance)!.info.nodeId
-  return { instances, inline, client, first, added, close, wait, idOf }
-}
-
-test('three of five instances still write after two voters have stopped', async () => {
-  const { instances, inline, client, first, added, close } = await deploy('listed', 2)
-  await close(first[0]!)
-  await close(first[1]!)
-  await inline.run(client.execute('insert into t values (1)'))
-  expect(instances.voters).toEqual([first[2], expect.toBeOneOf(added)])
-})
 
 test('a listed voter that is removed gives its vote to an added instance, whatever the majority', async () => {
   const { instances, inline, client, first, added, close, idOf } = await deploy('listed', 2)
@@ -99,20 +73,6 @@ test('a vote that was passed on twice returns to its first holder, also from a l
     RETURN_MS,
   )
 })
-
-test.for(['shared name', 'listed'] as const)(
-  'old instances that end without close() lose their votes at once (%s)',
-  async (naming) => {
-    const { instances, inline, client, first, added, wait } = await deploy(naming, 3)
-    for (const instance of first) {
-      await wait(1_500)
-      instances.kill(instance)
-    }
-    await wait(1_500)
-    expect(instances.voters).toEqual(added)
-    await inline.run(client.execute('insert into t values (1)'))
-  },
-)
 
 test.for(['shared name', 'listed'] as const)(
   'no vote returns to a node that a guest has restarted (%s)',
@@ -366,18 +326,6 @@ test('a listed node that comes back empty, and sees no member, is invited by an 
   const [returned] = await instances.add(['db-0'])
   await inline.until(() => instances.isReady(returned!), 'the new node')
   expect(instances.nodeOf(returned!)!.info.clusterId).toBe(clusterId)
-})
-
-test('instances with joinOnly wait for a cluster, and say so', async () => {
-  const instances = new Instances({ seed: SEED }, 'shared name')
-  const { inline } = instances
-  onTestFinished(() => instances.running.forEach((each) => instances.kill(each)))
-  await instances.add(3, { joinOnly: true })
-  await inline.run(sleep(inline.clock, 10_000))
-  expect(inline.running()).toEqual([])
-  expect(inline.machines[0]!.health?.reason).toContain(
-    'joinOnly prevents this node from bootstrapping',
-  )
 })
 
 test('200 replacements never meet the limit of members', { tags: ['nightly'] }, async () => {

@@ -134,6 +134,22 @@ test.each([
   }),
 )
 
+test('DROP TABLE keeps the rows of child tables, and a new orphan fails the migration', () =>
+  run(async ({ db }) => {
+    const rebuildParent = (where: string): string => `
+      create table copy (id integer primary key);
+      insert into copy select * from parent where ${where};
+      drop table parent;
+      alter table copy rename to parent;`
+    const applied = [FAMILY, rebuildParent('true')]
+    await migrate(db, list(...applied))
+    await expect(migrate(db, list(...applied, rebuildParent('id = 1')))).rejects.toMatchObject({
+      code: 'CONSTRAINT_FOREIGNKEY',
+    })
+    expect(await db.query('select * from parent')).toEqual([{ id: 1 }, { id: 2 }])
+    expect(await db.query('select * from child')).toEqual([{ parent: 1 }, { parent: 2 }])
+  }))
+
 test('VACUUM runs after its migration', () =>
   run(async ({ db }) => {
     await migrate(db, list('create table big as select zeroblob(99999)', 'drop table big; VACUUM;'))

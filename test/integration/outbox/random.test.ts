@@ -9,7 +9,7 @@ import { LEADER_FAULTS } from '../../support/leader-faults.ts'
 import { scaled } from '../../support/scale.mjs'
 import { seeds } from '../../support/seed.ts'
 
-const RUNS = scaled(2, { nightly: 20 })
+const RUNS = scaled(1, { nightly: 20 })
 /** The digit in a name is the number of the database's cluster. */
 const NAMES = ['a0', 'b0', 'a1', 'b1']
 

@@ -54,7 +54,7 @@ test.each([
   { sql: SLOW_STATEMENTS['instr']!, code: 'INTERRUPTED', ways: WAYS.slice(0, 3) },
 ])(
   'all threads of a node continue after $sql',
-  { timeout: 120_000 },
+  { tags: ['nightly'], timeout: 120_000 },
   async ({ sql, code, ways }) => {
     const directory = directoryForTest('traps')
     const args = [SERVICE, directory, sql]

@@ -10,6 +10,8 @@ import { seeds } from '../../support/seed.ts'
 import { runRandomSync, type SyncWorld } from './random/random-sync.ts'
 
 const SEEDS = seeds(scaled(1, { nightly: 10 }))
+/** How often each fault happens in a cluster. */
+const ROUNDS = scaled(1, { nightly: 2 })
 const LIMIT_MS = 600_000
 
 const serve: SyncWorld['serve'] = (handler) =>
@@ -34,8 +36,8 @@ test.for(SEEDS)('devices of a cluster converge, with each mutation once: seed %i
   await cluster.run(clients[0]!.createDatabase('ledger'))
   const faults = { 'killed leader': () => killLeader(cluster) }
   const world = { clock: cluster.clock, clients, faults, serve }
-  const counts = await cluster.run(runRandomSync(world, seed, 2), LIMIT_MS)
-  expect(counts['killed leader']).toBe(2)
+  const counts = await cluster.run(runRandomSync(world, seed, ROUNDS), LIMIT_MS)
+  expect(counts['killed leader']).toBe(ROUNDS)
   for (const it of [
     'applied',
     'rejected',
@@ -46,26 +48,30 @@ test.for(SEEDS)('devices of a cluster converge, with each mutation once: seed %i
     'changed login',
     'broken link',
   ])
-    expect(counts[it], it).toBeGreaterThan(2)
+    expect(counts[it], it).toBeGreaterThan(ROUNDS)
   await cluster.run(Promise.all(clients.map((it) => it.close())))
   await cluster.close()
   expect(cluster.failures).toEqual([])
 })
 
-test.for(SEEDS)('devices converge while their database moves in a fleet: seed %i', async (seed) => {
-  const fleet = await InlineFleet.start({ seed })
-  const clients = [await fleet.connect(), await fleet.connect()]
-  await fleet.run(clients[0]!.createDatabase('ledger', { cluster: 'c1' }))
-  let place = 'c1'
-  const move = (): Promise<unknown> =>
-    clients[0]!.move('ledger', (place = place === 'c1' ? 'c2' : 'c1'))
-  const faults = {
-    move,
-    'move with a killed leader': () => Promise.all([move(), killLeader(fleet.cluster(place))]),
-  }
-  const world = { clock: fleet.clock, clients, faults, serve }
-  const counts = await fleet.run(runRandomSync(world, seed, 1), LIMIT_MS)
-  expect(counts['applied']).toBeGreaterThan(4)
-  await fleet.close()
-  expect(fleet.failures).toEqual([])
-})
+test.for(SEEDS)(
+  'devices converge while their database moves in a fleet: seed %i',
+  { tags: ['nightly'] },
+  async (seed) => {
+    const fleet = await InlineFleet.start({ seed })
+    const clients = [await fleet.connect(), await fleet.connect()]
+    await fleet.run(clients[0]!.createDatabase('ledger', { cluster: 'c1' }))
+    let place = 'c1'
+    const move = (): Promise<unknown> =>
+      clients[0]!.move('ledger', (place = place === 'c1' ? 'c2' : 'c1'))
+    const faults = {
+      move,
+      'move with a killed leader': () => Promise.all([move(), killLeader(fleet.cluster(place))]),
+    }
+    const world = { clock: fleet.clock, clients, faults, serve }
+    const counts = await fleet.run(runRandomSync(world, seed, 1), LIMIT_MS)
+    expect(counts['applied']).toBeGreaterThan(4)
+    await fleet.close()
+    expect(fleet.failures).toEqual([])
+  },
+)

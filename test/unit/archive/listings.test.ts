@@ -74,12 +74,16 @@ test('a store with an order of its own skips no key, also if a short listing loo
   }
 })
 
-test('a sorted store is asked for the keys after a given one, once it has shown its order', async () => {
-  const s3 = storeWith(500)
-  const store = openStore(URL_WITH_PATH, s3.options, signal)
-  expect(await collect(store.list('log/', '10490'))).toEqual(numbered(500).slice(491))
-  expect(s3.requests).toHaveLength(4)
-})
+test(
+  'a sorted store is asked for the keys after a given one, once it has shown its order',
+  { tags: ['nightly'] },
+  async () => {
+    const s3 = storeWith(500)
+    const store = openStore(URL_WITH_PATH, s3.options, signal)
+    expect(await collect(store.list('log/', '10490'))).toEqual(numbered(500).slice(491))
+    expect(s3.requests).toHaveLength(4)
+  },
+)
 
 const DEAF = ['start-after', 'marker'] as const
 
@@ -90,7 +94,7 @@ test.each<Partial<ListingQuirks>>([
   { pageKeys: 100, order: 'hashed', rejects: ['start-after'] },
   { ownOrder: 1 },
   { pageKeys: Infinity, truncation: 'noFlag', ignores: DEAF },
-])('a store with %o works', async (quirks) => {
+])('a store with %o works', { tags: ['nightly'] }, async (quirks) => {
   const options = withQuirks(storeWith(250), quirks)
   await checkArchive(URL_WITH_PATH, options)
   const store = openStore(URL_WITH_PATH, options, signal)
@@ -101,12 +105,16 @@ test.each<Partial<ListingQuirks>>([
   { truncation: 'silent', ignores: DEAF },
   { truncation: 'flag', ignores: DEAF },
   { truncation: 'silent', order: 'reversed' },
-])('a store with %o is refused before its listings are long', async (quirks) => {
-  const s3 = new FakeS3()
-  await expect(checkArchive(s3.url, withQuirks(s3, quirks))).rejects.toMatchObject(REFUSED)
-})
+])(
+  'a store with %o is refused before its listings are long',
+  { tags: ['nightly'] },
+  async (quirks) => {
+    const s3 = new FakeS3()
+    await expect(checkArchive(s3.url, withQuirks(s3, quirks))).rejects.toMatchObject(REFUSED)
+  },
+)
 
-test('a store that changes keys is refused at its first use', async () => {
+test('a store that changes keys is refused at its first use', { tags: ['nightly'] }, async () => {
   const changes = [
     (path: string) => path.replaceAll('//', '/'),
     (path: string) => path.toLowerCase(),
@@ -124,29 +132,37 @@ test('a store that changes keys is refused at its first use', async () => {
   }
 })
 
-test('a long listing is not read to its end for its first names, and fails if its order breaks', async () => {
-  let pages = 0
-  const options = answering(() => {
-    const names = numbered(1_000).map((name) => `${++pages > 8_000 ? 0 : 10_000 + pages}-${name}`)
-    const contents = names.map((name) => `<Contents><Key>${name}</Key></Contents>`)
-    return page(`${contents.join('')}<NextContinuationToken>${pages}</NextContinuationToken>`)
-  })
-  const listing = openStore(new FakeS3().url, options, signal).list('')[Symbol.asyncIterator]()
-  await listing.next()
-  expect(pages).toBe(5_000)
-  await expect(collect({ [Symbol.asyncIterator]: () => listing })).rejects.toThrow(/out of order/)
-})
+test(
+  'a long listing is not read to its end for its first names, and fails if its order breaks',
+  { tags: ['nightly'] },
+  async () => {
+    let pages = 0
+    const options = answering(() => {
+      const names = numbered(1_000).map((name) => `${++pages > 8_000 ? 0 : 10_000 + pages}-${name}`)
+      const contents = names.map((name) => `<Contents><Key>${name}</Key></Contents>`)
+      return page(`${contents.join('')}<NextContinuationToken>${pages}</NextContinuationToken>`)
+    })
+    const listing = openStore(new FakeS3().url, options, signal).list('')[Symbol.asyncIterator]()
+    await listing.next()
+    expect(pages).toBe(5_000)
+    await expect(collect({ [Symbol.asyncIterator]: () => listing })).rejects.toThrow(/out of order/)
+  },
+)
 
-test('a listing ends although an archiver adds objects faster than they are listed', async () => {
-  let count = 0
-  const options = answering(() => {
-    const now = new Date(1e12 + ++count * 300)
-    const entry = `<Key>${10_000 + count}</Key><LastModified>${now.toISOString()}</LastModified>`
-    if (count > 100) throw new Error('the listing does not end')
-    return page(`<Contents>${entry}</Contents>`, { headers: { date: now.toUTCString() } })
-  })
-  expect(await collect(openStore(new FakeS3().url, options, signal).list(''))).toHaveLength(4)
-})
+test(
+  'a listing ends although an archiver adds objects faster than they are listed',
+  { tags: ['nightly'] },
+  async () => {
+    let count = 0
+    const options = answering(() => {
+      const now = new Date(1e12 + ++count * 300)
+      const entry = `<Key>${10_000 + count}</Key><LastModified>${now.toISOString()}</LastModified>`
+      if (count > 100) throw new Error('the listing does not end')
+      return page(`<Contents>${entry}</Contents>`, { headers: { date: now.toUTCString() } })
+    })
+    expect(await collect(openStore(new FakeS3().url, options, signal).list(''))).toHaveLength(4)
+  },
+)
 
 let tokens = 0
 
@@ -167,12 +183,20 @@ test.each<[string, () => Response, RegExp]>([
     () => page(`<NextContinuationToken>${tokens++}</NextContinuationToken>`),
     /without making progress/,
   ],
-])('status 200 with %s is not an empty listing', async (_, answer, message) => {
-  const store = openStore(new FakeS3().url, { ...answering(answer), clock: impatientClock }, signal)
-  await expect(collect(store.list('a/'))).rejects.toThrow(message)
-})
+])(
+  'status 200 with %s is not an empty listing',
+  { tags: ['nightly'] },
+  async (_, answer, message) => {
+    const store = openStore(
+      new FakeS3().url,
+      { ...answering(answer), clock: impatientClock },
+      signal,
+    )
+    await expect(collect(store.list('a/'))).rejects.toThrow(message)
+  },
+)
 
-test('a store that encodes only ~ and / is understood', async () => {
+test('a store that encodes only ~ and / is understood', { tags: ['nightly'] }, async () => {
   const xml = '<IsTruncated>false</IsTruncated><Contents><Key>p/db/a%7e1%2Fx</Key></Contents>'
   const answer = (query: URLSearchParams): Response =>
     page(query.has('start-after') || query.has('marker') ? '<IsTruncated>false</IsTruncated>' : xml)

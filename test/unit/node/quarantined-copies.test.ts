@@ -33,3 +33,14 @@ test('a diverged copy is kept, and a copy that release 0.6 has left is deleted',
   await files.deleteExpired({ clusterId: 'ab' } as NodeIdentity, () => true)
   expect(await readdir(dataDir)).toEqual(['set-aside-2'])
 })
+
+test('a copy is kept unless its member has expired on the current timeline', async () => {
+  const dataDir = directoryForTest('aside')
+  for (const [i, timeline] of [undefined, 'ab cd\n', 'ab ab\n'].entries()) {
+    await mkdir(join(dataDir, `set-aside-${i + 1}`))
+    if (timeline) await writeFile(join(dataDir, `set-aside-${i + 1}`, 'expired'), timeline)
+  }
+  const files = quarantineFiles(resolveNodeOptions({ dataDir, bootstrap: true }, 'host'))
+  await files.deleteExpired({ clusterId: 'ab' } as NodeIdentity, () => false)
+  expect(await readdir(dataDir)).toEqual(['set-aside-1', 'set-aside-2'])
+})

@@ -13,12 +13,12 @@ import { SEED } from '../../../support/seed.ts'
 import { createTempDirectory, describeFiles, Secondary, useMachines } from './machines.ts'
 import { RandomFiles } from './random-files.ts'
 
-const SNAPSHOTS = scaled(200, { nightly: 10_000 })
+const SNAPSHOTS = scaled(100, { nightly: 10_000 })
 const NOBODY = 65_534
 
 const start = useMachines()
 
-describe('random file operations', () => {
+describe('random file operations', { tags: ['nightly'] }, () => {
   test('reach all secondaries, through failovers', () => changeFiles(SEED, 0.3 * SNAPSHOTS))
 
   test('are restored without root privileges', async () => {
