@@ -48,13 +48,3 @@ test('docs/guides/install.md has the same commands as the README', () => {
   const blocks = (page: string): string[] => fencesOf(page).map(({ code }) => code)
   expect(blocks('README.md')).toContain(blocks('docs/guides/install.md')[0])
 })
-
-test('every guarantee of docs/explanations/guarantees.md has a test', () => {
-  const tables = read('docs/explanations/guarantees.md')
-    .split(/^\| \w+ \| tests? \|\n\|---\|---\|\n/m)
-    .slice(1)
-  const guarantees = tables.flatMap((table) => table.trimEnd().split('\n\n')[0]!.split('\n'))
-  expect(guarantees.length).toBeGreaterThan(200)
-  const untested = guarantees.filter((row) => !/\]\(\.\.\/\.\.\/test\/[^)]+\.test\.ts\)/.test(row))
-  expect(untested).toEqual([])
-})

@@ -47,18 +47,20 @@ export interface Link {
   /** Path from the root of the repository; the page itself for `#anchor`. */
   readonly path: string
   readonly anchor: string | undefined
+  /** The text in quotes after the target. */
+  readonly title: string | undefined
   /** Position in the prose after the link. */
   readonly end: number
 }
 
-/** Returns the links to files of the repository. */
-export function linksOf(page: string): Link[] {
-  return [...proseOf(page).matchAll(/\[([^\]]*)\]\(([^)\s]+)\)/g)].flatMap((match) => {
-    const [whole, text = '', target = ''] = match
+/** Returns the links to files of the repository, in a page or in a part of its prose. */
+export function linksOf(page: string, prose: string = proseOf(page)): Link[] {
+  return [...prose.matchAll(/\[([^\]]*)\]\(([^)\s]+)(?: "([^"]*)")?\)/g)].flatMap((match) => {
+    const [whole, text = '', target = '', title] = match
     if (/^[a-z]+:/.test(target)) return []
     const [file = '', anchor] = target.split('#')
     const path = file === '' ? page : normalize(join(dirname(page), file)).replace(/\/$/, '')
-    return [{ text, path, anchor, end: match.index + whole.length }]
+    return [{ text, path, anchor, title, end: match.index + whole.length }]
   })
 }
 
