@@ -2,6 +2,13 @@
 
 import { type Mutant, mutantsOf } from './mutant.ts'
 
+/** A candidate counts its votes a second time without rolled-back voters, which hides a miscount. */
+const WITHOUT_TRUSTED_MAJORITY = [
+  'raft/src/membership/tracker.ts',
+  'trustedIndex(this.#conf, granted, isTrusted) > 0',
+  'trustedIndex(this.#conf, granted, isTrusted) >= 0',
+] as const
+
 export const CORE_MUTANTS: readonly Mutant[] = mutantsOf('core', {
   'entries of an older term are committed by counting replicas': [
     'raft/src/log/log.ts',
@@ -64,14 +71,20 @@ export const CORE_MUTANTS: readonly Mutant[] = mutantsOf('core', {
     'return outgoing === 0 ? incoming : incoming',
   ],
   'a leader is elected without the outgoing majority': [
-    'raft/src/membership/quorum.ts',
-    'if (incoming === outgoing) {',
-    'if (outgoing !== undefined) {',
+    [
+      'raft/src/membership/quorum.ts',
+      'if (incoming === outgoing) {',
+      'if (outgoing !== undefined) {',
+    ],
+    WITHOUT_TRUSTED_MAJORITY,
   ],
   'half of the votes are a majority': [
-    'raft/src/membership/quorum.ts',
-    'const needed = Math.floor(voters.length / 2) + 1',
-    'const needed = Math.ceil(voters.length / 2)',
+    [
+      'raft/src/membership/quorum.ts',
+      'const needed = Math.floor(voters.length / 2) + 1',
+      'const needed = Math.ceil(voters.length / 2)',
+    ],
+    WITHOUT_TRUSTED_MAJORITY,
   ],
   'half of the replicas are a majority': [
     'raft/src/membership/quorum.ts',
