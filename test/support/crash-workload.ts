@@ -12,10 +12,7 @@ export async function crashSome(cluster: ProcessCluster, random: SeededRandom): 
   await Promise.all(victims.map((i) => cluster.startNode(i)))
 }
 
-export async function acknowledgeMore(
-  load: InsertLoad,
-  more: number,
-): Promise<void> {
+export async function acknowledgeMore(load: InsertLoad, more: number): Promise<void> {
   const goal = load.acknowledgedCount + more
   await until(() => load.acknowledgedCount >= goal, 'progress of the load')
 }
