@@ -1,7 +1,7 @@
 // Facts about files that the scanner and the restore share.
 
 import { type BigIntStats, constants, lstatSync, readFileSync, readSync, statfsSync } from 'node:fs'
-import { open } from 'node:fs/promises'
+import { chmod, open, stat } from 'node:fs/promises'
 import { nextTurn, syncFile, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { BLOCK_BYTES } from './records.ts'
@@ -42,7 +42,16 @@ export function mtimeMsOf({ mtimeNs }: BigIntStats): number {
 
 /** Makes a file or a directory durable. */
 export async function syncLocation(location: Buffer): Promise<void> {
-  const file = await open(location, 'r')
+  if (process.platform !== 'win32') return openAndSync(location, 'r')
+  // Windows can flush only a file that is open for writing, and the file may be read-only.
+  const stats = await stat(location)
+  if (stats.isDirectory()) return
+  await chmod(location, stats.mode | 0o200)
+  await openAndSync(location, 'r+').finally(() => chmod(location, stats.mode))
+}
+
+async function openAndSync(location: Buffer, flags: string): Promise<void> {
+  const file = await open(location, flags)
   await syncFile(file).finally(() => file.close())
 }
 

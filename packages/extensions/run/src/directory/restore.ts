@@ -37,6 +37,11 @@ interface MissingBlock extends StoredBlock {
 
 const BLOCKS_PER_QUERY = 128
 const WRITE_FLAGS = fs.constants.O_WRONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK
+/**
+ * On Windows, a backslash separates names, a colon selects a stream of another file, and a dot or
+ * space at the end of a name is dropped.
+ */
+const MISREAD_BY_WINDOWS = /[\\:]|[. ](\/|$)/
 
 /** Returns the files and links of a tree that a restore of this whole snapshot would change or remove. */
 export function findDiffering(tree: Tree, snapshot: StoredChanges): Path[] {
@@ -312,6 +317,13 @@ class Restore {
 function assertSafePath(path: Path): void {
   const isSafe = (name: string): boolean => !['', '.', '..'].includes(name) && !name.includes('\0')
   if (!path.split('/').every(isSafe)) throw damaged(`the path '${toText(path)}' is invalid`)
+  if (process.platform === 'win32' && MISREAD_BY_WINDOWS.test(path)) {
+    throw new QuorumliteError(
+      'INVALID_ARGUMENT',
+      `the path '${toText(path)}' is not valid on Windows`,
+      { hint: 'Export the directory on Linux.' },
+    )
+  }
 }
 
 /** Renames a file, or copies it if it has to change to another volume. */

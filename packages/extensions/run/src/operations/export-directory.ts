@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, renameSync, rmdirSync, rmSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { Database } from '@quorumlite/client'
 import { syncDirectory } from '@quorumlite/runtime'
@@ -57,6 +57,8 @@ async function write(
     const tree = await createTree(temporary, snapshot.state)
     await restoreSnapshot(tree, await snapshot.whole(), options)
     await tree.makeDurable()
+    // Windows cannot rename a directory over an empty one.
+    if (process.platform === 'win32' && existsSync(directory)) rmdirSync(directory)
     renameSync(temporary, directory)
     await syncDirectory(dirname(directory))
     return tree.size()
