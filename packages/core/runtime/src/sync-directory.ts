@@ -1,6 +1,6 @@
 import { fdatasync, fsync } from 'node:fs'
 import { type FileHandle, mkdir, open } from 'node:fs/promises'
-import { dirname, resolve } from 'node:path'
+import { dirname, resolve, toNamespacedPath } from 'node:path'
 import { promisify } from 'node:util'
 
 /**
@@ -37,7 +37,10 @@ export async function createDirectory(
   const last = resolve(location)
   const first = await mkdir(last, { recursive: true, mode: 0o700 })
   const made: string[] = []
-  for (let path = last; first && path.length >= first.length; path = dirname(path)) made.push(path)
+  // On Windows, `mkdir` returns a namespaced path, which is longer.
+  const isNew = (path: string): boolean =>
+    first !== undefined && toNamespacedPath(path).length >= toNamespacedPath(first).length
+  for (let path = last; isNew(path); path = dirname(path)) made.push(path)
   for (const path of made) await sync(dirname(path))
   return made
 }
