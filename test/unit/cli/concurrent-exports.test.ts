@@ -1,3 +1,8 @@
+// An export reuses the name of a file that it has deleted while another export has it open. Windows
+// may keep that name reserved, in which case the later export fails instead.
+//
+// @module-tag posix
+
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Database } from '@quorumlite/client'
