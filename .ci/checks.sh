@@ -85,6 +85,13 @@ install_tools() {
     check "apt-get install prometheus chromium nginx" "${APT[@]}" install --no-install-recommends prometheus chromium nginx
 }
 
+# install_from_debian PACKAGE...: does nothing if the packages are already installed.
+install_from_debian() {
+  dpkg -s "$@" >/dev/null 2>&1 && return
+  check "apt-get update" "${APT[@]}" update &&
+    check "apt-get install $*" "${APT[@]}" install --no-install-recommends "$@"
+}
+
 CONDA_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/quorumlite
 
 # install_from_conda NAME DIRECTORY PROGRAMS PACKAGE...: puts the programs on the PATH, and installs
@@ -121,10 +128,7 @@ install_deployment_tools() {
     kubernetes-server=1.34 kubernetes-client=1.34 etcd
   # These come first, because a machine often has an older Helm or kubectl of its own.
   PATH=$CONDA_CACHE/deployment-tools/bin:$CONDA_CACHE/kubernetes/bin:$PATH
-  command -v systemd-analyze >/dev/null || {
-    check "apt-get update" "${APT[@]}" update &&
-      check "apt-get install systemd" "${APT[@]}" install --no-install-recommends systemd
-  }
+  install_from_debian systemd
 }
 
 # Installs what the checks need, or ends the run.

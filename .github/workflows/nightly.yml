@@ -27,13 +27,15 @@ jobs:
             applications,
             protocols,
             clusters,
+            windows,
+            arm64,
           ]
     runs-on: ubuntu-latest
     # Debian 12, whose compiler reproduces the WebAssembly files. The script installs it as root.
     container:
       image: node:20-bookworm
       # Tests kill processes, whose children have to be reaped.
-      # The applications run in network namespaces.
+      # The applications and Wine run in network namespaces.
       options: --init --security-opt seccomp=unconfined
     timeout-minutes: 360
     steps:
@@ -44,7 +46,7 @@ jobs:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: npm install --global "$(node --print 'require("./package.json").packageManager')"
-      # The script installs Helm, Kubernetes and the S3 servers with micromamba.
+      # The script installs Helm, Kubernetes, the S3 servers and Node for Windows with micromamba.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
