@@ -328,7 +328,11 @@ test('a listed node that comes back empty, and sees no member, is invited by an 
   expect(instances.nodeOf(returned!)!.info.clusterId).toBe(clusterId)
 })
 
-test('200 replacements never meet the limit of members', { tags: ['nightly'] }, async () => {
+// This test needs about 100 s of CPU time, which exceeds the default timeout on a busy machine. The
+// run detects a stuck cluster itself, in virtual time.
+const NIGHTLY = { tags: ['nightly'], timeout: 1_800_000 }
+
+test('200 replacements never meet the limit of members', NIGHTLY, async () => {
   const coverage = new Coverage()
   await new DeploymentRun(SEED, new Trace(undefined), coverage, 200).run()
   expect(coverage.toRecord()).toMatchObject({ surge: 200, 'member expired': 1 })
