@@ -2,7 +2,7 @@ import type { Transaction } from '@quorumlite/client'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { type DatabaseHarness, rowsOf } from './database-fixtures.ts'
 
-export function testSavepoints(on: DatabaseHarness): void {
+export function testSavepoints(on: Pick<DatabaseHarness, 'db'>): void {
   const insert = (tx: Transaction, v: number) => tx.execute('insert into t values (?)', [v])
   const committed = async () => (await rowsOf(on.db, 'select v from t order by rowid')).flat()
   const transaction = <T>(work: (tx: Transaction) => Promise<T>) => on.db.transaction(work)

@@ -19,6 +19,8 @@ const TESTS = [
 ]
 /** A change of these files can change the result of any test in their parent directory. */
 const TEST_INPUTS = '{support,transcripts}/*'
+/** These files contain test cases that the listed tests import. */
+const SHARED_CASES = 'test/conformance/database-*.ts'
 const NOTICED_PERCENT_MIN = 90
 const RESULTS = 'build/mutation'
 /** A test hangs after this processor time, plus ten times what it needs without a mutant. */
@@ -76,7 +78,7 @@ async function measureCoverage() {
   }
   for (const file of globSync(TESTS).toSorted()) {
     const fileHash = hash(
-      [file, ...globSync(join(dirname(file), TEST_INPUTS)).toSorted()].map(read),
+      [file, ...globSync([join(dirname(file), TEST_INPUTS), SHARED_CASES]).toSorted()].map(read),
     )
     const result = await stored(['coverage', fileHash], async () => {
       const run = await worker.run(file, { cpuMsMax: 600_000 })
