@@ -14,8 +14,8 @@ export interface Arguments {
   readonly seconds: number
   readonly warmUpSeconds: number
   readonly repeats: number
-  /** Size of the database, for the suites with a large one. */
-  readonly databaseMib: number
+  /** The factor for data sizes and numbers of rounds. */
+  readonly scale: number
   /** The directory of another build to compare with. */
   readonly base: string | undefined
   /** The round trip between all processes, or 0 for that of loopback. */
@@ -34,7 +34,7 @@ export interface Arguments {
 const DEFAULTS = { seconds: 10, warmUpSeconds: 10 }
 const SECONDS_MAX = 3600
 const REPEATS_MAX = 100
-const DATABASE_MIB_MAX = 65_536
+const SCALE_MAX = 100
 const ROUND_TRIP_MS_MAX = 200
 const WAREHOUSES_MAX = 100
 const PEERS = ['PostgreSQL', 'etcd']
@@ -49,10 +49,10 @@ Suites:
 
 ${list}
 
-  --seconds S   duration of each measurement (default: 10; for peers: 1; for hostile: 15)
-  --warm-up S   warm-up time before each measurement (default: 10; for peers: 3)
+  --seconds S   duration of each measurement (default: 10; for peers and run: 1; for vectors: 3; for hostile: 15)
+  --warm-up S   warm-up time before each measurement (default: 10; for peers: 3; for run: 5; for vectors: 1)
   --repeats R   number of runs per measurement (default: 3)
-  --mib N       database size in MiB for space and hostile (default: 1024)
+  --scale F     multiply the size of the data, and the number of failovers, by F (default: 1); peers uses --warehouses instead
   --base DIR    baseline checkout for peers and restart. Run 'npm ci && npm run build' in it first
   --round-trip MS  simulate this round-trip time; 1 is typical between availability zones. Requires Linux, root, cc and iproute2
   --only TEXT   run only measurements whose name contains TEXT, such as 'callers=64 '; use 'A|B' to match either
@@ -106,7 +106,7 @@ export function parseArguments(
       SECONDS_MAX,
     ),
     repeats: whole('--repeats', values.repeats, REPEATS_MAX),
-    databaseMib: whole('--mib', values.mib, DATABASE_MIB_MAX),
+    scale: positive('--scale', values.scale, SCALE_MAX),
     base: values.base,
     roundTripMs: notNegative('--round-trip', values['round-trip'], ROUND_TRIP_MS_MAX),
     only: values.only,
@@ -139,7 +139,7 @@ interface Values {
   readonly seconds?: string | undefined
   readonly 'warm-up'?: string | undefined
   readonly repeats: string
-  readonly mib: string
+  readonly scale: string
   readonly base?: string | undefined
   readonly 'round-trip': string
   readonly only?: string | undefined
@@ -160,7 +160,7 @@ function parse(args: readonly string[]): { values: Values; positionals: string[]
         seconds: { type: 'string' },
         'warm-up': { type: 'string' },
         repeats: { type: 'string', default: '3' },
-        mib: { type: 'string', default: '1024' },
+        scale: { type: 'string', default: '1' },
         base: { type: 'string' },
         'round-trip': { type: 'string', default: '0' },
         only: { type: 'string' },

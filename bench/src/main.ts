@@ -102,12 +102,13 @@ async function run({ suite, only, json, ...settings }: Arguments): Promise<void>
   if (results.length > 0) console.log(`\n${formatTable(results)}`)
   for (const words of remarks) console.log(words)
   if (json === undefined) return
-  const { seconds, repeats } = settings
+  const { seconds, repeats, scale } = settings
   const suiteName = suite.name
   writeReport(json, {
     suite: suiteName,
     seconds,
     repeats,
+    scale,
     machine,
     versions,
     floor,

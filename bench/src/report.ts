@@ -50,6 +50,7 @@ export interface Report {
   readonly suite: string
   readonly seconds: number
   readonly repeats: number
+  readonly scale: number
   readonly machine: Machine
   readonly versions: Readonly<Record<string, string>>
   readonly floor: { readonly fdatasyncP50Ms: number }

@@ -1,4 +1,5 @@
-// The interface of a suite. A new suite is a file in suites/, listed in main.ts.
+// The interface of a suite. A new suite is a file in suites/, listed in main.ts and in the README,
+// with a smoke test in test/integration/bench/smoke-tests.ts.
 
 import type { Circumstance } from './peers/circumstances.ts'
 
@@ -27,8 +28,8 @@ export interface SuiteOptions {
    */
   readonly warmUpSeconds: number
   readonly repeats: number
-  /** Size of the database, for the suites with a large one. */
-  readonly databaseMib: number
+  /** The factor for data sizes and numbers of rounds. See `scaleSize`. */
+  readonly scale: number
   /** The directory of another build to compare with. */
   readonly base: string | undefined
   /** The round trip between all processes, or 0 for that of loopback. */
@@ -60,6 +61,11 @@ export interface Suite {
   readonly install?: (options: Pick<SuiteOptions, 'selects' | 'progress' | 'base'>) => Promise<void>
   /** Measures, and returns the median repeat of each measurement. */
   readonly run: (options: SuiteOptions) => Promise<readonly Result[]>
+}
+
+/** Applies `--scale` to a data size or a number of rounds. The result is a positive integer. */
+export function scaleSize(size: number, { scale }: Pick<SuiteOptions, 'scale'>): number {
+  return Math.max(1, Math.round(size * scale))
 }
 
 /** The name of a measurement in progress lines and for `--only`. */

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { createServer, request, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { until } from '@quorumlite/harness/wait'
 
 export interface Upload {
   readonly path: string
@@ -9,9 +10,9 @@ export interface Upload {
   readonly isStored: boolean
 }
 
-/** Stands before an S3 store, and notes the uploads. So the archiver's own figures are not needed. */
+/** A proxy for an S3 store that records the uploads, independently of the archiver's metrics. */
 export class StoreProxy implements AsyncDisposable {
-  readonly uploads: Upload[] = []
+  readonly #uploads: Upload[] = []
   readonly #server: Server
 
   static async start(target: string): Promise<StoreProxy> {
@@ -25,11 +26,16 @@ export class StoreProxy implements AsyncDisposable {
       const { method, url: path = '', headers } = incoming
       const onward = request(`http://${target}${path}`, { method, headers }, (response) => {
         if (method === 'PUT')
-          this.uploads.push({ path, timeMs: Date.now(), isStored: response.statusCode === 200 })
+          this.#uploads.push({ path, timeMs: Date.now(), isStored: response.statusCode === 200 })
         response.pipe(outgoing.writeHead(response.statusCode!, response.headers))
       })
       incoming.pipe(onward).on('error', () => outgoing.destroy())
     })
+  }
+
+  /** Returns the upload with this index, and waits for it if necessary. */
+  upload(index: number): Promise<Upload> {
+    return until(() => this.#uploads[index], 'an upload to the archive')
   }
 
   get address(): string {

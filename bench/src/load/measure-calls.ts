@@ -3,7 +3,7 @@ import type { LoadSummary } from './load.ts'
 
 /**
  * Runs all callers for the given time. Each one waits for its operation before it starts the next
- * one.
+ * one, and completes at least one operation, however short the time is.
  */
 export async function measureCalls(
   callers: readonly (() => Promise<unknown>)[],
@@ -12,12 +12,13 @@ export async function measureCalls(
   const latencies = new Latencies()
   const endsMs = performance.now() + seconds * 1000
   const call = async (operate: () => Promise<unknown>): Promise<void> => {
-    for (let now = performance.now(); now < endsMs;) {
+    let now = performance.now()
+    do {
       await operate()
       const then = now
       now = performance.now()
       latencies.add(now - then)
-    }
+    } while (now < endsMs)
   }
   await Promise.all(callers.map(call))
   return latencies.summary()

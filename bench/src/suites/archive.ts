@@ -1,3 +1,4 @@
+import { backup } from '@quorumlite/archive'
 import { Minio, versionOf } from '@quorumlite/harness/minio'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import {
@@ -5,7 +6,6 @@ import {
   readSegment,
 } from '../../../packages/extensions/archive/dist/objects/segment.js'
 import { openStore } from '../../../packages/extensions/archive/dist/open-store.js'
-import { backup } from '@quorumlite/archive'
 import { StoreProxy } from '../cluster/store-proxy.ts'
 import { Latencies } from '../load/latencies.ts'
 import { runLoad } from '../load/load.ts'
@@ -42,7 +42,10 @@ async function measure({ seconds, warmUpSeconds, addVersion }: SuiteOptions): Pr
     { ...LOAD, addresses, secretFile, seconds, warmUpSeconds, firstKey: 0 },
     { onBegan: () => (beganMs = Date.now()) },
   )
-  const extra = await measureLag(minio, proxy, beganMs)
+  const endedMs = Date.now()
+  // Once this commit has been uploaded, all commits of the load have been.
+  await client.execute('INSERT INTO kv(v) VALUES (0)')
+  const extra = await measureLag(minio, proxy, beganMs, endedMs)
   return { name: NAME, ...LOAD, opsPerSecond, p50Ms, p99Ms, extra }
 }
 
@@ -50,18 +53,23 @@ async function measure({ seconds, warmUpSeconds, addVersion }: SuiteOptions): Pr
 async function measureLag(
   minio: Minio,
   proxy: StoreProxy,
-  sinceMs: number,
+  beganMs: number,
+  endedMs: number,
 ): Promise<Record<string, number>> {
   const store = openStore(minio.url(PREFIX), {}, new AbortController().signal)
   const lags = new Latencies()
   let gaps = 0
-  for (const { path, timeMs, isStored } of proxy.uploads) {
+  let lastCommitMs = 0
+  for (let i = 0; lastCommitMs < endedMs; i++) {
+    const { path, timeMs, isStored } = await proxy.upload(i)
     if (!isStored || !path.endsWith('.seg')) continue
     const segment = await readSegment(store, path.slice(`/bucket/${PREFIX}/`.length))
     if (segment.isGap && segment.after.index > 0) gaps++
     if (segment.sections.length === 0) continue
-    for (const moment of momentsOf(segment))
-      if (moment.timeMs >= sinceMs) lags.add(timeMs - moment.timeMs)
+    for (const moment of momentsOf(segment)) {
+      lastCommitMs = moment.timeMs
+      if (lastCommitMs >= beganMs) lags.add(timeMs - lastCommitMs)
+    }
   }
   const { operations, p99Ms, maxMs } = lags.summary()
   return { lagP99Ms: p99Ms, lagMaxMs: maxMs, commits: operations, gaps }

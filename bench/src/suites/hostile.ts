@@ -16,12 +16,13 @@ import { RESOURCE_ATTACKS } from '../hostile/resource-attacks.ts'
 import { SERVICE_ATTACKS } from '../hostile/service-attacks.ts'
 import { SYNC_ATTACKS } from '../hostile/sync-attacks.ts'
 import { runForked } from '../load/load.ts'
-import type { Result, Suite, SuiteOptions } from '../suite.ts'
+import { scaleSize, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
 const ATTACK_PROCESS = fileURLToPath(new URL('../hostile/attack-process.js', import.meta.url))
 const INJECT_TRAPS = fileURLToPath(import.meta.resolve('@quorumlite/harness/inject-traps.cjs'))
 const MIXED = 'mixed, 512 MiB'
 const CONTAINERS = 'containers of 512 MiB and half a core'
+const DATABASE_MIB = 1_024
 const MIXED_DATABASE_MIB_MAX = 128
 /** Attacks start again after this time, because some of them act only once. */
 const ROUND_SECONDS = 60
@@ -33,6 +34,7 @@ export const hostile: Suite = {
   summary: 'effect of malicious and misbehaving clients on memory usage and on other clients',
   defaults: { seconds: 15, warmUpSeconds: 0 },
   async run(options) {
+    const databaseMib = scaleSize(DATABASE_MIB, options)
     const results: Result[] = []
     for (const hasOwnServer of [false, true]) {
       for (const { name, skipsOwnServer } of SERVICE_ATTACKS) {
@@ -49,7 +51,7 @@ export const hostile: Suite = {
       await using cluster = await ProcessCluster.start(3, () =>
         preloading('--require', INJECT_TRAPS),
       )
-      await fill(cluster, options.databaseMib, options)
+      await fill(cluster, databaseMib, options)
       for (const attack of attacks) {
         const result = await measure(cluster, attack.name, [attack], options)
         results.push({ ...result, reference: 'bar: 2,000 ms' })
@@ -57,7 +59,7 @@ export const hostile: Suite = {
     }
     if (options.selects(MIXED)) {
       await using cluster = await ProcessCluster.start(3, () => ({ args: ['--memory-mib', '512'] }))
-      await fill(cluster, Math.min(options.databaseMib, MIXED_DATABASE_MIB_MAX), options)
+      await fill(cluster, Math.min(databaseMib, MIXED_DATABASE_MIB_MAX), options)
       const mixed = ATTACKS.filter(({ isAloneOnly }) => !isAloneOnly)
       const result = await measure(cluster, MIXED, mixed, options)
       results.push({ ...result, reference: 'bar: 1,200 MiB' })
@@ -70,7 +72,7 @@ export const hostile: Suite = {
         await using cluster = await ProcessCluster.start(3, (i) => ({
           wrapper: containers[i]!.wrapper,
         }))
-        await fill(cluster, options.databaseMib, options)
+        await fill(cluster, databaseMib, options)
         const result = await measure(cluster, CONTAINERS, RESOURCE_ATTACKS, options)
         results.push({ ...result, reference: 'bar: no node ends, no election' })
       } finally {

@@ -5,20 +5,15 @@ import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { commandLineOf } from '../cluster/base-build.ts'
 import { CREATE_TABLE, insertRows } from '../load/rows.ts'
-import { interleaved, type Result, type Suite, type SuiteOptions } from '../suite.ts'
+import { interleaved, scaleSize, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
 /** A filled node. `restart` returns milliseconds since the start of its new process, `firstReadMs` first. */
 interface Restartable extends AsyncDisposable {
   restart(): Promise<Record<string, number>>
 }
 
-type Prepare = (checkout: string) => Promise<Restartable>
-
-const CASES: Readonly<Record<string, Prepare>> = {
-  'single node, 100 rows': (checkout) => singleNode(checkout, 100),
-  'single node, 1 million rows': (checkout) => singleNode(checkout, 1_000_000),
-  'killed follower, 1 million rows': (checkout) => follower(checkout, 1_000_000),
-}
+const SMALL_ROWS = 100
+const LARGE_ROWS = 1_000_000
 
 export const restart: Suite = {
   name: 'restart',
@@ -29,11 +24,18 @@ export const restart: Suite = {
     // Throws if it is not built.
     if (base !== undefined) commandLineOf(base)
     const results: Result[] = []
-    for (const [name, prepare] of Object.entries(CASES)) {
+    const largeRows = scaleSize(LARGE_ROWS, options)
+    const cases = [
+      { subject: 'single node', prepare: singleNode, rows: SMALL_ROWS },
+      { subject: 'single node', prepare: singleNode, rows: largeRows },
+      { subject: 'killed follower', prepare: follower, rows: largeRows },
+    ]
+    for (const { subject, prepare, rows } of cases) {
+      const name = `${subject}, ${rows.toLocaleString('en')} rows`
       if (!options.selects(name)) continue
       options.progress(`${name}: filling`)
-      await using ourNode = await prepare(ours)
-      await using baseNode = base === undefined ? undefined : await prepare(base)
+      await using ourNode = await prepare(ours, rows)
+      await using baseNode = base === undefined ? undefined : await prepare(base, rows)
       results.push(...(await measure(options, name, baseNode ? [ourNode, baseNode] : [ourNode])))
     }
     return results

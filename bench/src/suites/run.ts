@@ -3,12 +3,12 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { medianOf } from '@quorumlite/harness/median'
 import { anonymousBytes } from '../cluster/process-usage.ts'
 import { openNative } from '../peers/native-sqlite.ts'
-import type { Result, Suite, SuiteOptions } from '../suite.ts'
+import { scaleSize, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 import { Deployment, type Server } from './run/supervised-service.ts'
 
 const SMALL_MB = 10
 const JOURNALS = ['rollback', 'wal'] as const
-const UPLOAD_BYTES = 300e6
+const UPLOAD_MB = 300
 const UPLOAD_BYTES_PER_MS = 5_000
 const UPLOAD_CHUNK_BYTES = 100_000
 
@@ -19,26 +19,28 @@ export const runSuite: Suite = {
   install: async ({ progress }) => void (await openNative(progress)).close(),
   async run(options) {
     const { selects, progress } = options
+    const smallMb = scaleSize(SMALL_MB, options)
+    const largeMb = scaleSize(1_000, options)
     const results: Result[] = []
-    await using small = await Deployment.supervised(SMALL_MB)
+    await using small = await Deployment.supervised(smallMb)
     if (selects('requests')) {
-      await using alone = await Deployment.alone(SMALL_MB)
+      await using alone = await Deployment.alone(smallMb)
       const reference = 'the service alone'
       results.push(await compare('read', '/read', [small, alone], reference, options))
-      results.push(...(await compareWrites(SMALL_MB, [small, alone], reference, options)))
+      results.push(...(await compareWrites(smallMb, [small, alone], reference, options)))
     }
-    for (const megabytes of [200, 2_000]) {
+    for (const megabytes of [200, 2_000].map((size) => scaleSize(size, options))) {
       if (!selects(`writes with ${megabytes} MB`)) continue
       progress(`importing ${megabytes} MB`)
       await using large = await Deployment.supervised(megabytes)
-      results.push(...(await compareWrites(megabytes, [large, small], `${SMALL_MB} MB`, options)))
+      results.push(...(await compareWrites(megabytes, [large, small], `${smallMb} MB`, options)))
     }
-    if (selects(`failover with ${SMALL_MB} MB`))
-      results.push({ ...(await failOver(SMALL_MB, small, options)), reference: 'at most 2 s' })
-    if (selects('failover with 1000 MB')) {
-      progress('importing 1000 MB')
-      await using large = await Deployment.supervised(1_000)
-      results.push({ ...(await failOver(1_000, large, options)), reference: 'at most 4 s' })
+    if (selects(`failover with ${smallMb} MB`))
+      results.push({ ...(await failOver(smallMb, small, options)), reference: 'at most 2 s' })
+    if (selects(`failover with ${largeMb} MB`)) {
+      progress(`importing ${largeMb} MB`)
+      await using large = await Deployment.supervised(largeMb)
+      results.push({ ...(await failOver(largeMb, large, options)), reference: 'at most 4 s' })
     }
     if (selects('upload')) results.push(await upload(small, options))
     return results
@@ -88,7 +90,8 @@ async function compare(
 async function callFor(server: Server, path: string, seconds: number): Promise<number[]> {
   const durationsMs: number[] = []
   const endMs = performance.now() + seconds * 1_000
-  while (performance.now() < endMs) durationsMs.push(await server.call(path))
+  do durationsMs.push(await server.call(path))
+  while (performance.now() < endMs)
   return durationsMs
 }
 
@@ -120,15 +123,17 @@ async function failOver(
 }
 
 /** The service stores a slow upload and renames it, while another caller writes. */
-async function upload(deployment: Deployment, { progress }: SuiteOptions): Promise<Result> {
-  const name = 'writes beside an upload of 300 MB at 5 MB/s'
+async function upload(deployment: Deployment, options: SuiteOptions): Promise<Result> {
+  const { progress } = options
+  const megabytes = scaleSize(UPLOAD_MB, options)
+  const name = `writes during an upload of ${megabytes} MB at 5 MB/s`
   const primary = await deployment.primary()
   await primary.call('/wal')
   await callFor(primary, '/write', 2)
   const before = deployment.servers.map(({ pid }) => ({ pid, bytes: anonymousBytes(pid) }))
   async function* chunks(): AsyncIterable<Buffer> {
     const startMs = performance.now()
-    for (let sent = 0; sent < UPLOAD_BYTES; sent += UPLOAD_CHUNK_BYTES) {
+    for (let sent = 0; sent < megabytes * 1e6; sent += UPLOAD_CHUNK_BYTES) {
       if (sent % 50e6 === 0) progress(`upload: ${sent / 1e6} MB`)
       await pause(Math.max(0, startMs + sent / UPLOAD_BYTES_PER_MS - performance.now()))
       yield randomBytes(UPLOAD_CHUNK_BYTES)

@@ -1,11 +1,13 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Client } from '@quorumlite/client'
+import { medianOf } from '@quorumlite/harness/median'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { fillDatabase, rowsOf } from '@quorumlite/harness/sample-database'
 import { MIB } from '../cluster/large-database.ts'
-import { median, repeated, type Result, type Suite, type SuiteOptions } from '../suite.ts'
+import { repeated, scaleSize, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
+const DATABASE_MIB = 1_024
 const ROWS_PER_UPDATE = 64
 const SAMPLE_MS = 250
 
@@ -16,14 +18,15 @@ export const space: Suite = {
   run: (options) => repeated(options, 'random updates', () => measureUpdates(options)),
 }
 
-async function measureUpdates({ databaseMib, seconds, progress }: SuiteOptions): Promise<Result> {
+async function measureUpdates(options: SuiteOptions): Promise<Result> {
+  const { seconds, progress } = options
+  const databaseMib = scaleSize(DATABASE_MIB, options)
   await using cluster = await ProcessCluster.start()
   await using client = await cluster.connect()
   await fillDatabase(client, databaseMib, progress)
-  const samples: Result[] = []
-  const sampler = setInterval(() => {
-    samples.push({ name: '', extra: { ratio: blockMib(cluster, 0) / databaseMib } })
-  }, SAMPLE_MS)
+  const ratios: number[] = []
+  const sample = (): void => void ratios.push(blockMib(cluster, 0) / databaseMib)
+  const sampler = setInterval(sample, SAMPLE_MS)
   let rows = 0
   try {
     for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs;) {
@@ -33,9 +36,10 @@ async function measureUpdates({ databaseMib, seconds, progress }: SuiteOptions):
   } finally {
     clearInterval(sampler)
   }
+  sample()
   const extra = {
-    medianOfData: median(samples).extra!['ratio']!,
-    peakOfData: Math.max(...samples.map((sample) => sample.extra!['ratio']!)),
+    medianOfData: medianOf(ratios),
+    peakOfData: Math.max(...ratios),
     updatedOfData: rows / rowsOf(databaseMib),
   }
   return { name: 'random updates', opsPerSecond: rows / seconds, extra, reference: 'bar: 1.5' }

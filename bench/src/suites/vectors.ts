@@ -8,6 +8,7 @@ import { Latencies } from '../load/latencies.ts'
 import { LIBSQL_PACKAGE, openLibsql } from '../peers/native-sqlite.ts'
 import {
   interleaved,
+  scaleSize,
   type Measurement,
   type Result,
   type Suite,
@@ -32,7 +33,8 @@ export const vectors: Suite = {
   async run(options) {
     options.addVersion('libSQL', LIBSQL_PACKAGE)
     const results: Result[] = []
-    for (const size of SIZES) results.push(...(await measureSize(options, size)))
+    for (const size of SIZES)
+      results.push(...(await measureSize(options, scaleSize(size, options))))
     return results
   },
 }
@@ -61,7 +63,7 @@ async function measureSize(options: SuiteOptions, size: number): Promise<Result[
   options.progress(nameOf('inserting'))
   const insert = native.prepare(INSERT)
   for (let done = 0; done < size; done += ROWS_PER_INSERT) {
-    const rows = Array.from({ length: ROWS_PER_INSERT }, () => [draw()])
+    const rows = Array.from({ length: Math.min(ROWS_PER_INSERT, size - done) }, () => [draw()])
     for (const row of rows) insert.run(row)
     await ql.db.executeMany(INSERT, rows)
   }

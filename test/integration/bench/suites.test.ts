@@ -1,12 +1,17 @@
-import { spawnSync } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
+import { execFile, spawnSync } from 'node:child_process'
+import { chmodSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
+import { versionOf } from '@quorumlite/harness/minio'
+import { findEtcd, findPostgres } from '../../../bench/src/peers/servers/programs.ts'
 import { directoryForTest } from '../../support/directories.ts'
+import { SMOKE_SCALE, SMOKE_TESTS } from './smoke-tests.ts'
 
 // Runs the benchmark as a user does, as briefly as possible. Checks that it measures, not the
 // results.
+// @module-tag linux
 
 const MAIN = fileURLToPath(new URL('../../../bench/dist/main.js', import.meta.url))
 const SHORT = ['--seconds', '0.1', '--warm-up', '0', '--repeats', '1']
@@ -45,42 +50,62 @@ test('an unknown suite or option ends with exit code 2 and an explanation', () =
   expect(none.err).toContain("no measurement contains 'nothing'; there are: ")
 })
 
-test('a suite prints a table and writes its report', () => {
-  const file = join(directoryForTest(), 'writes.json')
-  const { status, out } = bench('writes', '--only', 'callers=1 ', ...SHORT, '--json', file)
-  expect(status).toBe(0)
-  expect(out).toMatch(/^insert +1 +1 +[\d,]+ /m)
-  const report = JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown>
-  const positive = expect.toSatisfy((value: number) => value > 0)
-  expect(report).toMatchObject({
-    suite: 'writes',
-    seconds: 0.1,
-    repeats: 1,
-    machine: { node: process.version, cores: positive },
-    versions: { node: process.versions.node, sqlite: expect.stringMatching(/^3\./) },
-    floor: { fdatasyncP50Ms: positive },
-    results: expect.arrayContaining([expect.objectContaining({ opsPerSecond: positive })]),
-  })
-})
+const IS_INSTALLED = {
+  PostgreSQL: () => succeeds(findPostgres),
+  etcd: () => succeeds(findEtcd),
+  MinIO: () => versionOf('minio') !== undefined,
+}
 
-test('inserts are measured on three processes', () => {
-  const { status, out } = bench('writes', '--only', 'callers=1 connections=1', ...SHORT)
-  expect(status).toBe(0)
-  expect(out).toContain('followerBytesPerOp')
-  expect(out).toMatch(/^insert +1 +1 +\d/m)
-})
+function succeeds(find: () => string): boolean {
+  try {
+    find()
+    return true
+  } catch {
+    return false
+  }
+}
+
+test.for(Object.entries(SMOKE_TESTS))(
+  '%s prints a table, writes its report and leaves no data behind',
+  // The first run compiles better-sqlite3 and installs the ORMs.
+  { timeout: 1_800_000 },
+  async ([suite, { requires = [], only, options = [], results }], { skip, signal }) => {
+    for (const server of requires) skip(!IS_INSTALLED[server](), `${server} is not installed`)
+    const file = join(directoryForTest(), 'report.json')
+    const TMPDIR = directoryForTest()
+    // PostgreSQL runs as another user if this one is root.
+    chmodSync(TMPDIR, 0o755)
+    const args = [MAIN, suite, ...SHORT, '--scale', String(SMOKE_SCALE), '--json', file, ...options]
+    if (only) args.push('--only', only.join('|'))
+    // Otherwise, npm would write its compile cache to TMPDIR.
+    const env = { ...process.env, TMPDIR, NODE_DISABLE_COMPILE_CACHE: '1' }
+    const { stdout } = await promisify(execFile)(process.execPath, args, { env, signal })
+
+    const report = JSON.parse(readFileSync(file, 'utf8')) as { results: Record<string, unknown>[] }
+    const positive = expect.toSatisfy((value: number) => value > 0)
+    expect(report).toMatchObject({
+      suite,
+      seconds: 0.1,
+      repeats: 1,
+      scale: SMOKE_SCALE,
+      machine: { node: process.version, cores: positive },
+      versions: { node: process.versions.node, sqlite: expect.stringMatching(/^3\./) },
+      floor: { fdatasyncP50Ms: positive },
+    })
+    expect(new Set(report.results.map(({ name }) => name))).toEqual(new Set(Object.keys(results)))
+    for (const result of report.results) {
+      const name = String(result['name'])
+      expect(stdout).toContain(`\n${name}  `)
+      // JSON has no NaN or Infinity, so a figure that could not be computed is null.
+      for (const figure of results[name]!)
+        expect(result[figure], `${name}: ${figure}`).toBeTypeOf('number')
+    }
+    expect(readdirSync(TMPDIR)).toEqual([])
+  },
+)
 
 test('peers says how to install a program that is missing', () => {
   const { status, err } = benchWith({ PATH: '' }, 'peers', '--only', 'frozen')
   expect(status).toBe(1)
   expect(err).toMatch(/not found in PATH: etcd\n.*apt install etcd-server/)
-})
-
-test('peers prints a ratio beside its bar, and leaves no data behind', () => {
-  const TMPDIR = directoryForTest()
-  // The only baseline of this load is quorumlite itself.
-  const { status, out } = benchWith({ TMPDIR }, 'peers', '--only', 'hot row', ...SHORT)
-  expect(status).toBe(0)
-  expect(out).toMatch(/hot row( +[\d.,]+){6} +default mode, at least 0\.7: (met|MISSED)$/m)
-  expect(readdirSync(TMPDIR)).toEqual([])
 })

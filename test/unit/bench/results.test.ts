@@ -74,6 +74,7 @@ test('the JSON report has the extra figures', () => {
     suite: 'writes',
     seconds: 10,
     repeats: 3,
+    scale: 1,
     machine: { cpu: 'x', cores: 2, memoryGiB: 1, os: 'linux', node: 'v20' },
     versions: { node: '20' },
     floor: { fdatasyncP50Ms: 0.3 },
