@@ -35,6 +35,8 @@ test.each([
   ['fleet', [712_300_298]],
   // The simulator expected a leader at every moment of its last checks.
   ['deployment', [712_301_426]],
+  // The simulator compared timelines before a restarted node had finished its startup survey.
+  ['recovery', [1_005]],
 ] as const)('the %s layer is clean with the seeds %j', async (name, seeds) => {
   const layer = await loadLayer(name)
   for (const seed of seeds) expect((await layer.run(seed)).failure, `seed ${seed}`).toBeUndefined()

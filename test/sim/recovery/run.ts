@@ -22,6 +22,11 @@ const ROUNDS = 2
 const CALL_TIMEOUT_MS = 2_500
 /** Surveys back off while their addresses do not answer. */
 const CONVERGENCE_MS = 40_000
+/**
+ * A sole voter surveys its peers on startup, and reveals its timeline only afterward. An empty node
+ * may take longer, because it waits for a leader.
+ */
+const STARTUP_MS = 5_000
 /** A leader without a majority has stepped down by then. */
 const STEP_DOWN_MS = 2_500
 const ELECTION_MS = 6_000
@@ -135,7 +140,9 @@ export class RecoveryRun {
     await this.#restartAll()
     const timelines = (): Set<string> =>
       new Set(servers.flatMap((server) => this.#servers.progressOf(server)?.timeline || []))
+    const isStarting = (server: Server): boolean => server.isUp && !this.#servers.progressOf(server)
     await this.#advance(500)
+    await this.#advance(STARTUP_MS, () => !servers.some(isStarting))
     await this.#advance(CONVERGENCE_MS, () => timelines().size <= 1)
     assert(timelines().size <= 1, `timelines run side by side: ${[...timelines()].join()}`)
     await this.#advance(STEP_DOWN_MS)
