@@ -169,6 +169,10 @@ export default defineConfig({
       reportsDirectory: 'coverage/vitest',
       reportOnFailure: true,
     },
+    // Without the cache, every project of every run transforms the same sources again.
+    experimental: { fsModuleCache: true },
+    // The generated codecs are 600 KB of plain JavaScript, which Node can import as it is.
+    server: { deps: { external: [/wire\/generated\//] } },
     pool: 'forks',
     maxWorkers: 2,
     // For tests that never end. A busy machine can be ten times as slow as an idle one.
