@@ -44,7 +44,7 @@ function readTable(): Map<string, string[]> {
   const table = new Map<string, string[]>()
   for (const line of read('docs/explanations/architecture.md').split('\n')) {
     const row =
-      /^\| \[`((?:@quorumlite\/)?[a-z]+)`\]\(\.\.\/\.\.\/packages\/[a-z/]+\) \|.*\| (.*) \|$/.exec(
+      /^\| \[`((?:@quorumlite\/)?[a-z-]+)`\]\(\.\.\/\.\.\/packages\/[a-z/-]+\) \|.*\| (.*) \|$/.exec(
         line,
       )
     if (!row) continue
@@ -335,6 +335,12 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
     'packages/extensions/migrations/src/dry-run.ts': ['randomUUID'],
     'packages/extensions/migrations/src/orm-records.ts': ['randomUUID'],
     'packages/extensions/migrations/src/read-directory.ts': ['node:fs/promises'],
+  },
+  '@quorumlite/locks': { 'packages/extensions/locks/src/run-exclusively.ts': ['systemRandom'] },
+  '@quorumlite/sqlite-files': {
+    'packages/extensions/sqlite-files/src/read-committed-file.ts': ['node:fs'],
+    'packages/extensions/sqlite-files/src/rollback-journal.ts': ['node:fs'],
+    'packages/extensions/sqlite-files/src/temporary-file.ts': ['node:fs', 'node:os', 'randomUUID'],
   },
   '@quorumlite/orms': {
     'packages/extensions/orms/src/kysely/connection.ts': ['node:timers/promises', 'setImmediate'],

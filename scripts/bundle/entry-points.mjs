@@ -15,8 +15,8 @@ const THREADS = {
   },
 }
 
-/** This extension is bundled into `quorumlite`, which always loads it. It exports no classes. */
-const INLINED = '@quorumlite/migrations'
+/** These extensions are bundled into `quorumlite`, which always loads them. They export no classes. */
+const INLINED = new Set(['@quorumlite/locks', '@quorumlite/migrations'])
 
 for (const manifest of globSync('{quorumlite,core/*}/package.json', {
   cwd: PACKAGES,
@@ -33,7 +33,7 @@ for (const manifest of globSync('{quorumlite,core/*}/package.json', {
     input: Object.fromEntries(all.map(([entry, file]) => [entry, resolve(directory, file)])),
     // The second pattern matches the import that installed-files.ts uses to stop users' bundlers.
     external: (id) =>
-      (id !== INLINED && !/^\.|^\/|^[a-z]:\\/i.test(id)) || id.includes('cannot be bundled'),
+      (!INLINED.has(id) && !/^\.|^\/|^[a-z]:\\/i.test(id)) || id.includes('cannot be bundled'),
     makeAbsoluteExternalsRelative: false,
     treeshake: false,
     minify: false,

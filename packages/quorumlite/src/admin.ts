@@ -31,4 +31,4 @@ export {
 } from '@quorumlite/node'
 export { addSecret, retireSecret } from '@quorumlite/transport'
 export type { AccessRole, NodeMetrics, Role } from '@quorumlite/wire'
-export { readDatabaseFile } from './load/read-database-file.ts'
+export { readDatabaseFile } from '@quorumlite/sqlite-files'

@@ -70,11 +70,7 @@ export {
 } from '@quorumlite/wire'
 export type { ArchiveOptions } from './options/archive-options.ts'
 export { connect } from './connect.ts'
-export {
-  type ExclusiveOptions,
-  type Exclusivity,
-  runExclusively,
-} from './exclusive/run-exclusively.ts'
+export { type ExclusiveOptions, type Exclusivity, runExclusively } from '@quorumlite/locks'
 export { freeAddresses } from './free-addresses.ts'
 export type { LocalDatabase, LocalStatement } from './local/local-database.ts'
 export type { HttpOptions } from './options/http-options.ts'

@@ -1,7 +1,7 @@
 import type { Client, ImportFile, ImportOptions } from '@quorumlite/client'
 import { isDatabaseFile } from '@quorumlite/sqlite'
 import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
-import { readCommitted, toImportable } from 'quorumlite/internal'
+import { readCommitted, toImportable } from '@quorumlite/sqlite-files'
 import { scriptToFile } from './script-to-file.ts'
 import { readLines } from './utf8-lines.ts'
 

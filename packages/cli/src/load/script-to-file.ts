@@ -9,7 +9,7 @@ import {
 import { importFunctions, inspectFunctions } from '@quorumlite/node'
 import { type Connection, createEngine } from '@quorumlite/sqlite'
 import { PAGE_BYTES, parseOnOff, parsePragma, type Pragma, QuorumliteError } from '@quorumlite/wire'
-import { TemporaryFile, toImportable } from 'quorumlite/internal'
+import { TemporaryFile, toImportable } from '@quorumlite/sqlite-files'
 
 /**
  * Pragmas that a script may contain, but that are skipped. They choose the layout and the locks of

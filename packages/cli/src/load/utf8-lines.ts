@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { FileContent } from 'quorumlite/internal'
+import type { FileContent } from '@quorumlite/sqlite-files'
 
 const PART_BYTES = 256 * 1024
 /** The longest line of a script. It is half of what a JavaScript string can hold. */

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { temporaryDirectory } from '@quorumlite/harness/temporary-directory'
 import { expect, test } from 'vitest'
-import { readCommitted } from '../../../packages/quorumlite/src/load/read-committed-file.ts'
+import { readCommitted } from '../../../packages/extensions/sqlite-files/src/read-committed-file.ts'
 
 test('a file whose WAL cannot be read is not loaded without its latest commits', async () => {
   using directory = temporaryDirectory()

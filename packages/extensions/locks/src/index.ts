@@ -1,0 +1,1 @@
+export { type ExclusiveOptions, type Exclusivity, runExclusively } from './run-exclusively.ts'
