@@ -36,6 +36,19 @@ export function testWrites(on: DatabaseHarness): void {
     ])
   })
 
+  test('reject readOnly instead of committing', async () => {
+    const { db } = on
+    const insert = 'insert into t (v) values (?)'
+    const options = { timeoutMs: 60_000, readOnly: true }
+    const error = { name: 'OptionError', code: 'INVALID_ARGUMENT', option: 'readOnly' }
+    await expect(db.execute(insert, [1], options)).rejects.toMatchObject(error)
+    await expect(db.batch([{ sql: insert, params: [2] }], options)).rejects.toMatchObject(error)
+    await expect(db.executeMany(insert, [[3]], options)).rejects.toMatchObject(error)
+    options.readOnly = false
+    await db.execute(insert, [4], options)
+    expect(await rowsOf(db, 'select v from t')).toEqual([[4]])
+  })
+
   test('that are sent together succeed or fail independently', async () => {
     const insert = (v: number) => on.db.execute('insert into t (v) values (?)', [v])
     const outcomes = await Promise.allSettled([1, 2, 1, 3].map(insert))

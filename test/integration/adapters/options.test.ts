@@ -220,6 +220,12 @@ test('the adapter for Prisma refuses a single write with readOnly', async () => 
   })
 })
 
+test('the adapter for Prisma runs a PRAGMA that only reads with readOnly', async () => {
+  const db = await new PrismaQuorumlite(node, { readOnly: true }).connect()
+  onTestFinished(() => db.dispose())
+  await expect(db.executeScript('pragma table_info(wallet)')).resolves.toBeUndefined()
+})
+
 test('a transaction of a connection with OPEN_READONLY does not wait for the write lock', async () => {
   await using _holder = await node.begin()
   const sqlite3 = createSqlite3(node)

@@ -13,7 +13,11 @@ import {
 } from '@quorumlite/wire'
 import { callError } from './api/call-error.ts'
 import { checkCallOptions } from './api/check-options.ts'
-import { checkReadConflicts, checkTransactionConflicts } from './api/conflicting-options.ts'
+import {
+  checkReadConflicts,
+  checkTransactionConflicts,
+  checkWriteConflicts,
+} from './api/conflicting-options.ts'
 import type { Database } from './api/database.ts'
 import type {
   AttachOptions,
@@ -174,6 +178,7 @@ export class RemoteDatabase implements Database {
     options: ExecuteManyOptions = {},
   ): Promise<ExecuteManyResult> {
     checkCallOptions(options)
+    checkWriteConflicts(options)
     // The scope counts as an open call, so a closing client that drains waits for all commits of
     // this call, not only for the current one.
     using _scope = this.#createScope(options)
@@ -399,6 +404,7 @@ export class RemoteDatabase implements Database {
     this.context.transactions.checkOutsideTransaction(this.name)
     checkCounters(statements)
     if (toAttachments(options as AttachOptions)) throw writeWithAttachments()
+    checkWriteConflicts(options)
     const { foreignKeysOff = false, migration = false } = options
     if (migration && options.foreignKeysOff === false)
       throw new OptionError('migration', 'cannot be combined with foreignKeysOff: false')

@@ -3,7 +3,7 @@
 // a call is never an error.
 
 import { OptionError } from '@quorumlite/wire'
-import type { BeginOptions, ReadOptions } from './options.ts'
+import type { BeginOptions, OperationOptions, ReadOptions } from './options.ts'
 
 /** @throws OptionError if an option does not apply to the consistency level */
 export function checkReadConflicts({ consistency, position, maxStalenessMs }: ReadOptions): void {
@@ -11,6 +11,17 @@ export function checkReadConflicts({ consistency, position, maxStalenessMs }: Re
     throw new OptionError('position', "requires consistency: 'session'")
   if (maxStalenessMs !== undefined && consistency !== 'stale')
     throw new OptionError('maxStalenessMs', "requires consistency: 'stale'")
+}
+
+/** @throws OptionError if the caller expects a write call not to write */
+export function checkWriteConflicts(
+  options: OperationOptions & Pick<BeginOptions, 'readOnly'>,
+): void {
+  if (options.readOnly)
+    throw new OptionError(
+      'readOnly',
+      'does not apply to execute(), batch() or executeMany(). To prevent writes, use query() or a read-only transaction',
+    )
 }
 
 /** @throws OptionError if the options ask for different kinds of read-write transactions */

@@ -125,7 +125,8 @@ class Queryable<Target extends Database | OpenTransaction> implements SqlQueryab
     const params = args.map((arg, i) =>
       toParameter(arg, argTypes[i], this.settings.timestampFormat),
     )
-    const options = { ...this.settings.options, values: true, columnTypes: true }
+    // A PRAGMA that only reads also goes through `execute`, which rejects `readOnly`.
+    const options = { ...this.settings.options, readOnly: false, values: true, columnTypes: true }
     return runStatement<SqlValue[]>(this.target, sql, params, options, false).catch(throwForPrisma)
   }
 }
