@@ -1,4 +1,4 @@
-import type { Transaction } from '@quorumlite/client'
+import type { Database, Transaction } from '@quorumlite/client'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { type DatabaseHarness, rowsOf } from './database-fixtures.ts'
 
@@ -25,6 +25,15 @@ export function testSavepoints(on: Pick<DatabaseHarness, 'db'>): void {
         })
       })
       expect([result, await committed()]).toEqual(['result', [1, 2, 5]])
+    })
+
+    test('rejects options instead of ignoring them', async () => {
+      await transaction(async (tx: Pick<Database, 'transaction'>) => {
+        const refused = tx.transaction((nested) => insert(nested, 1), { readOnly: true })
+        await expect(refused).rejects.toMatchObject({ name: 'OptionError', option: 'readOnly' })
+        await tx.transaction((nested) => insert(nested, 2), {})
+      })
+      expect(await committed()).toEqual([2])
     })
 
     test('can roll back by itself, and cannot be used after its end', async () => {

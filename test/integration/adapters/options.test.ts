@@ -212,6 +212,15 @@ describe('the configuration of a Drizzle transaction', () => {
   })
 })
 
+test('a nested Drizzle transaction rejects its own options, but not inherited ones', async () => {
+  const work = () => Promise.resolve(1)
+  const config = { behavior: 'deferred', accessMode: 'read only' } as const
+  await drizzle(node, { timeoutMs: 60_000 }).transaction(async (tx) => {
+    await expect(tx.transaction(work, config)).rejects.toMatchObject({ option: 'readOnly' })
+    expect(await tx.transaction(work, { behavior: 'immediate' })).toBe(1)
+  })
+})
+
 test('the adapter for Prisma refuses a single write with readOnly', async () => {
   const db = await new PrismaQuorumlite(node, { readOnly: true }).connect()
   onTestFinished(() => db.dispose())

@@ -2,6 +2,7 @@ import { RunningFunction } from '@quorumlite/runtime'
 import {
   type Attachment,
   type LogPosition,
+  OptionError,
   QuorumliteError,
   type SqlParameters,
   type Statement,
@@ -162,8 +163,9 @@ export abstract class TransactionLevel implements Transaction {
     })
   }
 
-  transaction<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
+  transaction<T>(work: (tx: Transaction) => Promise<T>, options?: object): Promise<T> {
     return this.enqueue(async () => {
+      if (options) checkNoOptions(options)
       using running = new RunningFunction(this)
       const nested = new NestedTransaction(this.#context, this)
       return await nested.run(() =>
@@ -280,6 +282,14 @@ class NestedTransaction extends TransactionLevel {
 
   #control(sql: string): Promise<StatementResult> {
     return this.send(encodeStatement(sql))
+  }
+}
+
+/** A savepoint has no options, but code that also accepts a `Database` may pass some. */
+function checkNoOptions(options: object): void {
+  for (const [name, value] of Object.entries(options)) {
+    if (value !== undefined)
+      throw new OptionError(name, 'applies only to the outermost transaction, not to a nested one')
   }
 }
 

@@ -114,9 +114,13 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
         work(new QuorumliteTransaction<S>('async', context.dialect, session, context.schema)),
       ).catch(unwrapLoss)
     }
-    const takesWriteLock = this.#target === context.database && !config.readOnly
+    if (this.#target !== context.database) {
+      // A savepoint rejects all options, so it gets no defaults. Each statement applies `integers`.
+      const { integers: _integers, ...unsupported } = config
+      return this.#target.transaction(run, unsupported)
+    }
     return this.#target.transaction(
-      takesWriteLock ? (tx) => guarded(tx, run) : run,
+      config.readOnly ? run : (tx) => guarded(tx, run),
       context.options,
     )
   }
