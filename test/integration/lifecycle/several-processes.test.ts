@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { dialLocally } from '@quorumlite/transport'
 import { freeAddresses, generateSecret, open } from 'quorumlite'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { directoryForTest } from '../../support/directories.ts'
 import { scaled } from '../../support/scale.mjs'
 import { type Report, ServiceProcess } from './hosting/service-process.ts'
@@ -108,6 +108,22 @@ test('a guest starts the node again if that fails in its owner, and warns of opt
   await owner.failed
   await expect.poll(() => guest.db.local.query('select * from t')).toEqual([])
   expect(warnings.join()).toContain('is missing options that the previous owner had: functions')
+})
+
+test('a guest warns once per owner of services that the owner does not run', async () => {
+  const options = { dataDir: directoryForTest(), bootstrap: true }
+  const http = { listen: '127.0.0.1:0' }
+  const logger = { debug: vi.fn(), info: vi.fn(), error: vi.fn(), warn: vi.fn() }
+  const first = await opened(options)
+  await opened({ ...options, guest: true, archive: { url: directoryForTest() }, http, logger })
+  await first.close()
+  await opened({ ...options, http })
+  await expect
+    .poll(() => logger.warn.mock.calls.flat().filter((text) => /have no effect/.test(String(text))))
+    .toEqual([
+      expect.stringContaining('without them: archive, http. Restart'),
+      expect.stringContaining('without them: archive. Restart'),
+    ])
 })
 
 test('a guest that means another node or cluster is refused', async () => {

@@ -69,6 +69,8 @@ export class SharedNode implements LocalNode {
   #missingServices: readonly string[] = []
   /** The ID of the owner that this guest follows. */
   #ownerId: string | undefined
+  /** The last owner that was checked for unused options: its ID, or its PID if it has none. */
+  #checkedOwner: string | number | undefined
   #local = this.#guestAccess()
   /** Settles when this owner has opened `#local`. */
   #attaching: Promise<void> | undefined
@@ -250,8 +252,7 @@ export class SharedNode implements LocalNode {
     this.#adopt(started)
     if (this.#missingServices.length > 0) {
       const message = `this process took over the node, but is missing options that the previous owner had: ${this.#missingServices.join(', ')}`
-      if (this.#options.logger) this.#options.logger.warn({ event: 'takeover' }, message)
-      else process.emitWarning(`quorumlite: ${message}`)
+      this.#warn('takeover', message)
     }
     try {
       THREAD_OWNERS.set(started.ownerId, this)
@@ -320,6 +321,7 @@ export class SharedNode implements LocalNode {
     if (info) this.#started = { info, httpUrl }
     this.#ownerId = state.ownerId
     this.#missingServices = services.filter((name) => !this.#options[name])
+    this.#warnOfUnusedOptions(state)
     // This process stays live if the node fails, because it then takes the node over.
     const reason = `the node in process ${pid} is not ready: ${health.reason}`
     this.monitor.update(health.ready ? health : { ...health, live: true, reason })
@@ -332,6 +334,23 @@ export class SharedNode implements LocalNode {
         () => undefined,
       )
     else this.#markOpen()
+  }
+
+  /** This is not an error, because a rolling reload that adds an option starts as such a guest. */
+  #warnOfUnusedOptions({ pid, ownerId, services }: OwnerState): void {
+    if (this.#checkedOwner === (ownerId ?? pid)) return
+    this.#checkedOwner = ownerId ?? pid
+    const unused = (['archive', 'http'] as const).filter(
+      (name) => this.#options[name] && !services.includes(name),
+    )
+    if (unused.length === 0) return
+    const message = `these options have no effect, because process ${pid} runs the node without them: ${unused.join(', ')}. Restart that process with the same options.`
+    this.#warn('unusedOptions', message)
+  }
+
+  #warn(event: string, message: string): void {
+    if (this.#options.logger) this.#options.logger.warn({ event }, message)
+    else process.emitWarning(`quorumlite: ${message}`)
   }
 
   /** How long to let other guests try first, when the owner has ended. */
