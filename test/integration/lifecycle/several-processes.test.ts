@@ -53,6 +53,15 @@ test('a second open in the same thread, as after a hot reload, has local reads',
   for (const { db } of all) expect(db.local.query('select v from t')).toEqual([{ v: 1 }])
 })
 
+test('local reads during a takeover fail with that reason', async () => {
+  const options = { dataDir: directoryForTest(), bootstrap: true }
+  const owner = await opened(options)
+  const { db } = await opened(options)
+  await owner.close()
+  expect(() => db.local.get('select 1')).toThrow(/no takeover has completed yet/)
+  await expect.poll(() => db.local.get('select 1 as one')).toEqual({ one: 1 })
+})
+
 test('a guest of another process has no local reads', async () => {
   const options = { dataDir: directoryForTest(), bootstrap: true }
   await opened(options)

@@ -69,6 +69,8 @@ export class SharedNode implements LocalNode {
   #missingServices: readonly string[] = []
   /** The ID of the owner that this guest follows. */
   #ownerId: string | undefined
+  /** Whether this guest follows an owner outside this thread, whose node has become ready. */
+  #hasRemoteOwner = false
   /** The last owner that was checked for unused options: its ID, or its PID if it has none. */
   #checkedOwner: string | number | undefined
   #local = this.#guestAccess()
@@ -230,6 +232,7 @@ export class SharedNode implements LocalNode {
         this.#report(`no node is running in ${dataDir}, or its process is not responding`)
       assert(this.isGuest, 'the owner must not wait for itself to exit')
       await followOwner(dataDir, !guest, signal, (state) => this.#onOwnerState(state, fleet))
+      this.#hasRemoteOwner = false
       if (!signal.aborted) this.#report(`no node is running in ${dataDir}`)
       await sleep(systemClock, this.#takeoverDelayMs, signal)
     }
@@ -299,7 +302,7 @@ export class SharedNode implements LocalNode {
 
   /** A guest has local reads only while its owner runs in the same thread. */
   #guestAccess(): LocalAccess {
-    const refused = noLocalAccess(guestRefusal)
+    const refused = noLocalAccess(() => (this.#hasRemoteOwner ? guestRefusal() : takeoverRefusal()))
     const current = (): LocalDatabases => {
       const owner = THREAD_OWNERS.get(this.#ownerId)
       return (owner ? owner.local : refused).databases
@@ -327,6 +330,7 @@ export class SharedNode implements LocalNode {
     this.monitor.update(health.ready ? health : { ...health, live: true, reason })
     if (!info || !health.ready) return
     const owner = THREAD_OWNERS.get(state.ownerId)
+    this.#hasRemoteOwner = !owner
     // `db.local` has to work as soon as `open` resolves.
     if (owner)
       owner.#attaching?.then(
@@ -380,6 +384,15 @@ function noLocalAccess(reason: () => Error): LocalAccess {
     databases: { connect: refuse, idOf: refuse, close: () => undefined },
     reader: { timelineId: undefined, query: () => 'node_unavailable', countPath: () => undefined },
   }
+}
+
+function takeoverRefusal(): QuorumliteError {
+  const message =
+    "db.local is unavailable because the node's owner has stopped, and no takeover has completed yet"
+  return new QuorumliteError('UNAVAILABLE', message, {
+    retryable: true,
+    hint: 'Use db.query, which waits for the takeover. db.local works again if this process takes over the node.',
+  })
 }
 
 function guestRefusal(): QuorumliteError {
