@@ -11,7 +11,7 @@ const { isMainThread, threadId } = require('node:worker_threads')
 const { gzipSync } = require('node:zlib')
 
 const INTERVAL_MS = 200
-const BUILT_FILE = /^file:.*\/packages\/(?:\w+\/){1,2}(dist|bundle\/[\w-]+)\//
+const BUILT_FILE = /^file:.*\/packages\/(?:[\w-]+\/){1,2}(dist|bundle\/[\w-]+)\//
 
 const directory = process.env['QUORUMLITE_COVERAGE']
 // Vitest measures its own processes, and tools such as npm are of no interest. The process of

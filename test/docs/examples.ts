@@ -99,7 +99,7 @@ export function createProgram(
 /** Whether the file is a declaration file of one of our packages. */
 export function isPublishedFile(path: string): boolean {
   const file = relative(ROOT, path).replaceAll('\\', '/')
-  return /^packages\/(\w+\/){1,2}(dist|generated)\/.*\.d\.ts$/.test(file)
+  return /^packages\/([\w-]+\/){1,2}(dist|generated)\/.*\.d\.ts$/.test(file)
 }
 
 /** Returns the errors of the compiler, one line each. */
