@@ -11,7 +11,6 @@ import { PACKAGES, MODULES_CONDITION, writeBundle } from './write-bundle.mjs'
 const THREADS = {
   quorumlite: {
     'service-thread-entry': './dist/process/service-thread-entry.js',
-    'transaction-thread-entry': './dist/process/transaction-thread/transaction-thread-entry.js',
   },
 }
 

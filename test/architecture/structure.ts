@@ -66,6 +66,7 @@ export const DIRECTORY_ORDER: Readonly<Record<string, readonly (string | readonl
     'writer/threads',
     ['writer', 'writer/transactions', 'writer/long-writes'],
     'capture',
+    'page-cache',
     'reader',
     'import',
     'execution',

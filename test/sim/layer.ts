@@ -15,6 +15,7 @@ export interface Layer {
     | 'leases'
     | 'full'
     | 'transactions'
+    | 'page-cache'
     | 'formation'
     | 'deployment'
     | 'recovery'

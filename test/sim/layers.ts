@@ -6,6 +6,7 @@ export const LAYER_NAMES = [
   'leases',
   'full',
   'transactions',
+  'page-cache',
   'formation',
   'deployment',
   'recovery',
@@ -28,6 +29,8 @@ export async function loadLayer(name: LayerName): Promise<Layer> {
       return (await import('./full/layer.ts')).fullLayer
     case 'transactions':
       return (await import('./full/layer.ts')).transactionsLayer
+    case 'page-cache':
+      return (await import('./full/layer.ts')).pageCacheLayer
     case 'formation':
       return (await import('./formation/layer.ts')).formationLayer
     case 'deployment':

@@ -407,12 +407,12 @@ export class InlineCluster {
   /**
    * Connects the client that `open()` gives to the process of a machine. It shares the clock and the
    * network of that process, and so its faults. `override` replaces methods of each connection on
-   * which its transactions write.
+   * which its transactions write. With `guest`, the client cannot read the node's memory.
    */
   async connectingEmbedded(
     i: number,
     options: Partial<ConnectOptions> = {},
-    override?: (writer: LocalWriter) => Partial<LocalWriter>,
+    override?: ((writer: LocalWriter) => Partial<LocalWriter>) | 'guest',
   ): Promise<Client> {
     const machine = this.machines[i]!
     const { peerId, clock, transport: network } = machine
@@ -428,7 +428,7 @@ export class InlineCluster {
     const addresses = [machine, ...this.machines].map((each) => address(each.peerId))
     const random = machine.random.fork(`client ${this.clock.nowMs()}`)
     const own = (await node.openLocalDatabases()).reader
-    const reader = override ? withWriters(own, override) : own
+    const reader = override === 'guest' ? GUEST_READER : override ? withWriters(own, override) : own
     return connectEmbedded(
       { addresses, secret: this.key, transport, clock: clock!, random, ...options },
       { nodeId, reader, health: () => machine.health ?? { ready: false, leader: false } },
@@ -466,6 +466,12 @@ export class InlineCluster {
 }
 
 type LocalReader = Awaited<ReturnType<InlineNode['openLocalDatabases']>>['reader']
+
+const GUEST_READER: LocalReader = {
+  timelineId: undefined,
+  query: () => 'guest',
+  countPath: () => undefined,
+}
 
 function withWriters(
   reader: LocalReader,

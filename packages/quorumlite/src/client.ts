@@ -8,4 +8,4 @@
 
 export { OutcomeUnknownError, real, sql, StreamError, WriteError } from '@quorumlite/client'
 export { OptionError, QuorumliteError } from '@quorumlite/wire'
-export { connect } from './connect.ts'
+export { connect } from './connect-without-sqlite.ts'

@@ -1,10 +1,13 @@
-import { type Client, connect as connectToCluster, type ConnectOptions } from '@quorumlite/client'
-import { fleetStateOf } from '@quorumlite/client/internal'
+import type { Client, ConnectOptions } from '@quorumlite/client'
+import { createPageCache } from '@quorumlite/node'
+import { connect as connectWithoutSqlite } from './connect-without-sqlite.ts'
 
 /**
  * Connects to a cluster from a process that does not run a node. The address of any one node is
  * enough, but listing several lets the client connect even if that node is down. The client tracks
  * the leader and retries requests during a failover.
+ *
+ * Set `pageCacheBytes` if the application runs many interactive transactions.
  *
  * If the cluster is part of a fleet, the fleet code is loaded on demand, and the client can access
  * the databases in every cluster. A fleet client does not support `position`, because it is
@@ -16,8 +19,7 @@ import { fleetStateOf } from '@quorumlite/client/internal'
  * await using db = await connect({ addresses: ['db-0:4100'], token: { file: 'shop.token' } })
  * const rows = await db.query('select * from invoice where customer = ?', [7])
  */
-export async function connect(options: ConnectOptions): Promise<Client> {
-  const client = await connectToCluster(options)
-  if (!fleetStateOf(client)) return client
-  return (await import('@quorumlite/fleet')).fleetAround(client, options)
+export function connect(options: ConnectOptions): Promise<Client> {
+  // Options that are not an object are passed on unchanged, and rejected there.
+  return connectWithoutSqlite(options?.pageCacheBytes ? { ...options, createPageCache } : options)
 }

@@ -1,11 +1,13 @@
 // Adds the application's client and `db.local` to the node of this machine.
 
-import type { Client } from '@quorumlite/client'
+import type { Client, ClientOptions } from '@quorumlite/client'
 import { connectEmbedded } from '@quorumlite/client/internal'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
 import {
   createMetricsReader,
+  createPageCache,
   type LocalDatabases,
+  machineBytes,
   type NodeHealth,
   type NodeInfo,
   type ReadMetrics,
@@ -54,6 +56,13 @@ export async function openEmbedded(
 
 const DEFAULT_DATABASE = 'main'
 
+/** Adds the page cache, which `open` enables by default. */
+export function withPageCache(options: ClientOptions = {}): ClientOptions {
+  // Even the full caches of 16 worker processes take only a quarter of their container's memory.
+  const defaultBytes = Math.min(Math.floor(machineBytes() / 64), 256 * 1024 * 1024)
+  return { ...options, pageCacheBytes: options.pageCacheBytes ?? defaultBytes, createPageCache }
+}
+
 /** Adds a client to a running node. Closing the result also closes the node and the transport. */
 export async function connectToNode(
   node: SharedNode,
@@ -63,7 +72,7 @@ export async function connectToNode(
 ): Promise<QuorumliteHandle> {
   const { database = DEFAULT_DATABASE, client: clientOptions = {} } = options
   const connectOptions = {
-    ...clientOptions,
+    ...withPageCache(clientOptions),
     signal: clientOptions.signal ? AbortSignal.any([signal, clientOptions.signal]) : signal,
     addresses: knownAddresses(node.info),
     secret: secretOf(options),
@@ -77,11 +86,6 @@ export async function connectToNode(
     },
     get reader() {
       return node.local.reader
-    },
-    // If an owner cannot read the node's memory from this thread, it does not use the transaction
-    // thread either.
-    get transactionThread() {
-      return node.isGuest || node.local.reader.transactions ? node.transactionThread : undefined
     },
     health: () => node.health(),
   }

@@ -12,7 +12,7 @@ import {
 import { AbortScope, sleep, systemClock, withResolvers } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { DatabaseHandles } from './database-handles.ts'
-import { type QuorumliteHandle, openEmbedded } from './open-embedded.ts'
+import { type QuorumliteHandle, openEmbedded, withPageCache } from './open-embedded.ts'
 import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from './open-types.ts'
 import { secretOf } from './services/service.ts'
 import { createLocalCopy } from './fleet-local-copy.ts'
@@ -27,7 +27,11 @@ export async function openInFleet(options: OpenOptions): Promise<Quorumlite> {
   const { layout, isHome } = prepared
   const secret = secretOf(options)
   const { own, seeds } = layout
-  const clientOptions = { ...options.client, secret, database: options.database ?? 'main' }
+  const clientOptions = {
+    ...withPageCache(options.client),
+    secret,
+    database: options.database ?? 'main',
+  }
   const starting = new AbortScope(options.signal)
   const routing = new AbortScope(starting.signal)
   const { promise: routed, resolve } = withResolvers<Routing>()

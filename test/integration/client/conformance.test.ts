@@ -31,10 +31,15 @@ afterAll(async () => {
 })
 
 const SUBJECTS: Record<string, () => Promise<{ client: Client; close(): Promise<unknown> }>> = {
-  // The owner stays open, because the next two subjects use its node.
+  // The owner stays open, because the next three subjects use its node.
   'open()': async () => ({ client: owner.client, close: () => Promise.resolve() }),
   'connect()': async () => {
     const client = await connect({ ...clientOptions, addresses: owner.node.addresses, secret })
+    return { client, close: () => client.close() }
+  },
+  'connect() with a tiny page cache': async () => {
+    const { addresses } = owner.node
+    const client = await connect({ ...clientOptions, addresses, secret, pageCacheBytes: 16_384 })
     return { client, close: () => client.close() }
   },
   'a guest': () => open({ ...options, guest: true }),

@@ -1,19 +1,20 @@
-// The transactions of a guest run in the transaction thread of its machine's node.
+// The transactions of a guest run on its page cache.
 
-import { existsSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { encodeQuery } from '@quorumlite/client/internal'
-import { systemClock } from '@quorumlite/runtime'
-import { isSlowPath, type SlowPath, type Statement, type ThreadWriter } from '@quorumlite/wire'
-import { freeAddresses, generateSecret, open, type OpenOptions, type Quorumlite } from 'quorumlite'
+import {
+  connect,
+  freeAddresses,
+  generateSecret,
+  open,
+  type OpenOptions,
+  type Quorumlite,
+} from 'quorumlite'
+import { connect as connectWithoutSqlite } from 'quorumlite/client'
 import { expect, onTestFinished, test } from 'vitest'
-import { PRODUCT_VERSION } from '../../../packages/core/node/src/api/product-version.ts'
-import { dialTransactionThread } from '../../../packages/quorumlite/src/process/transaction-thread/thread-socket.ts'
-import { WriterClient } from '../../../packages/quorumlite/src/process/transaction-thread/writer-client.ts'
 import { directoryForTest } from '../../support/directories.ts'
 
 const NIGHTLY = { tags: ['nightly'] }
-const KEY_FILE = 'socket-transactions.key'
 
 async function opened(options: OpenOptions): Promise<Quorumlite> {
   const ql = await open(options)
@@ -41,12 +42,16 @@ async function untilLocal(
   expect.fail('the transactions of the guest have run on the leader')
 }
 
-async function startMachine() {
-  const options = { dataDir: directoryForTest(), bootstrap: true, secret: generateSecret() }
+async function startMachine(more: Partial<OpenOptions> = {}) {
+  const options = {
+    ...more,
+    dataDir: directoryForTest(),
+    bootstrap: true,
+    secret: generateSecret(),
+  }
   const owner = await opened(options)
   await owner.db.execute('create table t (id integer primary key, v); insert into t values (1, 0)')
   const guest = await opened({ ...options, guest: true })
-  expect(existsSync(join(options.dataDir, KEY_FILE))).toBe(false)
   await untilLocal(guest)
   return { options, owner, guest }
 }
@@ -93,27 +98,19 @@ test.for([
   expect(await guest.db.query('select distinct parent from child')).toEqual([{ parent: 1 }])
 })
 
-test(
-  'a transaction outlasts the thread, and the next owner starts one again',
-  NIGHTLY,
-  async () => {
-    const { options, owner, guest } = await startMachine()
-    const tx = await guest.db.begin()
-    await tx.execute('insert into t values (2, 0)')
-    const closing = owner.close()
-    await expect
-      .poll(() => existsSync(join(options.dataDir, KEY_FILE)), { interval: 1 })
-      .toBe(false)
-    expect(await tx.query('select id from t')).toHaveLength(2)
-    await tx.commit()
-    await closing
-    await opened(options)
-    await untilLocal(guest)
-    expect(await guest.db.query('select id from t')).toHaveLength(2)
-  },
-)
+test('a transaction outlasts the owner', NIGHTLY, async () => {
+  const { options, owner, guest } = await startMachine()
+  const tx = await guest.db.begin({ timeoutMs: 120_000 })
+  await tx.execute('insert into t values (2, 0)')
+  await owner.close()
+  await opened(options)
+  expect(await tx.query('select id from t')).toHaveLength(2)
+  await tx.commit()
+  await untilLocal(guest)
+  expect(await guest.db.query('select id from t')).toHaveLength(2)
+})
 
-test('the thread follows a database that is dropped and created again', NIGHTLY, async () => {
+test('the cache follows a database that is dropped and created again', NIGHTLY, async () => {
   const { guest } = await startMachine()
   for (const column of ['a', 'b']) {
     await guest.client.createDatabase('tenant')
@@ -124,32 +121,6 @@ test('the thread follows a database that is dropped and created again', NIGHTLY,
     })
     await guest.client.dropDatabase('tenant')
   }
-})
-
-test('the next write lock holder takes the local writer from a silent one', NIGHTLY, async () => {
-  const { options, guest } = await startMachine()
-  const { position } = await guest.db.query('select * from t')
-  const dial = () => dialTransactionThread(options.dataDir, options.secret, systemClock)
-  const [silent, next] = [new WriterClient(dial, systemClock), new WriterClient(dial, systemClock)]
-  const begin = async (client: WriterClient, at = position, release = PRODUCT_VERSION) =>
-    client.beginWriting('main', at, release)
-  const statement = encodeQuery('insert into t values (2, 0)')
-  const runs = async (writer: ThreadWriter | SlowPath, sql: Statement): Promise<boolean> =>
-    !isSlowPath(writer) &&
-    Object.hasOwn(Object(await writer.run(sql, Date.now)) as object, 'result')
-  await expect
-    .poll(async () => {
-      const first = await begin(silent)
-      const before = await runs(first, statement)
-      const second = await begin(next)
-      return [before, await runs(first, encodeQuery('select 1')), await runs(second, statement)]
-    })
-    .toEqual([true, false, true])
-  expect(await guest.db.query('select id from t')).toHaveLength(1)
-  expect(await begin(next, position, 'another release')).toBe('other_release')
-  expect(await begin(next, { ...position, timelineId: new Uint8Array(16).fill(7) })).toBe(
-    'node_unavailable',
-  )
 })
 
 test(
@@ -165,23 +136,39 @@ test(
       ),
     )
     await guest.db.transaction((tx) => tx.query('select 1'), { concurrent: true })
+    // The next BEGIN reports the count.
+    await untilLocal(guest)
     await expect
       .poll(() => guest.metrics('prometheus'), { timeout: 30_000 })
       .toContain('slow_paths_total{call="transaction",reason="option"} 1')
   },
 )
 
-test('the thread needs both the secret and access to the directory', NIGHTLY, async () => {
-  const { dataDir, secret } = (await startMachine()).options
-  await expect(dialTransactionThread(dataDir, generateSecret(), systemClock)).rejects.toMatchObject(
-    {
-      code: 'AUTHENTICATION_FAILED',
-    },
+test('SQL functions run on the leader, including those that override a built-in one', async () => {
+  const functions = join(directoryForTest(), 'functions.mjs')
+  writeFileSync(
+    functions,
+    "export const uuid7 = () => 'overridden'\nexport const twice = (n) => 2 * n",
   )
-  writeFileSync(join(dataDir, KEY_FILE), '0'.repeat(32))
-  await expect(dialTransactionThread(dataDir, secret, systemClock)).rejects.toMatchObject({
-    code: 'UNAVAILABLE',
-  })
+  const { guest } = await startMachine({ functions })
+  for (const [call, v] of [
+    ['UUID7()', 'overridden'],
+    ['twice(2)', 4],
+  ] as const)
+    expect(await guest.db.transaction((tx) => tx.query(`select ${call} as v`))).toEqual([{ v }])
+  await untilLocal(guest)
+})
+
+test('connect() has a page cache only with the option, which quorumlite/client rejects', async () => {
+  const { options, owner } = await startMachine()
+  const access = { addresses: owner.node.addresses, secret: options.secret }
+  const pageCacheBytes = 1 << 20
+  await using cached = await connect({ ...access, pageCacheBytes })
+  await untilLocal(owner, 1, () => cached.transaction((tx) => tx.query('select * from t')))
+  await expect(connect({ ...access, pageCacheBytes: 256 })).rejects.toThrow('number of bytes')
+  await expect(connectWithoutSqlite({ ...access, pageCacheBytes })).rejects.toThrow(
+    "Import connect from 'quorumlite'",
+  )
 })
 
 test("a read-only transaction of a follower's guest runs on that follower", NIGHTLY, async () => {

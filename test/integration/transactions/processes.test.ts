@@ -49,8 +49,9 @@ class Machine {
   }
 
   /** Returns a further process of the same machine. */
-  sibling(): Machine {
-    return new Machine(this.#options, this.enter)
+  sibling({ isRemote = false } = {}): Machine {
+    const options = { ...this.#options, isRemote }
+    return new Machine(options, this.enter)
   }
 
   async start(): Promise<void> {
@@ -164,7 +165,15 @@ class Load {
 async function startMachines(peers: string[], namespaces: string[][] = []): Promise<Machine[]> {
   const [directory, secret] = [directoryForTest(), generateSecret()]
   const machines = peers.map((address, i) => {
-    const options = { dataDir: join(directory, String(i)), peers, secret, listen: [address] }
+    // The caches are tiny, so that faults also strike while pages are being fetched.
+    const client = { pageCacheBytes: (6 + 2 * i) * 4_096 }
+    const options = {
+      dataDir: join(directory, String(i)),
+      peers,
+      secret,
+      listen: [address],
+      client,
+    }
     return new Machine(options, namespaces[i])
   })
   await Promise.all(machines.map((machine) => machine.start()))
@@ -298,11 +307,11 @@ async function expectLocal(all: readonly Machine[], guest: Machine, load: Load):
 }
 
 test.runIf(CAN_UNSHARE)(
-  `owners and guests are frozen, cut off or killed ${FAULTS} times`,
+  `owners, guests and remote clients are frozen, cut off or killed ${FAULTS} times`,
   { tags: ['linux'], timeout: (FAULTS + 5) * 60_000 },
   async () => {
     const first = await startApart()
-    const second = first.map((it) => it.sibling())
+    const second = [...first.map((it) => it.sibling()), first[0]!.sibling({ isRemote: true })]
     await Promise.all(second.map((it) => it.start()))
     const all = [...first, ...second]
     const load = new Load(all, { hasReadOnly: true })
@@ -314,7 +323,7 @@ test.runIf(CAN_UNSHARE)(
       await load.progress()
       // Six rounds in a row have each fault in an owner and in a guest.
       const candidates = round % 2 === 0 ? owners : guests
-      const victim = random.chance(0.3) ? await leaderOf(candidates) : candidates[random.below(3)]!
+      const victim = random.chance(0.3) ? await leaderOf(candidates) : random.pick(candidates)
       await strike(load, victim, (['kill', 'freeze', 'cut off'] as const)[round % 3]!)
     }
     await load.check(all[0]!)

@@ -6,6 +6,7 @@ import type { QuorumliteError, SqlValue } from '@quorumlite/wire'
 import { changes, enableChanges } from 'quorumlite/changes'
 import { expect, test } from 'vitest'
 import { SeededRandom } from '../../sim/random.ts'
+import { ObservedPageCache } from '../../support/observed-page-cache.ts'
 import { scaled } from '../../support/scale.mjs'
 import { seeds } from '../../support/seed.ts'
 import { counted, valuesOf, withLocalCluster } from './local-cluster.ts'
@@ -14,11 +15,11 @@ const ROUNDS = scaled(1, { nightly: 100 })
 const GROUPS = 25
 
 /** A schema with deferred constraints gets a commit for each transaction, so both kinds are tried. */
-const schemaWith = (deferral: string): string => `
+const schemaWith = (deferral: string, hasFts: boolean): string => `
   create table parent (id integer primary key autoincrement, name text unique, n integer check (n < 90));
   create table child (id integer primary key, parent references parent on delete cascade ${deferral}, v);
   create table audit (id integer primary key, what);
-  create virtual table doc using fts5(body);
+  create ${hasFts ? 'virtual table doc using fts5' : 'table doc'}(body);
   create table drawn (id integer primary key, value);
   create trigger added after insert on parent begin
     insert into audit (what) values (new.id);
@@ -120,22 +121,32 @@ async function replayFeed(db: Database, after: string): Promise<Map<string, unkn
   return rows
 }
 
+/** With a page cache of a few pages, most statements miss one. A virtual table changes how they recover. */
+const VARIANTS = [
+  { cachedPages: 0, hasFts: true },
+  { cachedPages: 5, hasFts: false },
+  { cachedPages: 11, hasFts: true },
+]
 const CASES = seeds(ROUNDS).flatMap((seed) =>
-  ['', 'deferrable initially deferred'].map((deferral) => ({ seed, deferral })),
+  ['', 'deferrable initially deferred'].flatMap((deferral) =>
+    VARIANTS.map((variant) => ({ seed, deferral, ...variant })),
+  ),
 )
 
 test.each(CASES)(
-  'local transactions equal those on the leader ($seed $deferral)',
-  ({ seed, deferral }) =>
+  'local transactions equal those on the leader ($seed $deferral, $cachedPages cached pages)',
+  ({ seed, deferral, cachedPages, hasFts }) =>
     withLocalCluster(
       'select 1',
       async (context) => {
-        const { db, remote } = context
+        const { cluster, remote } = context
+        const cache = new ObservedPageCache(cachedPages)
+        const db = cachedPages ? await cluster.connecting(cache.options) : context.db
         const random = new SeededRandom(seed)
         const sides = await Promise.all(
           [db.database('local'), remote.database('remote')].map(async (database) => {
             await db.createDatabase(database.name)
-            await database.execute(schemaWith(deferral))
+            await database.execute(schemaWith(deferral, hasFts))
             await enableChanges(database)
             let cursor = ''
             for await (const batch of changes(database, { after: 'snapshot', follow: false }))
@@ -144,6 +155,7 @@ test.each(CASES)(
           }),
         )
         const [local, reference] = sides as [(typeof sides)[0], (typeof sides)[0]]
+        cache.onUpdate = (update) => (random.chance(0.2) ? { ...update, from: '' } : update)
         for (let group = 0; group < GROUPS; group++) {
           const scripts = Array.from({ length: 1 + random.below(6) }, () => drawScript(random))
           const seen = await Promise.all(
@@ -168,7 +180,10 @@ test.each(CASES)(
         )
         expect(feeds[0]!.size).toBeGreaterThan(0)
         expect(feeds[0]).toEqual(feeds[1])
-        expect(await counted(context, 'local_transactions')).toBeGreaterThan(GROUPS / 2)
+        expect(await counted(context, 'local_transactions')).toBeGreaterThan(
+          cachedPages ? 0 : GROUPS / 2,
+        )
+        expect(cache.missed.length).toBeGreaterThanOrEqual(cachedPages ? GROUPS : 0)
         expect(await counted(context, 'local_transaction_mismatches')).toBe(0)
       },
       seed,

@@ -1,11 +1,16 @@
 // A service that runs the transactions of its parent. Its argument is the options of `open`, as JSON.
+// With `isRemote`, it uses `connect` instead.
 
 import { execFileSync } from 'node:child_process'
-import { open } from 'quorumlite'
+import { connect, open } from 'quorumlite'
 
 process.once('disconnect', () => process.exit(1))
-const ql = await open(JSON.parse(process.argv[2]))
-const { db, client, cluster, node } = ql
+const { isRemote, ...options } = JSON.parse(process.argv[2])
+const ql = isRemote ? undefined : await open(options)
+const client =
+  ql?.client ??
+  (await connect({ ...options.client, addresses: options.peers, secret: options.secret }))
+const { db = client, cluster, node } = ql ?? {}
 await db.execute(`create table if not exists item (
   id integer primary key autoincrement, list integer, value integer);
   create index if not exists item_of_list on item (list)`)
@@ -43,13 +48,14 @@ const commands = {
       { readOnly },
     ),
   items: () => db.query('select list, value from item order by id').then((rows) => [...rows]),
-  leads: async () => (await client.waitForLeader()) === node.nodeId,
-  /** The counters of the node, or null in a guest. */
+  leads: async () => (await client.waitForLeader()) === node?.nodeId,
+  /** The counters of the node, or null if this process does not run it. */
   async counters() {
+    if (!ql) return null
     try {
       db.local.query('select 1')
     } catch (error) {
-      if (error.message.includes('is running in another process')) return null
+      if (error.message.includes('db.local is unavailable')) return null
     }
     const text = await ql.metrics('prometheus')
     const read = (name) =>

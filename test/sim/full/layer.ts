@@ -1,8 +1,9 @@
+import { loadModule } from '@quorumlite/sqlite'
 import type { Layer } from '../layer.ts'
 import { Trace } from '../trace.ts'
 import { FULL_COUNTERS, RARE_COUNTERS, SERVICE_COUNTERS } from './counters.ts'
 import { describe } from './cluster/machines.ts'
-import { drawPlan, drawTransactionsPlan } from './plan.ts'
+import { drawPageCachePlan, drawPlan, drawTransactionsPlan } from './plan.ts'
 import { runFull } from './run.ts'
 
 export const fullLayer: Layer = {
@@ -22,6 +23,19 @@ export const transactionsLayer: Layer = {
   floors: { 'transaction committed': 30 },
   seedLimitMs: 120_000,
   run: runWith(drawTransactionsPlan),
+}
+
+export const pageCacheLayer: Layer = {
+  ...transactionsLayer,
+  name: 'page-cache',
+  coverage: [
+    { seeds: 100, counters: [...SERVICE_COUNTERS, 'pages fetched', 'cached pages dropped'] },
+  ],
+  async run(seed, write) {
+    // Compiling SQLite takes real time, so it must not happen while the virtual clock runs.
+    await loadModule()
+    return runWith(drawPageCachePlan)(seed, write)
+  },
 }
 
 function runWith(draw: typeof drawPlan): Layer['run'] {

@@ -119,6 +119,8 @@ export interface FullPlan {
   readonly thinkMs: number
   /** Mean time between two groups of transactions in a service. */
   readonly serviceMs: number
+  /** If set, the services are guests, whose caches have this many pages. */
+  readonly cachedPages?: number
   /** Mean time between two reads in the calling threads of all nodes. */
   readonly localReadMs: number
   readonly node: InlineNodeOptions
@@ -233,4 +235,8 @@ export function drawTransactionsPlan(random: SeededRandom): FullPlan {
     serviceMs: random.pick([150, 400]),
     node: { limits: { requestTimeoutMs: 2_000 }, timing: COARSE_TIMING },
   }
+}
+
+export function drawPageCachePlan(random: SeededRandom): FullPlan {
+  return { ...drawTransactionsPlan(random), cachedPages: random.pick([4, 8, 1_024]) }
 }

@@ -134,7 +134,7 @@ class FullRun {
     this.#observer = observer
     this.#replay = replay
     this.#machines = new Machines(cluster, random, trace, coverage)
-    this.#services = new Services(this.#machines, coverage)
+    this.#services = new Services(this.#machines, coverage, plan.cachedPages)
   }
 
   async run(): Promise<void> {

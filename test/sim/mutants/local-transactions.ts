@@ -74,7 +74,7 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
     'cannot choose the time': {
       '11: the holder of a token chooses the time of a statement': [
         'sql/src/writer/transactions/short-executor.ts',
-        'statement.inputs && !this.#owner.principal',
+        'statement.inputs && (!this.#owner.principal || this.#owner.cache)',
         'statement.inputs',
       ],
     },

@@ -42,6 +42,7 @@ const SEEDS_MAX = {
   full: 1_500,
   formation: 1_500,
   transactions: 2_000,
+  'page-cache': 2_000,
   deployment: 1_500,
   recovery: 1_500,
   rollback: 2_000,

@@ -1,9 +1,10 @@
-import { changedPagesOf, createEngine } from '@quorumlite/sqlite'
+import { createEngine } from '@quorumlite/sqlite'
 import {
   COMMIT_FLAG_FRAGMENTED,
   COMMIT_HEADER,
   readCommitField,
   readCommitHeader,
+  pageNumbersOf,
 } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import * as abi from '../../../packages/core/sqlite/src/module/abi.ts'
@@ -25,5 +26,7 @@ test('wire reads the header that the page store has written', async () => {
   const { bytes, pageCount, checksumAfter } = store.takeCommit()!
   expect(readCommitHeader(bytes)).toEqual({ pageCount, checksumAfter })
   expect(readCommitField(bytes, COMMIT_HEADER.length)).toBe(bytes.length)
-  expect(readCommitField(bytes, COMMIT_HEADER.recordCount)).toBe([...changedPagesOf(bytes)].length)
+  expect(readCommitField(bytes, COMMIT_HEADER.recordCount)).toBe(
+    pageNumbersOf(bytes, COMMIT_HEADER.bytes).length,
+  )
 })

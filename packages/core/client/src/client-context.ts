@@ -2,7 +2,7 @@
 // each call to the context of the cluster that has its database.
 
 import type { Clock } from '@quorumlite/runtime'
-import type { IntegerMode, QuorumliteError } from '@quorumlite/wire'
+import type { IntegerMode, PageCache, QuorumliteError } from '@quorumlite/wire'
 import type { Database } from './api/database.ts'
 import type { AttachOptions, ReadOptions } from './api/options.ts'
 import { WriteError } from './api/write-error.ts'
@@ -21,6 +21,9 @@ export interface ClientContext {
   readonly reads: ReadRequests
   /** Set in a process that embeds a node. */
   readonly embedded?: EmbeddedReads | undefined
+  readonly pageCache?: PageCache | undefined
+  /** Whether the application could speed up its transactions by enabling the page cache. */
+  readonly lacksPageCache?: boolean
   readonly writes: ExactlyOnceRequests
   readonly transactions: TransactionRunner
   readonly calls: OpenCalls

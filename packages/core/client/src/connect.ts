@@ -1,6 +1,6 @@
-import { systemClock, systemRandom } from '@quorumlite/runtime'
+import { type Clock, type Random, systemClock, systemRandom } from '@quorumlite/runtime'
 import { openLibp2pTransport, toMultiaddr } from '@quorumlite/transport'
-import { QuorumliteError, checkOptions, OptionError } from '@quorumlite/wire'
+import { QuorumliteError, checkOptions, OptionError, type PageCache } from '@quorumlite/wire'
 import { CONNECT_RULE } from './api/check-options.ts'
 import type { Client } from './api/client.ts'
 import type { ConnectOptions } from './api/options.ts'
@@ -70,6 +70,7 @@ async function createClient(
   const seeds = addresses.map(toMultiaddr)
   const { clock = systemClock, random = systemRandom } = options
   const { outcomeGraceMs: graceMs = OUTCOME_GRACE_MS } = options
+  const pageCache = createPageCache(options, clock, random)
   const keys = await openCredentialSource(options)
   const credential: CredentialSource = hooks
     ? async () => ({ ...(await keys()), forwardedFor: hooks.forwardedFor() })
@@ -118,6 +119,7 @@ async function createClient(
   const reads = new ReadRequests(router, positions, topology, hooks?.meter)
   const transactions = new TransactionRunner({
     router,
+    pool,
     reads,
     commitSessions: commits.sessions,
     commits: commits.requests,
@@ -128,6 +130,8 @@ async function createClient(
     clock,
     reads,
     embedded: node && new EmbeddedReads(node, positions, topology),
+    pageCache,
+    lacksPageCache: !node && !hooks && options.pageCacheBytes === undefined,
     writes: writes.requests,
     transactions,
     calls: new OpenCalls(operations, majority),
@@ -169,6 +173,19 @@ interface Writes {
   readonly sessions: WriteSessions
   readonly outcomes: OutcomeResolver
   readonly requests: ExactlyOnceRequests
+}
+
+function createPageCache(
+  options: ConnectOptions,
+  clock: Clock,
+  random: Random,
+): PageCache | undefined {
+  if (!options.pageCacheBytes) return undefined
+  if (options.createPageCache) return options.createPageCache(options.pageCacheBytes, clock, random)
+  throw new OptionError(
+    'pageCacheBytes',
+    "requires SQLite, which this entry point does not include. Import connect from 'quorumlite' instead",
+  )
 }
 
 function noAnswer(timeoutMs: number, cause: unknown): QuorumliteError {

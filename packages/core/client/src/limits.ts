@@ -61,11 +61,9 @@ export const CONCURRENT_BEGINS_MAX = 16
  * grant. This bounds the wait for other clients, database moves and leadership transfers.
  */
 export const GRANT_MS = 25
-/**
- * The same for a grant in the transaction thread. Its statements take several times as long, so a guest
- * would otherwise get through far fewer transactions in each grant than an owner.
- */
-export const THREAD_GRANT_MS = 50
+/** The timeouts for fetching a missing page, from the node on this machine and from the leader. */
+export const LOCAL_FETCH_MS = 200
+export const LEADER_FETCH_MS = 1_000
 /**
  * A transaction's log is held back so that it can share a commit with later transactions in the
  * same grant, until they have been idle for this long. It is sent immediately if no transaction

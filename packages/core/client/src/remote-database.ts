@@ -474,13 +474,16 @@ export class RemoteDatabase implements Database {
 
   #transactionDefaults(options: BeginOptions): TransactionDefaults {
     const { routing } = this.context
+    const embedded = (routing ? routing.find(this.name, options) : this.context)?.embedded
     return {
       timeoutMs: options.timeoutMs ?? this.context.timeoutMs,
       format: this.#format(options),
       rowsBytesMax: options.rowsBytesMax ?? this.context.rowsBytesMax,
       concurrent: isConcurrent(options, this.context.concurrent),
       pipelined: options.pipelined ?? this.context.pipelined,
-      embedded: (routing ? routing.find(this.name, options) : this.context)?.embedded,
+      embedded,
+      pageCache: !embedded || embedded.needsPageCache ? this.context.pageCache : undefined,
+      lacksPageCache: this.context.lacksPageCache ?? false,
       tracer: this.#tracer,
       paramsInErrors: this.context.paramsInErrors,
       pragmas: toPragmas(this.#settingsOf(options).takeChanged()),

@@ -221,7 +221,10 @@ export interface OwnedCluster extends Cluster, AsyncDisposable {
   close(): Promise<void>
 }
 
-export type ClusterOptions = Omit<ConnectOptions, 'database' | 'integers' | 'rowsBytesMax'>
+export type ClusterOptions = Omit<
+  ConnectOptions,
+  'database' | 'integers' | 'rowsBytesMax' | 'pageCacheBytes'
+>
 
 /**
  * Returns the management interface of the cluster that an existing client is connected to.

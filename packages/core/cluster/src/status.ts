@@ -121,6 +121,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
       ...criticalDomains(tolerates),
       ...unlistedMajority(leader),
       ...mostlySlowPaths(statuses),
+      ...missingPageCache(leader),
     ],
     ...(leader && { leaderId: leader.nodeId }),
     term,
@@ -395,6 +396,13 @@ function mostlySlowPaths(statuses: readonly NodeStatus[]): string[] {
       return `on node ${nodeId}, ${counted} in the last minute could not run in the calling thread${why} (${reason})`
     }),
   )
+}
+
+function missingPageCache(leader: NodeStatus | undefined): string[] {
+  if (!leader?.remotelyLockedDatabase) return []
+  return [
+    `transactions from connect() recently held the write lock of database '${leader.remotelyLockedDatabase}' most of the time, because each statement takes a round trip; set the pageCacheBytes option on those clients`,
+  ]
 }
 
 function equal(a: Uint8Array, b: Uint8Array): boolean {

@@ -19,7 +19,6 @@ export type {
   BootstrapContext,
   BootstrapDecision,
   LocalAccess,
-  ThreadAccessKey,
   LocalDatabases,
   LocalDatabasesOptions,
   NodeWithMonitoring,
@@ -79,5 +78,5 @@ export type { Seed } from './recovery/seed-directory.ts'
 export { markRestoreFinished, readUnfinishedRestore } from './formation/unfinished-restore.ts'
 export { loadRecoverySteps, recover, seedDirectory, setDataAside } from './stopped-node.ts'
 export { resolveStopOptions, type StopOptions } from './api/stop-options.ts'
-export { openThreadAccess } from './host/local-access.ts'
+export { createPageCache } from './host/create-page-cache.ts'
 export { MetricRegistry } from './monitoring/metric-registry.ts'

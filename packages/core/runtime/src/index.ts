@@ -31,3 +31,4 @@ export { createParentPort, createThreadPort, holdMessages, type PortCodecs } fro
 export { type Backoff, backoffMs } from './backoff.ts'
 export { nextTurn, settlesWithin, sleep, Wakeup, withResolvers } from './waiting.ts'
 export { startWorker, threadFlags } from './start-worker.ts'
+export { TimeSlices } from './time-slices.ts'

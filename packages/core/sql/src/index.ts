@@ -63,14 +63,11 @@ export type { BudgetedRows } from './reader/budgeted-connection.ts'
 export { BudgetedReader } from './reader/budgeted-reader.ts'
 export { Publications } from './databases/publications.ts'
 export type { SqlOptions } from './service/sql-options.ts'
-export {
-  type AddedHostThread,
-  startSqlWorker,
-  type SqlWorkerData,
-} from './service/start-sql-worker.ts'
+export { startSqlWorker, type SqlWorkerData } from './service/start-sql-worker.ts'
 export { directoryScratchDisk } from './writer/threads/directory-scratch-disk.ts'
 export {
   scratchError,
   type ScratchDisk,
   type UploadFile,
 } from './writer/threads/scratch-disk-types.ts'
+export { DriverPageCache } from './page-cache/driver-page-cache.ts'

@@ -28,11 +28,9 @@ import { type Channel, CLIENT_PROTOCOL } from './transport-types.ts'
 export interface LocalSocket {
   readonly purpose: string
   readonly keyFile: string
-  /** Whether an open stream keeps the process of its client running. */
-  readonly keepsProcessAlive: boolean
 }
 
-const CLIENTS: LocalSocket = { purpose: 'clients', keyFile: 'socket.key', keepsProcessAlive: true }
+const CLIENTS: LocalSocket = { purpose: 'clients', keyFile: 'socket.key' }
 /** The first frame has only the names of the client, and the key. */
 const GREETING_BYTES_MAX = 1_024
 
@@ -93,7 +91,7 @@ export async function dialLocally(
   dataDir: string,
   clientPeer: string,
   nodePeer: string,
-  { purpose, keyFile, keepsProcessAlive }: LocalSocket = CLIENTS,
+  { purpose, keyFile }: LocalSocket = CLIENTS,
 ): Promise<Channel> {
   let socketKey: string
   try {
@@ -103,7 +101,6 @@ export async function dialLocally(
   }
   const socket = await connectInDirectory(dataDir, purpose)
   if (!socket) throw new DialError('REFUSED', dataDir, CLIENT_PROTOCOL)
-  if (!keepsProcessAlive) socket.unref()
   const channel = toChannel(socket, nodePeer)
   const clientAddress = `(process ${process.pid})`
   await requestRelay(channel, { nodeId: 0, clientPeer, clientAddress, socketKey }, systemClock)

@@ -439,6 +439,7 @@ export interface ClientRequestAlternatives {
   readonly commits: CommitsRequest
   readonly pages: PagesRequest
   readonly reportArchive: ArchiveReport
+  readonly fetchPages: FetchPagesRequest
   readonly grantCredit: GrantCreditRequest
   readonly setPolicy: SetPolicyRequest
   readonly activity: ActivityRequest
@@ -726,6 +727,10 @@ export interface BeginRequest {
   readonly snapshot?: PinnedSnapshot | undefined
   /** The driver may run the transaction again after a failover, and so needs TransactionEnded. */
   readonly keepsLog?: boolean | undefined
+  /** Set by a driver that runs statements on its page cache, and so supplies their timestamps. */
+  readonly cache?: CacheState | undefined
+  /** Set by a driver for which the status may suggest a page cache. */
+  readonly lacksCache?: boolean | undefined
 }
 
 export declare const BeginRequest: MessageCodec<BeginRequest>
@@ -1008,6 +1013,7 @@ export interface ClientResponseAlternatives {
   readonly exportChunk: ExportChunk
   readonly commitsChunk: CommitsChunk
   readonly pagesChunk: PagesChunk
+  readonly fetchedPages: FetchedPages
   readonly activity: ActivityList
   readonly cancelOutcome: CancelOutcome
   readonly tokenUses: TokenUses
@@ -1222,6 +1228,8 @@ export interface GrantInfo {
   readonly timeMs: number
   /** The release of the leader. With another one, statements may have other results. */
   readonly release: string
+  /** Set if the BeginRequest named a cached version. */
+  readonly cacheUpdate?: CacheUpdate | undefined
 }
 
 export declare const GrantInfo: MessageCodec<GrantInfo>
@@ -1835,6 +1843,66 @@ export interface SlowStatement {
 }
 
 export declare const SlowStatement: MessageCodec<SlowStatement>
+
+/** Part of a BeginRequest. It requires the role `admin` for the database. */
+export interface CacheState {
+  /** The cached version; empty if nothing is cached. Absent if the driver wants no CacheUpdate. */
+  readonly checksum?: string | undefined
+  /** The remaining fields are counts since the driver's previous BEGIN, for the node's metrics. */
+  readonly hits: number
+  readonly misses: number
+  readonly paths: readonly PathCount[]
+}
+
+export declare const CacheState: MessageCodec<CacheState>
+
+export interface PathCount {
+  /** `local`, or the reason why the transactions fell back to the leader. */
+  readonly path: string
+  readonly count: number
+}
+
+export declare const PathCount: MessageCodec<PathCount>
+
+/** Brings a cache to the version for which the write lock was granted: first drop, then apply. */
+export interface CacheUpdate {
+  /** The version that the update applies to. Empty if the node does not know the cached version. */
+  readonly from: string
+  /** The numbers of the pages that were changed by commits which are not included. */
+  readonly dropped: readonly number[]
+  /** The version after those commits, and its size. */
+  readonly baseChecksum: string
+  readonly basePageCount: number
+  /** The later commits, encoded as in the log, and concatenated. */
+  readonly commits: Uint8Array
+  /** The built-in SQL functions that the node's `functions` module overrides, in lower case. */
+  readonly overriddenFunctions: readonly string[]
+}
+
+export declare const CacheUpdate: MessageCodec<CacheUpdate>
+
+export interface FetchPagesRequest {
+  readonly database: string
+  readonly checksum: string
+  /** The page that a statement is waiting for, or 0. The node reads it from disk if necessary. */
+  readonly missed: number
+  /** Further pages, which the node sends only if it has them in memory. */
+  readonly prefetched: readonly number[]
+}
+
+export declare const FetchPagesRequest: MessageCodec<FetchPagesRequest>
+
+export interface FetchedPages {
+  /**
+   * The requested version, if the node knows it. Pages that have changed since are then omitted.
+   * Otherwise it is the node's current version.
+   */
+  readonly checksum: string
+  readonly pageNumbers: readonly number[]
+  readonly data: Uint8Array
+}
+
+export declare const FetchedPages: MessageCodec<FetchedPages>
 
 /** What an applied entry has changed. A driver fails at a kind that it does not know. */
 export interface CommitRecord {
@@ -2781,6 +2849,8 @@ export interface NodeStatus {
   readonly setAside?: readonly string[] | undefined
   /** The call types for which most calls in the last minute could not run in the application thread. */
   readonly slowPaths?: readonly SlowCalls[] | undefined
+  /** A database whose write lock was recently held, most of the time, by clients without a page cache. */
+  readonly remotelyLockedDatabase?: string | undefined
 }
 
 export declare const NodeStatus: MessageCodec<NodeStatus>
@@ -2935,86 +3005,3 @@ export interface PeerStatus {
 }
 
 export declare const PeerStatus: MessageCodec<PeerStatus>
-
-export interface ThreadRequest {
-  /** Repeated in the response. A request with 0 gets none. */
-  readonly id: number
-  /** The number that the driver has chosen for the writer in `begin`. */
-  readonly writer: number
-  readonly body: OneOf<ThreadRequestAlternatives> | undefined
-}
-
-export interface ThreadRequestAlternatives {
-  readonly begin: ThreadBegin
-  readonly run: ThreadStatement
-  readonly end: ThreadEnd
-  /** Succeeds if the result of this query depends on no table that the writer may have written. */
-  readonly checkUnaffected: ThreadText
-  /** Leaves this text to the leader from now on. The writer may have been released. */
-  readonly avoid: ThreadText
-  readonly release: ThreadRelease
-  readonly count: ThreadCount
-}
-
-export declare const ThreadRequest: MessageCodec<ThreadRequest>
-
-export interface ThreadBegin {
-  readonly database: string
-  /** The state for which the leader has granted the write lock, and the release of that leader. */
-  readonly timelineId: Uint8Array
-  readonly index: number
-  readonly release: string
-}
-
-export declare const ThreadBegin: MessageCodec<ThreadBegin>
-
-export interface ThreadStatement {
-  readonly statement: Statement
-  /** The time of the leader, in milliseconds since 1970. */
-  readonly timeMs: number
-}
-
-export declare const ThreadStatement: MessageCodec<ThreadStatement>
-
-/** Ends a transaction, and begins the next. */
-export interface ThreadEnd {
-  readonly rollsBack: boolean
-}
-
-export declare const ThreadEnd: MessageCodec<ThreadEnd>
-
-export interface ThreadText {
-  readonly database: string
-  readonly sql: string
-}
-
-export declare const ThreadText: MessageCodec<ThreadText>
-
-export interface ThreadRelease {}
-
-export declare const ThreadRelease: MessageCodec<ThreadRelease>
-
-/** Counts a transaction of the driver in the metrics of the node. */
-export interface ThreadCount {
-  /** `local`, or the reason of a slow path. */
-  readonly path: string
-}
-
-export declare const ThreadCount: MessageCodec<ThreadCount>
-
-export interface ThreadResponse {
-  readonly id: number
-  /** False if the request is left to the leader. */
-  readonly ok: boolean
-  /** For `begin`: whether the schema lets transactions share a commit. */
-  readonly mayShareCommit?: boolean | undefined
-  /** For `run`: the encoded StatementResult, and the time and random values that it has used. */
-  readonly result?: Uint8Array | undefined
-  readonly inputs?: StatementInputs | undefined
-  /** For `run`, in place of `result`: the constraint that the statement has violated. */
-  readonly failure?: Failure | undefined
-  /** Why `begin` or `run` is left to the leader. */
-  readonly slowPath?: string | undefined
-}
-
-export declare const ThreadResponse: MessageCodec<ThreadResponse>

@@ -2588,6 +2588,8 @@ export const ClientRequest = {
       PagesRequest.encode(m.body.value, w.uint32(2730).fork(), q + 1).ldelim()
     if (m.body.kind === 'reportArchive')
       ArchiveReport.encode(m.body.value, w.uint32(2738).fork(), q + 1).ldelim()
+    if (m.body.kind === 'fetchPages')
+      FetchPagesRequest.encode(m.body.value, w.uint32(2746).fork(), q + 1).ldelim()
     if (m.body.kind === 'beginPurge')
       BeginPurgeRequest.encode(m.body.value, w.uint32(3202).fork(), q + 1).ldelim()
     if (m.body.kind === 'purge')
@@ -2951,6 +2953,18 @@ export const ClientRequest = {
             m.body?.kind === 'reportArchive' ? m.body.value : undefined,
           )
           m.body = { kind: 'reportArchive', value }
+          continue
+        }
+        case 343: {
+          if (u !== 2) break
+          const value = FetchPagesRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'fetchPages' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'fetchPages', value }
           continue
         }
         case 30: {
@@ -4646,6 +4660,8 @@ export const BeginRequest = {
     if (m.concurrent != null && m.concurrent !== false) w.uint32(64).bool(m.concurrent)
     if (m.snapshot != null) PinnedSnapshot.encode(m.snapshot, w.uint32(74).fork(), q + 1).ldelim()
     if (m.keepsLog != null && m.keepsLog !== false) w.uint32(80).bool(m.keepsLog)
+    if (m.cache != null) CacheState.encode(m.cache, w.uint32(90).fork(), q + 1).ldelim()
+    if (m.lacksCache != null && m.lacksCache !== false) w.uint32(96).bool(m.lacksCache)
     if (m.attach != null && m.attach.length) {
       for (var i = 0; i < m.attach.length; ++i)
         Attachment.encode(m.attach[i], w.uint32(162).fork(), q + 1).ldelim()
@@ -4745,6 +4761,17 @@ export const BeginRequest = {
           if (u !== 0) break
           if ((v = r.bool())) m.keepsLog = v
           else delete m.keepsLog
+          continue
+        }
+        case 11: {
+          if (u !== 2) break
+          m.cache = CacheState.decode(r, r.size(), undefined, q + 1, m.cache)
+          continue
+        }
+        case 12: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.lacksCache = v
+          else delete m.lacksCache
           continue
         }
       }
@@ -6461,6 +6488,8 @@ export const ClientResponse = {
       CommitsChunk.encode(m.body.value, w.uint32(2722).fork(), q + 1).ldelim()
     if (m.body.kind === 'pagesChunk')
       PagesChunk.encode(m.body.value, w.uint32(2730).fork(), q + 1).ldelim()
+    if (m.body.kind === 'fetchedPages')
+      FetchedPages.encode(m.body.value, w.uint32(2746).fork(), q + 1).ldelim()
     if (m.body.kind === 'purgeReport')
       PurgeReport.encode(m.body.value, w.uint32(3202).fork(), q + 1).ldelim()
     if (m.body.kind === 'accessExport')
@@ -6674,6 +6703,18 @@ export const ClientResponse = {
             m.body?.kind === 'pagesChunk' ? m.body.value : undefined,
           )
           m.body = { kind: 'pagesChunk', value }
+          continue
+        }
+        case 343: {
+          if (u !== 2) break
+          const value = FetchedPages.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'fetchedPages' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'fetchedPages', value }
           continue
         }
         case 130: {
@@ -8046,6 +8087,8 @@ export const GrantInfo = {
       w.uint32(24).uint64(m.durationMs)
     if (m.timeMs != null && !Object.is(m.timeMs, 0)) w.uint32(33).double(m.timeMs)
     if (m.release != null && m.release !== '') w.uint32(42).string(m.release)
+    if (m.cacheUpdate != null)
+      CacheUpdate.encode(m.cacheUpdate, w.uint32(50).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -8099,6 +8142,11 @@ export const GrantInfo = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.release = v
           else m.release = ''
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          m.cacheUpdate = CacheUpdate.decode(r, r.size(), undefined, q + 1, m.cacheUpdate)
           continue
         }
       }
@@ -11904,6 +11952,413 @@ export const SlowStatement = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lastAtMs = v
           else m.lastAtMs = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const CacheState = {
+  create: () => ({ checksum: undefined, hits: 0, misses: 0, paths: [] }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.checksum != null) w.uint32(10).string(m.checksum)
+    if (m.hits != null && (typeof m.hits === 'object' ? m.hits.low || m.hits.high : m.hits !== 0))
+      w.uint32(16).uint64(m.hits)
+    if (
+      m.misses != null &&
+      (typeof m.misses === 'object' ? m.misses.low || m.misses.high : m.misses !== 0)
+    )
+      w.uint32(24).uint64(m.misses)
+    if (m.paths != null && m.paths.length) {
+      for (var i = 0; i < m.paths.length; ++i)
+        PathCount.encode(m.paths[i], w.uint32(34).fork(), q + 1).ldelim()
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || CacheState.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          m.checksum = r.stringVerify()
+
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.hits = v
+          else m.hits = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.misses = v
+          else m.misses = 0
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if (!(m.paths && m.paths.length)) m.paths = []
+          m.paths.push(PathCount.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const PathCount = {
+  create: () => ({ path: '', count: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.path != null && m.path !== '') w.uint32(10).string(m.path)
+    if (m.count != null && m.count !== 0) w.uint32(16).uint32(m.count)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || PathCount.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.path = v
+          else m.path = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.count = v
+          else m.count = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const CacheUpdate = {
+  create: () => ({
+    from: '',
+    dropped: [],
+    baseChecksum: '',
+    basePageCount: 0,
+    commits: EMPTY_BYTES,
+    overriddenFunctions: [],
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.from != null && m.from !== '') w.uint32(10).string(m.from)
+    if (m.dropped != null && m.dropped.length) {
+      w.uint32(18).uint32s(m.dropped)
+    }
+    if (m.baseChecksum != null && m.baseChecksum !== '') w.uint32(26).string(m.baseChecksum)
+    if (m.basePageCount != null && m.basePageCount !== 0) w.uint32(32).uint32(m.basePageCount)
+    if (m.commits != null && m.commits.length) w.uint32(42).bytes(m.commits)
+    if (m.overriddenFunctions != null && m.overriddenFunctions.length) {
+      for (var i = 0; i < m.overriddenFunctions.length; ++i)
+        w.uint32(50).string(m.overriddenFunctions[i])
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || CacheUpdate.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.from = v
+          else m.from = ''
+          continue
+        }
+        case 2: {
+          if (u === 2) {
+            if (!(m.dropped && m.dropped.length)) m.dropped = []
+            r.uint32s(m.dropped)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.dropped && m.dropped.length)) m.dropped = []
+          m.dropped.push(r.uint32())
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.baseChecksum = v
+          else m.baseChecksum = ''
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.basePageCount = v
+          else m.basePageCount = 0
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.commits = v
+          else m.commits = EMPTY_BYTES
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          if (!(m.overriddenFunctions && m.overriddenFunctions.length)) m.overriddenFunctions = []
+          m.overriddenFunctions.push(r.stringVerify())
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const FetchPagesRequest = {
+  create: () => ({ database: '', checksum: '', missed: 0, prefetched: [] }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.checksum != null && m.checksum !== '') w.uint32(18).string(m.checksum)
+    if (m.missed != null && m.missed !== 0) w.uint32(24).uint32(m.missed)
+    if (m.prefetched != null && m.prefetched.length) {
+      w.uint32(34).uint32s(m.prefetched)
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || FetchPagesRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.checksum = v
+          else m.checksum = ''
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.missed = v
+          else m.missed = 0
+          continue
+        }
+        case 4: {
+          if (u === 2) {
+            if (!(m.prefetched && m.prefetched.length)) m.prefetched = []
+            r.uint32s(m.prefetched)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.prefetched && m.prefetched.length)) m.prefetched = []
+          m.prefetched.push(r.uint32())
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const FetchedPages = {
+  create: () => ({ checksum: '', pageNumbers: [], data: EMPTY_BYTES }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.checksum != null && m.checksum !== '') w.uint32(10).string(m.checksum)
+    if (m.pageNumbers != null && m.pageNumbers.length) {
+      w.uint32(18).uint32s(m.pageNumbers)
+    }
+    if (m.data != null && m.data.length) w.uint32(26).bytes(m.data)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || FetchedPages.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.checksum = v
+          else m.checksum = ''
+          continue
+        }
+        case 2: {
+          if (u === 2) {
+            if (!(m.pageNumbers && m.pageNumbers.length)) m.pageNumbers = []
+            r.uint32s(m.pageNumbers)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.pageNumbers && m.pageNumbers.length)) m.pageNumbers = []
+          m.pageNumbers.push(r.uint32())
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.data = v
+          else m.data = EMPTY_BYTES
           continue
         }
       }
@@ -17734,6 +18189,8 @@ export const NodeStatus = {
         SlowCalls.encode(m.slowPaths[i], w.uint32(1018).fork(), q + 1).ldelim()
     }
     if (m.isRolledBack != null && m.isRolledBack !== false) w.uint32(1040).bool(m.isRolledBack)
+    if (m.remotelyLockedDatabase != null && m.remotelyLockedDatabase !== '')
+      w.uint32(1202).string(m.remotelyLockedDatabase)
     if (m.functions != null && m.functions.length) {
       for (var i = 0; i < m.functions.length; ++i) w.uint32(1362).string(m.functions[i])
     }
@@ -18051,6 +18508,12 @@ export const NodeStatus = {
           if (u !== 2) break
           if (!(m.slowPaths && m.slowPaths.length)) m.slowPaths = []
           m.slowPaths.push(SlowCalls.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 150: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.remotelyLockedDatabase = v
+          else delete m.remotelyLockedDatabase
           continue
         }
       }
@@ -19051,617 +19514,6 @@ export const PeerStatus = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sentBytes = v
           else m.sentBytes = 0
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const ThreadRequest = {
-  create: () => ({ id: 0, writer: 0, body: undefined }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
-      w.uint32(8).uint64(m.id)
-    if (
-      m.writer != null &&
-      (typeof m.writer === 'object' ? m.writer.low || m.writer.high : m.writer !== 0)
-    )
-      w.uint32(16).uint64(m.writer)
-    if (m.body.kind === 'begin')
-      ThreadBegin.encode(m.body.value, w.uint32(26).fork(), q + 1).ldelim()
-    if (m.body.kind === 'run')
-      ThreadStatement.encode(m.body.value, w.uint32(34).fork(), q + 1).ldelim()
-    if (m.body.kind === 'end') ThreadEnd.encode(m.body.value, w.uint32(42).fork(), q + 1).ldelim()
-    if (m.body.kind === 'checkUnaffected')
-      ThreadText.encode(m.body.value, w.uint32(50).fork(), q + 1).ldelim()
-    if (m.body.kind === 'avoid')
-      ThreadText.encode(m.body.value, w.uint32(58).fork(), q + 1).ldelim()
-    if (m.body.kind === 'release')
-      ThreadRelease.encode(m.body.value, w.uint32(66).fork(), q + 1).ldelim()
-    if (m.body.kind === 'count')
-      ThreadCount.encode(m.body.value, w.uint32(74).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || ThreadRequest.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.id = v
-          else m.id = 0
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.writer = v
-          else m.writer = 0
-          continue
-        }
-        case 3: {
-          if (u !== 2) break
-          const value = ThreadBegin.decode(
-            r,
-            r.size(),
-            undefined,
-            q + 1,
-            m.body?.kind === 'begin' ? m.body.value : undefined,
-          )
-          m.body = { kind: 'begin', value }
-          continue
-        }
-        case 4: {
-          if (u !== 2) break
-          const value = ThreadStatement.decode(
-            r,
-            r.size(),
-            undefined,
-            q + 1,
-            m.body?.kind === 'run' ? m.body.value : undefined,
-          )
-          m.body = { kind: 'run', value }
-          continue
-        }
-        case 5: {
-          if (u !== 2) break
-          const value = ThreadEnd.decode(
-            r,
-            r.size(),
-            undefined,
-            q + 1,
-            m.body?.kind === 'end' ? m.body.value : undefined,
-          )
-          m.body = { kind: 'end', value }
-          continue
-        }
-        case 6: {
-          if (u !== 2) break
-          const value = ThreadText.decode(
-            r,
-            r.size(),
-            undefined,
-            q + 1,
-            m.body?.kind === 'checkUnaffected' ? m.body.value : undefined,
-          )
-          m.body = { kind: 'checkUnaffected', value }
-          continue
-        }
-        case 7: {
-          if (u !== 2) break
-          const value = ThreadText.decode(
-            r,
-            r.size(),
-            undefined,
-            q + 1,
-            m.body?.kind === 'avoid' ? m.body.value : undefined,
-          )
-          m.body = { kind: 'avoid', value }
-          continue
-        }
-        case 8: {
-          if (u !== 2) break
-          const value = ThreadRelease.decode(
-            r,
-            r.size(),
-            undefined,
-            q + 1,
-            m.body?.kind === 'release' ? m.body.value : undefined,
-          )
-          m.body = { kind: 'release', value }
-          continue
-        }
-        case 9: {
-          if (u !== 2) break
-          const value = ThreadCount.decode(
-            r,
-            r.size(),
-            undefined,
-            q + 1,
-            m.body?.kind === 'count' ? m.body.value : undefined,
-          )
-          m.body = { kind: 'count', value }
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const ThreadBegin = {
-  create: () => ({ database: '', timelineId: EMPTY_BYTES, index: 0, release: '' }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
-    if (m.timelineId != null && m.timelineId.length) w.uint32(18).bytes(m.timelineId)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(24).uint64(m.index)
-    if (m.release != null && m.release !== '') w.uint32(34).string(m.release)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || ThreadBegin.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.database = v
-          else m.database = ''
-          continue
-        }
-        case 2: {
-          if (u !== 2) break
-          if ((v = r.bytes()).length) m.timelineId = v
-          else m.timelineId = EMPTY_BYTES
-          continue
-        }
-        case 3: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
-          else m.index = 0
-          continue
-        }
-        case 4: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.release = v
-          else m.release = ''
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const ThreadStatement = {
-  create: () => ({ statement: undefined, timeMs: 0 }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.statement != null) Statement.encode(m.statement, w.uint32(10).fork(), q + 1).ldelim()
-    if (m.timeMs != null && !Object.is(m.timeMs, 0)) w.uint32(17).double(m.timeMs)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || ThreadStatement.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 2) break
-          m.statement = Statement.decode(r, r.size(), undefined, q + 1, m.statement)
-          continue
-        }
-        case 2: {
-          if (u !== 1) break
-          if (!Object.is((v = r.double()), 0)) m.timeMs = v
-          else m.timeMs = 0
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    if (!m.statement) throw Error('ThreadStatement.statement is missing')
-    return m
-  },
-}
-
-export const ThreadEnd = {
-  create: () => ({ rollsBack: false }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.rollsBack != null && m.rollsBack !== false) w.uint32(8).bool(m.rollsBack)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || ThreadEnd.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          if ((v = r.bool())) m.rollsBack = v
-          else m.rollsBack = false
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const ThreadText = {
-  create: () => ({ database: '', sql: '' }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
-    if (m.sql != null && m.sql !== '') w.uint32(18).string(m.sql)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || ThreadText.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.database = v
-          else m.database = ''
-          continue
-        }
-        case 2: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.sql = v
-          else m.sql = ''
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const ThreadRelease = {
-  create: () => ({}),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || ThreadRelease.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      r.skipType(t & 7, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const ThreadCount = {
-  create: () => ({ path: '' }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.path != null && m.path !== '') w.uint32(10).string(m.path)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || ThreadCount.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.path = v
-          else m.path = ''
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const ThreadResponse = {
-  create: () => ({ id: 0, ok: false, result: undefined, slowPath: undefined }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
-      w.uint32(8).uint64(m.id)
-    if (m.ok != null && m.ok !== false) w.uint32(16).bool(m.ok)
-    if (m.mayShareCommit != null && m.mayShareCommit !== false) w.uint32(24).bool(m.mayShareCommit)
-    if (m.result != null) w.uint32(34).bytes(m.result)
-    if (m.inputs != null) StatementInputs.encode(m.inputs, w.uint32(42).fork(), q + 1).ldelim()
-    if (m.failure != null) Failure.encode(m.failure, w.uint32(50).fork(), q + 1).ldelim()
-    if (m.slowPath != null) w.uint32(58).string(m.slowPath)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || ThreadResponse.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.id = v
-          else m.id = 0
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          if ((v = r.bool())) m.ok = v
-          else m.ok = false
-          continue
-        }
-        case 3: {
-          if (u !== 0) break
-          if ((v = r.bool())) m.mayShareCommit = v
-          else delete m.mayShareCommit
-          continue
-        }
-        case 4: {
-          if (u !== 2) break
-          m.result = r.bytes()
-
-          continue
-        }
-        case 5: {
-          if (u !== 2) break
-          m.inputs = StatementInputs.decode(r, r.size(), undefined, q + 1, m.inputs)
-          continue
-        }
-        case 6: {
-          if (u !== 2) break
-          m.failure = Failure.decode(r, r.size(), undefined, q + 1, m.failure)
-          continue
-        }
-        case 7: {
-          if (u !== 2) break
-          m.slowPath = r.stringVerify()
-
           continue
         }
       }

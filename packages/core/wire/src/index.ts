@@ -41,7 +41,6 @@ export {
   encodeJoinGrant,
   encodeKeyHistory,
 } from './codecs/keys-codec.ts'
-export * from './codecs/transaction-thread-codec.ts'
 export {
   decodeRaftFrame,
   encodeRaftFrame,
@@ -84,6 +83,7 @@ export {
 export { toBuffer, toHex } from './to-buffer.ts'
 export { checksumAt, checksumFromHex, checksumToHex } from './checksum-hex.ts'
 export * from './commit-header.ts'
+export * from './commit-records.ts'
 export * from './error-codes.ts'
 export * from './errors.ts'
 export * from './messages/timeline.ts'
@@ -117,7 +117,7 @@ export {
   type SqlValue,
 } from './sql/sql-value.ts'
 export type * from './sql/local-connection.ts'
-export type * from './sql/transaction-thread.ts'
+export type * from './sql/page-cache.ts'
 export * from './sql/slow-path.ts'
 export * from './codecs/statement-log.ts'
 export * from './sql/table-list.ts'

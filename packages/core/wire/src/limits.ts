@@ -128,6 +128,8 @@ export const EXPORT_CHUNK_BYTES_MAX: number = 256 * KIB
  * heartbeats are not delayed.
  */
 export const SNAPSHOT_FRAME_PAGES_MAX = 64
+/** The maximum number of pages that one request of a page cache may prefetch. */
+export const PREFETCH_PAGES_MAX = 64
 
 export const DATABASE_NAME_CHARS_MAX = 64
 /**

@@ -1,8 +1,7 @@
 // Decides which of the processes that have opened one data directory runs the node. That process,
 // the owner, listens on a socket of the directory. The others, its guests, stay connected to it: they
 // get the state of the node as lines of JSON, and notice at once when the owner ends. A guest sends a
-// line break if it would take the node over, and a proof of its access to the directory. With
-// another proof, a driver asks for the transaction thread.
+// line break if it would take the node over, and a proof of its access to the directory.
 //
 // This only chooses a process. It is the lock of the storage that keeps two nodes from running.
 
@@ -37,8 +36,6 @@ export interface OwnerState {
   readonly ownerId?: string
   /** Guests of release 0.6 send their proof only if this is set. */
   readonly acceptsProof: true
-  /** Set once the owner can start a transaction thread. */
-  readonly offersThread?: true
   readonly options: NodeChoice
   /** The owner's options that enable features beyond serving SQL. */
   readonly services: readonly ServiceOption[]
@@ -56,8 +53,6 @@ const STATE_POLL_MS = 50
 /** Without news, it repeats its state this often, so that a guest notices if it is frozen. */
 const REPEAT_MS = 1_000
 const SILENCE_MS = 5_000
-/** A proof with this prefix asks for the transaction thread. */
-const WANTS_THREAD = 'thread:'
 const STARTING = { live: true, ready: false, leader: false, reason: 'the node is starting' }
 
 type FixedState = Pick<OwnerState, 'pid' | 'ownerId' | 'acceptsProof' | 'options' | 'services'>
@@ -66,8 +61,6 @@ type FixedState = Pick<OwnerState, 'pid' | 'ownerId' | 'acceptsProof' | 'options
 export class Ownership {
   /** Describes the node, once it has started. */
   describe: () => Omit<OwnerState, keyof FixedState> = () => ({ health: STARTING })
-  /** Starts the transaction thread, once the node has started. */
-  startThread: () => void = () => undefined
   readonly #wanted = withResolvers<void>()
   /** Resolves when a guest has connected that would take the node over. */
   readonly whenWanted: Promise<void> = this.#wanted.promise
@@ -98,7 +91,7 @@ export class Ownership {
     // If the directory cannot be used, the start of the node says why.
     ownership.#created = await createDirectory(dataDir).catch(() => [])
     const socket = await listenInDirectory(dataDir, PURPOSE, (guest, admit) => {
-      awaitProof(guest, dataDir, admit, () => ownership.startThread())
+      awaitProof(guest, dataDir, admit)
       ownership.#accept(guest)
     })
     if (socket === 'taken') return undefined
@@ -214,27 +207,6 @@ export async function followOwner(
   if (failure) throw failure
 }
 
-/** Asks the owner of a directory to start its transaction thread, and does not wait for that. */
-export async function askForTransactionThread(dataDir: string): Promise<void> {
-  const socket = await connectInDirectory(dataDir, PURPOSE)
-  if (!socket) return
-  socket.unref().setTimeout(SILENCE_MS, () => socket.destroy())
-  let received = ''
-  const onData = (text: string): void => {
-    received += text
-    if (!received.includes('\n')) return
-    socket.off('data', onData)
-    try {
-      const state = JSON.parse(received.slice(0, received.indexOf('\n'))) as OwnerState
-      const proof = state.offersThread && readProof(dataDir)
-      socket.end(proof ? WANTS_THREAD + proof : '')
-    } catch {
-      socket.destroy()
-    }
-  }
-  socket.setEncoding('utf8').on('data', onData)
-}
-
 /**
  * Rejects a guest whose options describe a different node from the running one. An overlapping peer
  * list is accepted, because a reload can introduce a new list while the old owner is still running.
@@ -259,20 +231,13 @@ export function assertSameNode(options: NodeOptions, owner: OwnerState): void {
   throw new OptionError(option, problem)
 }
 
-/** Calls `admit` or `startThread` if the guest sends the proof. Each connection has one attempt. */
-function awaitProof(
-  guest: Socket,
-  dataDir: string,
-  admit: () => void,
-  startThread: () => void,
-): void {
+/** Calls `admit` if the guest sends the proof. Each connection has one attempt. */
+function awaitProof(guest: Socket, dataDir: string, admit: () => void): void {
   const check = (data: Buffer): void => {
     const shown = data.toString().trim()
     if (shown === '') return
     guest.off('data', check)
-    const proof = readProof(dataDir)
-    if (shown === proof) admit()
-    else if (proof && shown === WANTS_THREAD + proof) startThread()
+    if (shown === readProof(dataDir)) admit()
   }
   guest.on('data', check)
 }

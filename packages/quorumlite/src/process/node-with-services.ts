@@ -14,7 +14,6 @@ import { checkOption } from '@quorumlite/wire'
 import type { NodeArchiver } from '../archive/node-archiver.ts'
 import type { FleetNode } from '../fleet/prepare-fleet-node.ts'
 import type { CloseResult, OpenOptions } from '../open-types.ts'
-import { TransactionThreadHost } from './transaction-thread/thread-host.ts'
 import { checkServices } from './check-services.ts'
 import { Ownership } from './directory-owner.ts'
 import type { NodeService } from '../services/service.ts'
@@ -24,7 +23,6 @@ interface Services {
   readonly archiver?: NodeArchiver | undefined
   readonly httpUrl?: string | undefined
   readonly ownership?: Ownership
-  readonly transactionThread?: TransactionThreadHost
 }
 
 /**
@@ -108,20 +106,16 @@ async function startAsOwner(
   archiver?.attach(node)
   for (const service of writers) await service.attach(node)
   const httpUrl = gateway?.url
-  const transactionThread = new TransactionThreadHost(node, options)
-  ownership.startThread = () => transactionThread.start()
   ownership.describe = () => ({
     health: node.health(),
     info: node.info,
     httpUrl,
-    offersThread: true,
   })
   const started = new NodeWithServices(node, {
     writers,
     archiver,
     httpUrl,
     ownership,
-    transactionThread,
   })
   // A node that has failed is of no use to the guests, and one of them can start it again.
   void Promise.all([node.failed, ownership.whenWanted])
@@ -176,7 +170,6 @@ export class NodeWithServices {
       position: client?.position,
       isHandedOver: ownership?.isWanted,
     })
-    await this.#services.transactionThread?.close()
     await this.#stopNode(options)
     return archiveError ? { archiveError } : {}
   }
@@ -185,7 +178,6 @@ export class NodeWithServices {
   async abort(): Promise<void> {
     const { writers, archiver } = this.#services
     await Promise.all([archiver?.abort(), ...writers.map((it) => it.close(0))])
-    await this.#services.transactionThread?.close()
     await this.#stopNode()
   }
 

@@ -22,12 +22,9 @@ import { QuorumliteError } from '@quorumlite/wire'
 import type { FleetNode } from '../fleet/prepare-fleet-node.ts'
 import { observeNodeMetrics } from '../open-telemetry-metrics.ts'
 import type { CloseResult, OpenOptions } from '../open-types.ts'
-import { dialTransactionThread } from './transaction-thread/thread-socket.ts'
-import { WriterClient } from './transaction-thread/writer-client.ts'
 import { assertSameNode, followOwner, type OwnerState } from './directory-owner.ts'
 import type { LocalNode } from '../services/in-process-transport.ts'
 import { type NodeWithServices, startNodeWithServices } from './node-with-services.ts'
-import { secretOf } from '../services/service.ts'
 
 /** After these errors a takeover is tried again: the former owner may still be exiting. */
 const BUSY_CODES: ReadonlySet<string> = new Set(['STORAGE_LOCKED', 'LISTEN_FAILED'])
@@ -52,7 +49,6 @@ export class SharedNode implements LocalNode {
   readonly failed: Promise<Error> = this.#failure.promise
   /** The health of the node while it does not run in this process. */
   readonly monitor: HealthMonitor
-  readonly transactionThread: WriterClient
   readonly #options: OpenOptions
   readonly #opened = withResolvers<void>()
   /** Ends the wait for the owner, and a start of the node that is not complete. */
@@ -83,8 +79,6 @@ export class SharedNode implements LocalNode {
     const { logger, onWaiting, signal } = options
     this.#options = options
     this.#seeking = new AbortScope(signal)
-    const dial = () => dialTransactionThread(options.dataDir, secretOf(options), systemClock)
-    this.transactionThread = new WriterClient(dial, systemClock)
     const log = new NodeLog(systemClock, logger)
     const report = (reason: string): void => {
       log.onWaiting(reason)
@@ -167,7 +161,6 @@ export class SharedNode implements LocalNode {
     await this.#seek
     const close: Client['close'] = async (drain) => {
       await client.close(drain)
-      this.transactionThread.close()
       this.#isClosed = true
       this.#closeLocal()
       this.#stopObserving?.()

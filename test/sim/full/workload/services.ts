@@ -4,6 +4,7 @@
 import type { Client } from '@quorumlite/client'
 import type { InlineNode } from '@quorumlite/node'
 import type { Clock } from '@quorumlite/runtime'
+import { ObservedPageCache } from '../../../support/observed-page-cache.ts'
 import type { Coverage } from '../../coverage.ts'
 import type { Machines } from '../cluster/machines.ts'
 
@@ -23,10 +24,12 @@ export interface Service {
 export class Services {
   readonly #machines: Machines
   readonly #coverage: Coverage
+  readonly #cachedPages: number | undefined
   /** Undefined while the client connects. */
   readonly #byNode = new Map<InlineNode, Service | undefined>()
 
-  constructor(machines: Machines, coverage: Coverage) {
+  constructor(machines: Machines, coverage: Coverage, cachedPages: number | undefined) {
+    this.#cachedPages = cachedPages
     this.#coverage = coverage
     this.#machines = machines
   }
@@ -47,22 +50,43 @@ export class Services {
     await Promise.all(services.map(({ client, ended }) => Promise.race([client.close(), ended])))
   }
 
+  #connect(machine: number, onMismatch: (sql: string) => void): Promise<Client> {
+    const { cluster } = this.#machines
+    if (this.#cachedPages === undefined) {
+      return cluster.connectingEmbedded(machine, { timeoutMs: TIMEOUT_MS }, (writer) => ({
+        release: () => {
+          this.#coverage.count('write lock grant')
+          writer.release()
+        },
+        avoid: (sql) => {
+          onMismatch(sql)
+          writer.avoid(sql)
+        },
+      }))
+    }
+    const cache = new ObservedPageCache(this.#cachedPages)
+    cache.onMismatch = onMismatch
+    cache.onUpdate = (update) => {
+      this.#coverage.count('write lock grant')
+      if (update.dropped.length > 0) this.#coverage.count('cached pages dropped')
+      return update
+    }
+    cache.onFetched = (pages) => {
+      this.#coverage.count('pages fetched')
+      return pages
+    }
+    return cluster.connectingEmbedded(machine, { ...cache.options, timeoutMs: TIMEOUT_MS }, 'guest')
+  }
+
   async #start(machine: number, node: InlineNode): Promise<void> {
     const { cluster } = this.#machines
     const clock = cluster.machines[machine]!.clock!
     const hasEnded = (): boolean => cluster.machines[machine]!.node !== node
     this.#byNode.set(node, undefined)
-    const connecting = cluster.connectingEmbedded(machine, { timeoutMs: TIMEOUT_MS }, (writer) => ({
-      release: () => {
-        this.#coverage.count('write lock grant')
-        writer.release()
-      },
-      // Nothing here can give a statement of a grant another outcome on the leader.
-      avoid: (sql) => {
-        if (!hasEnded()) this.#machines.violations.push(`a mismatch on machine ${machine}: ${sql}`)
-        writer.avoid(sql)
-      },
-    }))
+    // Nothing here can give a statement of a grant another outcome on the leader.
+    const connecting = this.#connect(machine, (sql) => {
+      if (!hasEnded()) this.#machines.violations.push(`a mismatch on machine ${machine}: ${sql}`)
+    })
     const client = await connecting.catch(() => undefined)
     if (!client) return void this.#byNode.delete(node)
     const ended = new Promise<void>((resolve) => {

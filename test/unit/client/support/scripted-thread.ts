@@ -40,6 +40,7 @@ export class ScriptedThread implements LocalTransactions {
     const written: string[] = []
     return {
       ...this.#connect(({ sql }) => sql.startsWith('insert') && written.push(...tablesIn(sql))),
+      hasVirtualTables: false,
       mayShareCommit: this.mayShareCommit,
       get writtenTables() {
         return written.includes('unknown') ? undefined : toTableList(written)

@@ -110,6 +110,12 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
   timeoutMs: natural,
   body: oneOf<ClientRequestBodies>({
     openSession: fc.record({ ttlMs: natural }),
+    fetchPages: fc.record({
+      database: text,
+      checksum: text,
+      missed: uint32,
+      prefetched: list(uint32),
+    }),
     activity: fc.constant({}),
     cancelActivity: fc.record({ id: text }),
     tokenUses: fc.constant({}),
@@ -252,6 +258,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
   id: natural,
   body: oneOf<ClientResponseBodies>({
     failure,
+    fetchedPages: fc.record({ checksum: text, pageNumbers: list(uint32), data: bytes }),
     sessionOpened: fc.record({ session: natural, ttlMs: natural, position }),
     done: fc.record({ position: maybePosition }),
     writeResult,

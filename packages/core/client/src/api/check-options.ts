@@ -14,6 +14,9 @@ import {
 } from '@quorumlite/wire'
 import type { ClientOptions, ConnectOptions } from './options.ts'
 
+/** A smaller number was probably meant as MiB. */
+const PAGE_CACHE_BYTES_MIN = 16_384
+
 const isCount = rule.integer(0).accepts
 const isId = rule.integer(1).accepts
 
@@ -25,6 +28,11 @@ export const CLIENT_RULES: OptionRules<ClientOptions> = {
   rowsBytesMax: rule.number(1),
   concurrent: rule.boolean,
   pipelined: rule.boolean,
+  pageCacheBytes: rule.where(
+    `0, or a number of bytes of at least ${PAGE_CACHE_BYTES_MIN}`,
+    (it) => it === 0 || rule.integer(PAGE_CACHE_BYTES_MIN).accepts(it),
+  ),
+  createPageCache: rule.internal(rule.callback),
   paramsInErrors: rule.boolean,
   tracing: rule.boolean,
   signal: rule.signal,

@@ -1,6 +1,6 @@
 import type { Clock, Random } from '@quorumlite/runtime'
 import type { Dialer } from '@quorumlite/transport'
-import type { IntegerMode, LogPosition } from '@quorumlite/wire'
+import type { IntegerMode, LogPosition, PageCache } from '@quorumlite/wire'
 
 export interface ConnectOptions {
   /**
@@ -52,6 +52,26 @@ export interface ConnectOptions {
   readonly concurrent?: boolean
   /** This client's default for {@link BeginOptions.pipelined}. Default: true. */
   readonly pipelined?: boolean
+  /**
+   * The size of this client's page cache, in bytes, for all databases together. With a cache,
+   * transactions run in the calling thread, instead of holding the write lock for one round trip per
+   * statement. The cache requires the cluster secret, or a token with the `admin` role for the
+   * database. With any other token, transactions fail with PERMISSION_DENIED. See
+   * docs/guides/page-cache.md.
+   *
+   * Default for `connect`: 0, which disables the cache. Default for `open`, which needs it only in
+   * a guest process or with a slow disk: 1/64 of the container's memory, up to 256 MiB.
+   *
+   * @example
+   * const db = await connect({ addresses, secret, pageCacheBytes: 256 * 1024 * 1024 })
+   */
+  readonly pageCacheBytes?: number
+  /**
+   * Implements `pageCacheBytes`. It needs SQLite, on which this package does not depend.
+   *
+   * @internal
+   */
+  readonly createPageCache?: (bytesMax: number, clock: Clock, random: Random) => PageCache
   /**
    * Whether errors include the `params` of their statement in addition to its `sql`. Default:
    * false, because errors are often logged.

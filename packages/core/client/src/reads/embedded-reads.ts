@@ -14,9 +14,7 @@ import {
   type Rows as RowsChunk,
   type SlowPath,
   type Statement,
-  type ThreadWriter,
   type Timeline,
-  type TransactionThread,
   type GrantInfo,
 } from '@quorumlite/wire'
 import type { AttachOptions, ReadOptions } from '../api/options.ts'
@@ -31,8 +29,6 @@ export interface EmbeddedNode {
   readonly nodeId: number
   health(): { readonly ready: boolean; readonly leader: boolean; readonly role?: string }
   readonly reader: EmbeddedReader
-  /** Runs the statements of grants if `reader` has no transactions, as in a guest, or a slow disk. */
-  readonly transactionThread?: TransactionThread | undefined
 }
 
 export interface EmbeddedReader {
@@ -83,9 +79,7 @@ export class EmbeddedReads {
   }
 
   countPath(call: LocalCall, path: SlowPath | 'local'): void {
-    const { reader, transactionThread } = this.#node
-    if (reader.transactions) reader.countPath(call, path)
-    else if (call === 'transaction' && path !== 'guest') transactionThread?.countTransaction(path)
+    this.#node.reader.countPath(call, path)
   }
 
   get nodeId(): number {
@@ -98,12 +92,21 @@ export class EmbeddedReads {
     return timelineId && this.#isAvailable(timelineId) ? transactions : undefined
   }
 
-  /** Whether transactions can run on this machine now, in whichever thread. */
-  get servesTransactions(): boolean {
-    const { reader, transactionThread } = this.#node
-    if (reader.transactions) return this.transactions !== undefined
+  /** Whether this thread cannot read the node's pages, because of a slow disk or as a guest. */
+  get needsPageCache(): boolean {
+    return this.#node.reader.transactions?.isDiskSlow ?? true
+  }
+
+  /** Whether another process on this machine runs the node, and it can serve reads. */
+  get isGuestOfReadyNode(): boolean {
+    if (this.#node.reader.transactions) return false
     const { ready, role } = this.#node.health()
-    return transactionThread !== undefined && ready && role !== 'spare'
+    return ready && role !== 'spare'
+  }
+
+  /** Whether read-only transactions can run on this machine now, in whichever thread. */
+  get servesTransactions(): boolean {
+    return this.transactions !== undefined || this.isGuestOfReadyNode
   }
 
   /** Begins to write on this machine, on the state for which the leader has granted the write lock. */
@@ -111,15 +114,8 @@ export class EmbeddedReads {
     database: string,
     position: LogPosition,
     { release }: GrantInfo,
-  ): NowOrSoon<LocalWriter | ThreadWriter | SlowPath> {
-    const { reader, transactionThread } = this.#node
-    const { timelineId, transactions } = reader
-    const needsThread = !transactions || transactions.isDiskSlow
-    if (needsThread && transactionThread && this.servesTransactions) {
-      const writer = transactionThread.beginWriting(database, position, release)
-      // Until the thread is connected, an owner still has the pages in memory.
-      if (!transactions || !isSlowPath(writer)) return writer
-    }
+  ): NowOrSoon<LocalWriter | SlowPath> {
+    const { timelineId } = this.#node.reader
     if (!timelineId || !isSameTimeline(position, { timelineId, index: 0 }))
       return 'node_unavailable'
     return this.transactions?.beginWriting(database, position.index, release) ?? 'node_unavailable'

@@ -1,5 +1,6 @@
 import type { ClientRequestBody, LogPosition } from '@quorumlite/wire'
 import type { BeginOptions } from '../api/options.ts'
+import type { ConnectionPool } from '../connections/connection-pool.ts'
 import type { MajorityWatch } from '../connections/majority-watch.ts'
 import type { NodeConnection } from '../connections/node-connection.ts'
 import type { Router } from '../connections/request-router.ts'
@@ -17,6 +18,7 @@ export type BeginMode = Omit<BeginRequest, keyof ReadRequirement>
 /** What the transactions of a client need to reach one cluster. */
 export interface ClusterAccess {
   readonly router: Router
+  readonly pool: ConnectionPool
   readonly reads: ReadRequests
   /**
    * The sessions for COMMITs. They are separate from those of other writes, which may be waiting
@@ -74,7 +76,7 @@ export async function beginOnNode(
  * arrives after the deadline, the transaction is rolled back.
  */
 async function sendBegin(
-  { reads, commits, majority }: ClusterAccess,
+  { reads, pool, commits, majority }: ClusterAccess,
   connection: NodeConnection,
   value: BeginRequest,
   { deadline, first: statement, isMove }: BeginAttempt,
@@ -100,5 +102,16 @@ async function sendBegin(
   const { nodeId, grant } = begun
   const position = reads.observe(begun.position)
   const ownSequence = { value: grant?.sequence ?? 0 }
-  return { connection, begun, position, nodeId, first, ownSequence, commits, majority, observe }
+  return {
+    connection,
+    begun,
+    position,
+    nodeId,
+    first,
+    ownSequence,
+    pool,
+    commits,
+    majority,
+    observe,
+  }
 }

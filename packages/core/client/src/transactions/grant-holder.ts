@@ -1,8 +1,8 @@
 import type { Clock } from '@quorumlite/runtime'
 import { isSlowPath } from '@quorumlite/wire'
 import { FAILED_GRANT_PAUSE_MS } from '../limits.ts'
-import type { EmbeddedReads } from '../reads/embedded-reads.ts'
 import type { Deadline } from '../timing/deadline.ts'
+import type { BeginWriting } from './local-writers.ts'
 import { WriteLockGrant } from './write-lock-grant.ts'
 import type { FirstSite, NodeTransaction } from './transaction-sites.ts'
 
@@ -55,31 +55,29 @@ export class GrantHolder {
   }
 
   /**
-   * Begins a transaction on this machine. Without `embedded`, or if that node lacks the leader's
-   * state, it returns the transaction of `beginOnLeader` instead.
+   * Begins a transaction in the calling thread. Without `beginWriting`, or if that fails,
+   * it returns the transaction of `beginOnLeader` instead.
    *
    * @throws the errors of `beginOnLeader`; the deadline's reason
    */
   async begin(
     terms: GrantTerms,
-    embedded: EmbeddedReads | undefined,
+    beginWriting: BeginWriting | undefined,
     deadline: Deadline,
     beginOnLeader: () => Promise<NodeTransaction>,
   ): Promise<FirstSite> {
     const [database, clock] = [this.#database, this.#clock]
-    const shared = embedded && this.#grantFor(terms)
+    const shared = beginWriting && this.#grantFor(terms)
     if (shared && (!terms.pipelined || this.#failed.has(database)))
       await deadline.race(shared.whenAnswered())
     if (shared && this.#grantFor(terms)) return { site: shared.begin() }
     this.giveBack()
     const node = await beginOnLeader()
-    const { grant: info, position } = node.begun
-    const thread = embedded?.transactions
-    if (!embedded || !info || !position)
-      return { site: node, slowPath: embedded && 'node_unavailable' }
-    const leaderOffsetMs = info.timeMs - clock.nowMs()
-    const writer = await embedded.beginWriting(database, position, info)
-    if (isSlowPath(writer)) return { site: node, slowPath: writer }
+    if (!beginWriting) return { site: node }
+    const leaderOffsetMs = (node.begun.grant?.timeMs ?? 0) - clock.nowMs()
+    const writing = await beginWriting(database, node)
+    if (isSlowPath(writing)) return { site: node, slowPath: writing }
+    const { thread, writer } = writing
     const onFailure = (): void => this.#failed.add(database)
     const grant = new WriteLockGrant({
       database,

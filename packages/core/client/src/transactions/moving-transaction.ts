@@ -20,7 +20,6 @@ import assert from 'node:assert'
 import { ConnectionLostError, type NodeConnection } from '../connections/node-connection.ts'
 import { encodeStatement as toStatement } from '../encoding/encode-statement.ts'
 import { LOCAL_TRANSACTION_MS } from '../limits.ts'
-import type { EmbeddedReads } from '../reads/embedded-reads.ts'
 import { Deadline } from '../timing/deadline.ts'
 import { endedWrite, isSessionLost } from '../writes/outcome-resolver.ts'
 import { type WriteLockGrant, GrantTransaction } from './write-lock-grant.ts'
@@ -47,8 +46,8 @@ export interface MovingContext {
   /** The deadline of the whole transaction. */
   readonly scope: Deadline
   readonly clock: Clock
-  /** The node in this process, which counts where transactions run. */
-  readonly embedded: EmbeddedReads | undefined
+  /** Counts where the transaction has run, for the metrics. */
+  readonly countPath: (path: SlowPath | 'local') => void
   /** Sends BEGIN to the present leader, for a transaction that has this much time left. */
   readonly beginAgain: (deadline: Deadline, durationMs: number) => Promise<NodeTransaction>
 }
@@ -118,7 +117,7 @@ export class MovingTransaction implements WriteLockHolder {
     assert.equal(ticket === undefined, readOnly || concurrent)
     this.#context = context
     this.slowPath = slowPath
-    if (slowPath) context.embedded?.countPath('transaction', slowPath)
+    if (slowPath) context.countPath(slowPath)
     this.ticket = ticket
     if (ticket) ticket.holder = this
     if (!context.keepsLog) this.log.discard()
@@ -217,9 +216,6 @@ export class MovingTransaction implements WriteLockHolder {
       const end = (node: NodeTransaction): Promise<void> =>
         how === 'commit' ? sendCommit(node, deadline) : sendRollback(node, true, deadline)
       try {
-        const check =
-          how === 'commit' && this.#state.name === 'local' && this.#grant?.prepareCommit()
-        if (check) await check
         // The next transaction resumes in a later microtask, when this one has left the grant.
         if (how !== 'yield') this.#ownTicket?.become('ending')
         const sent = this.#endInGrant(how !== 'commit', deadline)
@@ -489,7 +485,7 @@ export class MovingTransaction implements WriteLockHolder {
       assert.fail(`a transaction cannot go from ${previous.name} to ${next.name}`)
     if (previous.name === 'local') {
       this.#timer?.cancel()
-      this.#context.embedded?.countPath('transaction', this.slowPath ?? 'local')
+      this.#context.countPath(this.slowPath ?? 'local')
     }
     if (previous.name === 'onNode') previous.hold?.[Symbol.dispose]()
     this.#state = next

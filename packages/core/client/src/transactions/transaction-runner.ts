@@ -2,6 +2,7 @@ import type { Clock } from '@quorumlite/runtime'
 import {
   isSlowPath,
   LONGEST_TRANSACTION,
+  type PageCache,
   type PinnedSnapshot,
   QuorumliteError,
   type SlowPath,
@@ -27,6 +28,7 @@ import {
 } from './begin-requests.ts'
 import { ExplicitTransaction } from './explicit-transaction.ts'
 import { InteractiveTransaction, type TransactionContext } from './interactive-transaction.ts'
+import { type BeginWriting, writingOnNodeMemory, writingOnPageCache } from './local-writers.ts'
 import type { Beginning } from './moving-transaction.ts'
 import { closed } from './statement-queue.ts'
 import { SnapshotTransaction } from './snapshot-transaction.ts'
@@ -41,6 +43,9 @@ import { type TicketKind, WriteLockTicket } from './write-lock-ticket.ts'
  * transaction that holds the write lock, so that it cannot starve.
  */
 const CONFLICTS_MAX = 2
+
+/** Lets a token replay statements that ran on the page cache, with their timestamps. */
+const NO_CACHE_UPDATE = { checksum: undefined, hits: 0, misses: 0, paths: [] }
 
 /** The key of an internal option of `begin()`, which `DeferredTransaction` sets. */
 export const DEFERRED: unique symbol = Symbol('deferred')
@@ -65,6 +70,9 @@ export interface TransactionDefaults {
   readonly pipelined: boolean
   /** The node in this process, if it is known to belong to the cluster of the database. */
   readonly embedded: EmbeddedReads | undefined
+  /** Set if write transactions run on the page cache rather than on the memory of `embedded`. */
+  readonly pageCache: PageCache | undefined
+  readonly lacksPageCache: boolean
   readonly paramsInErrors: boolean
   readonly tracer: CallTracer
   /**
@@ -183,6 +191,7 @@ export class TransactionRunner {
     const { timeoutMs, format, rowsBytesMax, paramsInErrors, tracer, pragmas, concurrent } =
       defaults
     const { durationMs, isDefaultDuration } = durationOf(options, defaults)
+    const isOrdinary = !readOnly && !long && !concurrent
     // With `keepsLog`, the leader reports a cancellation or a timeout at once, which also ends the
     // ticket.
     const mode = {
@@ -193,6 +202,8 @@ export class TransactionRunner {
       long,
       concurrent,
       keepsLog: !readOnly,
+      cache: isOrdinary && defaults.pageCache ? NO_CACHE_UPDATE : undefined,
+      lacksCache: isOrdinary && defaults.lacksPageCache,
     }
     const plan = { kind, mode, options, defaults }
     return {
@@ -216,7 +227,10 @@ export class TransactionRunner {
       durationMs,
       clock,
       scope,
-      embedded: defaults.embedded,
+      countPath: (path) =>
+        defaults.pageCache && !readOnly
+          ? defaults.pageCache.countTransaction(path)
+          : defaults.embedded?.countPath('transaction', path),
       queues: this.queues,
       continuedTicket: options[DEFERRED]?.ticket,
     }
@@ -238,20 +252,30 @@ export class TransactionRunner {
     const ticket = yielded ?? new WriteLockTicket(queue, kind)
     try {
       await queue.take(ticket, deadline)
-      const onLeader = (): Promise<NodeTransaction> =>
-        this.#beginOnNode(plan, { mode, deadline, queue })
       // Only a BEGIN of its own tells a deferred transaction whether others have committed meanwhile.
-      const embedded = mode.long || yielded ? undefined : defaults.embedded
+      const local = mode.long || yielded ? undefined : this.#localWriting(defaults)
+      const cache = local && defaults.pageCache
+      const onLeader = (): Promise<NodeTransaction> =>
+        this.#beginOnNode(plan, {
+          mode: cache ? withCacheState(mode, cache) : mode,
+          deadline,
+          queue,
+        })
       const { durationMs, isDefaultDuration } = mode
       const terms = { durationMs, isDefaultDuration, pipelined: defaults.pipelined }
-      const { site, slowPath } = await queue.grantHolder.begin(terms, embedded, deadline, onLeader)
-      return { site, slowPath: embedded ? slowPath : defaults.embedded && 'option', ticket }
+      const { site, slowPath } = await queue.grantHolder.begin(terms, local, deadline, onLeader)
+      return { site, slowPath: local ? slowPath : forcedByOption(defaults), ticket }
     } catch (error) {
       ticket.become('ended')
       if (error !== deadline.reason || deadline.reason?.code !== 'TIMEOUT') throw error
       const why = `the transaction did not begin because it was still waiting for the write lock on '${mode.database}'`
       throw withCause(deadline.reason, new QuorumliteError('TIMEOUT', why))
     }
+  }
+
+  #localWriting({ embedded, pageCache }: TransactionDefaults): BeginWriting | undefined {
+    if (pageCache) return writingOnPageCache(pageCache, embedded, this.#options.clock)
+    return embedded && writingOnNodeMemory(embedded)
   }
 
   async #beginConcurrent(
@@ -264,7 +288,7 @@ export class TransactionRunner {
     const send = (): Promise<NodeTransaction> =>
       this.#beginOnNode(plan, { mode, deadline, first, queue })
     const site = await queue.write(deadline, () => queue.concurrentBegins.run(send, deadline))
-    return { site, slowPath: plan.defaults.embedded && 'option' }
+    return { site, slowPath: forcedByOption(plan.defaults) }
   }
 
   async #beginReadOnly(plan: Plan, deadline: Deadline): Promise<Beginning> {
@@ -312,6 +336,16 @@ export class TransactionRunner {
       beginOnNode(transactions.#options, attempt, routed),
     )
   }
+}
+
+function withCacheState(mode: BeginMode, cache: PageCache): BeginMode {
+  const { hits, misses, paths } = cache.takeCounts()
+  return { ...mode, cache: { checksum: cache.versionOf(mode.database), hits, misses, paths } }
+}
+
+/** A client that never runs transactions locally has no slow paths. */
+function forcedByOption({ embedded, pageCache }: TransactionDefaults): SlowPath | undefined {
+  return embedded || pageCache ? 'option' : undefined
 }
 
 async function runOnce<T>(

@@ -1,5 +1,5 @@
 // The two places in which the statements of a transaction run: on a node, or in the calling thread
-// of a process that embeds one. A transaction can go from the calling thread to a node, and from one
+// of the application. A transaction can go from the calling thread to a node, and from one
 // leader to the next.
 
 import type {
@@ -10,6 +10,7 @@ import type {
   SlowPath,
   Statement,
 } from '@quorumlite/wire'
+import type { ConnectionPool } from '../connections/connection-pool.ts'
 import type { MajorityWatch } from '../connections/majority-watch.ts'
 import type { NodeConnection } from '../connections/node-connection.ts'
 import type { Deadline } from '../timing/deadline.ts'
@@ -32,7 +33,8 @@ export interface NodeTransaction extends TransactionStart {
    * alone. The transactions of a grant share it.
    */
   readonly ownSequence: { value: number }
-  /** The last three belong to the cluster that has begun the transaction. */
+  /** The last four belong to the cluster that has begun the transaction. */
+  readonly pool: ConnectionPool
   readonly commits: ExactlyOnceRequests
   readonly majority: MajorityWatch
   readonly observe: (position: LogPosition | undefined) => void
@@ -42,7 +44,7 @@ export interface NodeTransaction extends TransactionStart {
 export interface LocalTransaction extends TransactionStart {
   /**
    * Returns the reason if the statement does not fit. `handOver` or `abandon` has to follow then. The
-   * outcome may come later, as from another thread. Only `abandon` is called meanwhile.
+   * outcome may come later, if a page has to be fetched. Only `abandon` is called meanwhile.
    */
   run(statement: Statement): NowOrSoon<LocalOutcome | SlowPath>
   /** Ends the transaction in this thread, and resolves with one that has the same state on a node. */
@@ -53,7 +55,7 @@ export interface LocalTransaction extends TransactionStart {
 /** Where a transaction has begun. */
 export interface FirstSite {
   readonly site: LocalTransaction | NodeTransaction
-  /** Why that is on a node, although the process embeds one. */
+  /** Why that is on a node, although the process embeds one or has a page cache. */
   readonly slowPath?: SlowPath | undefined
 }
 

@@ -1,4 +1,4 @@
-// A process that embeds a node acquires the write lock of a database from the leader, and runs its
+// A client with local pages acquires the write lock of a database from the leader, and runs its
 // waiting transactions in its own thread, one on top of the other. Their logs go to the leader,
 // which runs them again and commits them if each statement has the same outcome. To the leader, a
 // grant is a transaction that commits several times. The README of this package has the rules.
@@ -6,9 +6,8 @@
 import { type Clock, type Timer, withResolvers } from '@quorumlite/runtime'
 import {
   encodeTransactionLogs,
+  type GrantWriter,
   type LocalOutcome,
-  type LocalTransactions,
-  type LocalWriter,
   type LogPosition,
   mayReadWritten,
   type NowOrSoon,
@@ -17,25 +16,22 @@ import {
   type Statement,
   STATEMENT_LOG_BYTES_MAX,
   type StatementLog,
-  type ThreadWriter,
   type TransactionLog,
 } from '@quorumlite/wire'
 import assert from 'node:assert'
 import { WriteError } from '../api/write-error.ts'
-import { GRANT_MS, LOG_DELAY_MS, THREAD_GRANT_MS } from '../limits.ts'
+import { GRANT_MS, LOG_DELAY_MS } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
 import type { SendWrite, SentOnce } from '../writes/exactly-once-requests.ts'
+import type { LocalWriting } from './local-writers.ts'
 import { type LocalTransaction, type NodeTransaction, rollBack } from './transaction-sites.ts'
 
-export interface GrantOptions {
+export interface GrantOptions extends LocalWriting {
   readonly database: string
   /** The transaction on the leader that holds the write lock. */
   readonly node: NodeTransaction
   /** The leader's time when it issued the grant, minus the `clock` time when the grant arrived. */
   readonly leaderOffsetMs: number
-  /** Undefined in a process that cannot read the memory of its node. */
-  readonly thread: LocalTransactions | undefined
-  readonly writer: LocalWriter | ThreadWriter
   readonly clock: Clock
   /** Called when `failure` is set. */
   readonly onFailure: () => void
@@ -60,7 +56,7 @@ export class WriteLockGrant {
   readonly #options: GrantOptions
   readonly #endsAtMs: number
   /** Undefined once the grant takes no more transactions. */
-  #writer: LocalWriter | ThreadWriter | undefined
+  #writer: GrantWriter | undefined
   #running: GrantTransaction | undefined
   /** Whether a statement has run since the timer of the unsent group was set. */
   #hasRun = false
@@ -75,8 +71,7 @@ export class WriteLockGrant {
     this.node = options.node
     this.#options = options
     this.#writer = options.writer
-    this.#endsAtMs =
-      options.clock.nowMs() + (isInThread(options.writer) ? THREAD_GRANT_MS : GRANT_MS)
+    this.#endsAtMs = options.clock.nowMs() + GRANT_MS
   }
 
   /** Whether further transactions can run on top of the earlier ones. */
@@ -108,13 +103,7 @@ export class WriteLockGrant {
       return this.#writer?.run(statement, this.#leaderTimeMs) ?? 'error'
     }
     // A promise that is resolved with another one takes its value.
-    return thread ? (thread.inTimeSlice(run) as ReturnType<typeof run>) : run()
-  }
-
-  /** Returns a promise if the running transaction has to wait before it ends with a commit. */
-  prepareCommit(): Promise<void> | undefined {
-    const writer = this.#writer
-    return writer && isInThread(writer) ? writer.prepareCommit() : undefined
+    return thread.inTimeSlice(run) as ReturnType<typeof run>
   }
 
   /** Undoes the running transaction, whose outcomes nobody relies on. */
@@ -172,13 +161,9 @@ export class WriteLockGrant {
    */
   awaitEarlier(sql: string | undefined): Promise<unknown> | undefined {
     if (this.#unsettled.size === 0 && this.#unanswered.size === 0) return undefined
-    const awaitIf = (isAffected: boolean): Promise<unknown> | undefined => {
-      if (!isAffected) return undefined
-      this.flush()
-      return Promise.all([...this.#unanswered, ...this.#unsettled])
-    }
-    const answer = sql === undefined || this.#mayHaveWritten(sql)
-    return answer instanceof Promise ? answer.then(awaitIf) : awaitIf(answer)
+    if (sql !== undefined && !this.#mayHaveWritten(sql)) return undefined
+    this.flush()
+    return Promise.all([...this.#unanswered, ...this.#unsettled])
   }
 
   /** Sends the logs that wait, and keeps the write lock. */
@@ -208,12 +193,11 @@ export class WriteLockGrant {
     return Math.floor(clock.nowMs() + leaderOffsetMs)
   }
 
-  #mayHaveWritten(sql: string): NowOrSoon<boolean> {
+  #mayHaveWritten(sql: string): boolean {
     const { thread, database } = this.#options
     const writer = this.#writer
     if (!writer) return true
-    if (isInThread(writer)) return writer.mayHaveWritten(sql)
-    return mayReadWritten(thread?.tablesOf(database, sql), writer.writtenTables)
+    return mayReadWritten(thread.tablesOf(database, sql), writer.writtenTables)
   }
 
   #createGroup(): Group {
@@ -335,10 +319,6 @@ export class GrantTransaction implements LocalTransaction {
   abandon(): void {
     this.grant.abandon()
   }
-}
-
-function isInThread(writer: LocalWriter | ThreadWriter): writer is ThreadWriter {
-  return 'prepareCommit' in writer
 }
 
 function notCommitted(why: string): QuorumliteError {

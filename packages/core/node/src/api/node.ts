@@ -47,11 +47,6 @@ export interface Node extends AsyncDisposable {
    */
   openLocalDatabases(options?: LocalDatabasesOptions): Promise<LocalAccess>
   /**
-   * Returns a key that another thread can pass to `openThreadAccess`, so that it can run statements
-   * while it holds a write lock grant. Absent if the node has no worker threads.
-   */
-  createThreadAccess?(): ThreadAccessKey
-  /**
    * Collects the current metrics of the node. The promise may never settle if the node has failed
    * or stopped.
    */
@@ -207,13 +202,6 @@ export interface LocalAccessKey {
   readonly leaseMemory: SharedArrayBuffer
   readonly connectionMemoryBytes: number
   readonly functions: FunctionModule | undefined
-}
-
-/** The access key for an additional thread. Transfer its ports when posting it. */
-export interface ThreadAccessKey extends LocalAccessKey {
-  readonly blocksLocation: string
-  /** Receives query counts. Undefined if metrics are disabled. */
-  readonly tallyPort?: MessagePort | undefined
 }
 
 /** Answers short queries, and runs short transactions, in the calling thread. */

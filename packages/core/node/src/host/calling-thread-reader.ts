@@ -1,4 +1,4 @@
-import type { Clock, Wakeup } from '@quorumlite/runtime'
+import { type Clock, TimeSlices, type Wakeup } from '@quorumlite/runtime'
 import type { BudgetedReader, DatabaseAddress } from '@quorumlite/sql'
 import {
   describesSchema,
@@ -37,11 +37,6 @@ export interface PublishedDatabases {
 /** The size limit of a result, and of each value, of a query in the calling thread. */
 export const CALLING_THREAD_BYTES_MAX: number = 256 * 1024
 
-/**
- * Queries may begin for this long in one turn of the event loop. Later ones wait for the next turn,
- * because a caller that reads in a loop would otherwise block the process.
- */
-const TIME_SLICE_MS = 1
 /** A query waits this long for the commits that it needs. Then it is sent to the leader. */
 const WAIT_MS = 10
 /**
@@ -60,10 +55,7 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
   readonly #lease: SharedLease
   readonly #clock: Clock
   readonly #tally: QueryTally | undefined
-  /** When the time slice of this turn ends; undefined before the first query of a turn. */
-  #sliceEndMs: number | undefined
-  /** The queries that wait for a time slice, in the order of their calls. */
-  #queued: (() => void)[] = []
+  readonly #slices: TimeSlices
 
   constructor(
     databases: PublishedDatabases,
@@ -77,6 +69,7 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     this.#databases = databases
     this.#timeline = timeline
     this.#clock = clock
+    this.#slices = new TimeSlices(clock)
   }
 
   get timelineId(): Uint8Array | undefined {
@@ -138,16 +131,7 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
   }
 
   inTimeSlice<T>(work: () => T, nowMs: number = this.#clock.nowMs()): NowOrSoon<T> {
-    if (this.#hasTime(nowMs)) return work()
-    return new Promise((resolve, reject) => {
-      this.#queued.push(() => {
-        try {
-          resolve(work())
-        } catch (error) {
-          reject(error as Error)
-        }
-      })
-    })
+    return this.#slices.run(work, nowMs)
   }
 
   tablesOf(name: string, sql: string): readonly string[] | undefined {
@@ -165,7 +149,7 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     sql: string,
     schema: number,
   ): readonly string[] | undefined {
-    const maySearch = this.#hasTime(this.#clock.nowMs())
+    const maySearch = this.#slices.hasTime()
     return store && this.#databases.reader?.tablesOf(database, store, sql, schema, maySearch)
   }
 
@@ -261,20 +245,5 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
 
   #isCurrent(address: DatabaseAddress): boolean {
     return this.#databases.addressOf(address.name) === address
-  }
-
-  #hasTime(nowMs: number): boolean {
-    if (this.#sliceEndMs !== undefined) return nowMs < this.#sliceEndMs
-    this.#sliceEndMs = nowMs + TIME_SLICE_MS
-    this.#clock.setImmediate(() => this.#beginTurn())
-    return true
-  }
-
-  #beginTurn(): void {
-    this.#sliceEndMs = undefined
-    const queued = this.#queued
-    let count = 0
-    while (count < queued.length && this.#hasTime(this.#clock.nowMs())) queued[count++]!()
-    if (count > 0) this.#queued = queued.slice(count)
   }
 }

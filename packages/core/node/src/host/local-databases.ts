@@ -42,8 +42,6 @@ const SLEEP = new Int32Array(new SharedArrayBuffer(4))
 interface LocalLimits {
   readonly timeLimitMs: number
   readonly connectionMemoryBytes: number
-  /** True for a thread that runs no code of the application, and so may wait for a slow disk. */
-  readonly waitsForDisk: boolean
 }
 
 /**
@@ -56,13 +54,12 @@ export async function openSharedMemoryDatabases(
   {
     timeLimitMs = TIME_LIMIT_MS,
     connectionMemoryBytes = DEFAULT_NODE_LIMITS.connectionMemoryBytes,
-    waitsForDisk = false,
   }: Partial<LocalLimits>,
   publications: Publications = new Publications(),
   functions: readonly FunctionDefinition[] = [],
   pageSource?: PageSource,
 ): Promise<LocalDatabases & PublishedDatabases> {
-  const limits = { timeLimitMs, connectionMemoryBytes, waitsForDisk }
+  const limits = { timeLimitMs, connectionMemoryBytes }
   const databases = new AttachedDatabases(port, publications, limits, functions, pageSource)
   try {
     await databases.attach()
@@ -265,7 +262,7 @@ class SharedMemoryDatabases {
     versions: VersionHistory,
     directory: StoreDirectory<OpenAddress>,
     worker: SqlWorkerPort,
-    { timeLimitMs, connectionMemoryBytes, waitsForDisk }: LocalLimits,
+    { timeLimitMs, connectionMemoryBytes }: LocalLimits,
   ) {
     this.#engine = engine
     this.#reader = reader
@@ -279,7 +276,7 @@ class SharedMemoryDatabases {
       connections: this.#connections,
       clock: systemClock,
       bytesMax: CALLING_THREAD_BYTES_MAX,
-      readsDisk: waitsForDisk ? 'always' : 'while it is fast',
+      readsDisk: 'while it is fast',
       // The SQL worker loads a database at its first use, and sees none of those in this thread.
       onConnect: (database) => worker.send({ kind: 'loadDatabase', database }),
     })

@@ -1,8 +1,7 @@
-import assert from 'node:assert'
 import { MessageChannel, type Worker, type MessagePort } from 'node:worker_threads'
 import { type OpenBlocks, openBlocks } from '@quorumlite/pages'
 import { onAbort, startWorker, systemClock, ThreadCalls, withResolvers } from '@quorumlite/runtime'
-import { type AddedHostThread, Publications, startSqlWorker } from '@quorumlite/sql'
+import { Publications, startSqlWorker } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import { QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
 import type {
@@ -11,7 +10,6 @@ import type {
   LocalDatabasesOptions,
   Node,
   NodeInfo,
-  ThreadAccessKey,
 } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import {
@@ -74,7 +72,6 @@ class WorkerNode implements Node {
   readonly #replicaWorker: Worker
   readonly #replica: ThreadCalls<ReplicaFunctions, HostFunctions>
   #blocks: Promise<OpenBlocks | undefined> | undefined
-  #blocksLocation: string | undefined
   /** Resolves when both workers have ended. */
   readonly #exited: Promise<unknown>
   #draining: Promise<void> | undefined
@@ -141,20 +138,6 @@ class WorkerNode implements Node {
   async openLocalDatabases(options: LocalDatabasesOptions = {}): Promise<LocalAccess> {
     const pages = (await this.#blocks)?.pages
     return openLocalAccess(this.#accessKey, systemClock, { ...options, pages, tally: this.#tally })
-  }
-
-  createThreadAccess(): ThreadAccessKey {
-    const blocksLocation = this.#blocksLocation
-    assert(blocksLocation, 'a node that has started has opened its blocks')
-    const { port1: localPort, port2: port } = new MessageChannel()
-    const publicationsMemory = new Publications().memory
-    const added: AddedHostThread = { localPort, publicationsMemory }
-    this.#sqlWorker.postMessage(added, [localPort])
-    const key = { ...this.#accessKey, port, publicationsMemory, blocksLocation }
-    if (!this.#tally) return key
-    const { port1, port2: tallyPort } = new MessageChannel()
-    port1.on('message', this.#countQueries).unref()
-    return { ...key, tallyPort }
   }
 
   collectMetrics(): Promise<NodeMetrics> {
@@ -247,7 +230,6 @@ class WorkerNode implements Node {
 
   async #openBlocks(location: string): Promise<LevelFailure | undefined> {
     const opening = openBlocks(location)
-    this.#blocksLocation = location
     this.#blocks = opening.catch(() => undefined)
     try {
       await opening

@@ -1,13 +1,17 @@
 import type { Clock } from '@quorumlite/runtime'
 import {
+  type CacheState,
   type ClientRequestBody,
   type ClientResponseBody,
   currentCode,
   decodeRecordedFailure,
   type Failure,
   type MetricSample,
+  parseSlowPath,
+  type SlowPath,
 } from '@quorumlite/wire'
 import type { Counter, Histogram, MetricFamily, MetricRegistry } from './metric-registry.ts'
+import { RemoteLockMonitor } from './remote-lock-monitor.ts'
 import { type PathCounts, SlowPathMonitor } from './slow-path-monitor.ts'
 
 const TIMED_KINDS = ['write', 'query', 'begin', 'step', 'commit'] as const
@@ -48,6 +52,8 @@ interface PendingResponse {
 /** Durations and errors of the requests of all clients. */
 export class RequestMetrics {
   readonly slowPaths: SlowPathMonitor
+  readonly remoteLocks: RemoteLockMonitor
+  readonly #cacheReads: MetricFamily<Counter>
   readonly #clock: Clock
   readonly #durations = new Map<string, Histogram>()
   readonly #errors: MetricFamily<Counter>
@@ -58,6 +64,11 @@ export class RequestMetrics {
   constructor(metrics: MetricRegistry, clock: Clock) {
     this.#clock = clock
     this.slowPaths = new SlowPathMonitor(metrics, clock)
+    this.remoteLocks = new RemoteLockMonitor(clock)
+    this.#cacheReads = metrics.counter(
+      'page_cache_reads_total',
+      'Number of page reads in the page caches of clients, as they reported them to this node.',
+    )
     const durations = metrics.histogram(
       'request_duration_seconds',
       'Time from receiving a request to sending its final response.',
@@ -98,6 +109,16 @@ export class RequestMetrics {
   onCallingThreadQueries({ durations, paths }: CallingThreadQueries): void {
     this.slowPaths.add(paths)
     this.#durations.get('query')!.merge(durations)
+  }
+
+  /** A tenant can report anything, so only holders of the cluster secret affect the status. */
+  onCacheCounts({ hits, misses, paths }: CacheState, hasSecret: boolean): void {
+    this.#cacheReads.with({ result: 'hit' }).add(hits)
+    this.#cacheReads.with({ result: 'miss' }).add(misses)
+    const transaction = new Map<SlowPath | 'local', number>()
+    for (const { path, count } of paths)
+      transaction.set(path === 'local' ? path : parseSlowPath(path), count)
+    this.slowPaths.add({ query: new Map(), transaction }, hasSecret)
   }
 
   onResponse(body: ClientResponseBody): void {

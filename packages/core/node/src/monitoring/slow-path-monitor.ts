@@ -7,6 +7,8 @@ export type PathCounts = Readonly<Record<LocalCall, Map<SlowPath | 'local', numb
 
 /** The status covers the calls made within this time window. */
 const WINDOW_MS = 60_000
+/** Counts are summed over intervals of this length, because each BEGIN can report some. */
+const BUCKET_MS = 1_000
 /** With fewer slow calls than this in that time, their cost does not matter. */
 const SLOW_CALLS_MIN = 100
 const CALLS: readonly LocalCall[] = ['query', 'transaction']
@@ -25,13 +27,14 @@ export class SlowPathMonitor {
     )
   }
 
-  add(counts: PathCounts): void {
+  add(counts: PathCounts, affectsStatus = true): void {
+    const sums = this.#currentSums()
     for (const call of CALLS) {
-      for (const [reason, count] of counts[call])
+      for (const [reason, count] of counts[call]) {
         if (reason !== 'local') this.#total.with({ call, reason }).add(count)
+        if (affectsStatus) sums[call].set(reason, (sums[call].get(reason) ?? 0) + count)
+      }
     }
-    this.#forgetOld()
-    this.#recent.push({ atMs: this.#clock.nowMs(), counts })
   }
 
   /**
@@ -54,6 +57,16 @@ export class SlowPathMonitor {
       return { call, calls, slowCalls, reason }
     })
     return slowPaths.length > 0 ? { slowPaths } : {}
+  }
+
+  #currentSums(): PathCounts {
+    const atMs = this.#clock.nowMs()
+    const last = this.#recent.at(-1)
+    if (last && atMs < last.atMs + BUCKET_MS) return last.counts
+    this.#forgetOld()
+    const counts: PathCounts = { query: new Map(), transaction: new Map() }
+    this.#recent.push({ atMs, counts })
+    return counts
   }
 
   #forgetOld(): void {

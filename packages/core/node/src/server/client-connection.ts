@@ -155,6 +155,7 @@ export class ClientConnection implements ActiveClient {
       this.#uploads,
       quotas,
       this.#responses,
+      metrics,
     )
     channel.onFrame((frame) => {
       this.#responses.tasks.schedule(() => this.#onFrame(frame), frame.length)
@@ -342,7 +343,7 @@ export class ClientConnection implements ActiveClient {
   #attribute({ kind, value }: ClientRequest['body'], bytes: number, responder: Responder): void {
     if (kind === 'query' || kind === 'export')
       this.#responses.attribute(responder, value.database, 'reads', bytes)
-    else if (kind === 'begin' || kind === 'pages' || kind === 'commits')
+    else if (kind === 'begin' || kind === 'fetchPages' || kind === 'pages' || kind === 'commits')
       this.#responses.attribute(responder, value.database, undefined, bytes)
     else if (kind === 'write' && value.operation.kind === 'execute')
       this.#responses.attribute(responder, value.operation.value.database, 'writes', bytes)
@@ -396,6 +397,7 @@ export class ClientConnection implements ActiveClient {
         return this.#writes.handle(body, timeoutMs, responder)
       case 'query':
       case 'export':
+      case 'fetchPages':
       case 'pages':
       case 'commits':
       case 'waitFor':
@@ -445,6 +447,7 @@ export class ClientConnection implements ActiveClient {
           (isBrief) => ({
             ...this.#archive.status,
             ...(!isBrief && this.#metrics?.slowPaths.status),
+            ...(!isBrief && this.#metrics?.remoteLocks.status),
           }),
           this.#login,
           body,
@@ -498,6 +501,7 @@ const BEGINS_WORK: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'write',
   'query',
   'export',
+  'fetchPages',
   'pages',
   'commits',
   'begin',

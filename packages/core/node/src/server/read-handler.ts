@@ -1,7 +1,9 @@
 import {
   errorToFailure,
+  failureToError,
   SequentialIdMap,
   type ClientRequest,
+  type FetchPagesRequest,
   type GrantCreditRequest,
   type ListDatabasesRequest,
   type QuorumliteError,
@@ -16,6 +18,7 @@ import { PageStream } from './page-stream.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { QuerySlots } from './quotas/query-slots.ts'
 import type { Quota } from './quotas/quota.ts'
+import { requireDatabase } from './request-validation.ts'
 import type { Responder, ResponseBody } from './responder.ts'
 import { ResultStream, type StreamedRead } from './result-stream.ts'
 
@@ -25,6 +28,7 @@ type Body =
       ClientRequest['body'],
       {
         kind:
+          | 'fetchPages'
           | 'pages'
           | 'commits'
           | 'waitFor'
@@ -65,6 +69,8 @@ export class ReadHandler {
       case 'query':
       case 'export':
         return this.#stream(requestId, body, timeoutMs, responder)
+      case 'fetchPages':
+        return this.#fetchPages(body.value, responder)
       case 'pages': {
         const stream = new PageStream(this.#replica, body.value, responder)
         return this.#start(stream, this.#quotas.pageStreams, timeoutMs, responder)
@@ -170,6 +176,25 @@ export class ReadHandler {
       this.#streams.delete(responder.id)
     })
     stream.start(timeoutMs)
+  }
+
+  /** A fetch needs no consistency level, because the response names the version of its pages. */
+  #fetchPages(request: FetchPagesRequest, responder: Responder): void {
+    const { state, sql, stalls } = this.#replica
+    const { openReads, unreadBytes } = this.#quotas
+    const { stream } = responder
+    const database = requireDatabase(state, request.database)
+    const refusal = stalls.blockage ?? unreadBytes.refusal(stream)
+    if (refusal) throw refusal
+    openReads.acquire(stream, 1, database)
+    responder.whenAnswered(() => openReads.release(stream, 1, database))
+    const { checksum, missed, prefetched } = request
+    const { principal } = stream
+    sql.ask({ kind: 'fetchPages', database, checksum, missed, prefetched, principal }, (report) => {
+      if (report.kind === 'refused') responder.fail(failureToError(report.failure))
+      else if (report.kind === 'fetchedPages')
+        responder.scheduleSend(() => ({ kind: 'fetchedPages', value: report.pages }))
+    })
   }
 
   #listDatabases(request: ListDatabasesRequest): ResponseBody {

@@ -17,6 +17,7 @@ import {
   type StepRequest,
 } from '@quorumlite/wire'
 import { PRODUCT_VERSION } from '../api/product-version.ts'
+import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import { assertFormed } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { WriteOperation } from '../replica/writes/write-operation-types.ts'
@@ -63,6 +64,10 @@ export interface OpenTransaction {
   readonly keepsLog: boolean
   /** How often the client has committed and kept the write lock, which it was granted. */
   grantCommits: number
+  /** Whether the client may commit statement logs, in which it chooses timestamps and random values. */
+  readonly mayCommitLogs: boolean
+  /** When it acquired the write lock. Set only if a page cache would shorten the transaction. */
+  uncachedSinceMs: number | undefined
 }
 
 /**
@@ -93,6 +98,7 @@ export class TransactionHandler {
   readonly #uploads: Uploads
   readonly #quotas: ClientQuotas
   readonly #stream: ResponseStream
+  readonly #metrics: RequestMetrics | undefined
   readonly #open = new Map<number, OpenTransaction>()
   /**
    * The transactions that have ended without their client asking for it, each with the error that
@@ -108,7 +114,9 @@ export class TransactionHandler {
     uploads: Uploads,
     quotas: ClientQuotas,
     stream: ResponseStream,
+    metrics: RequestMetrics | undefined,
   ) {
+    this.#metrics = metrics
     this.#replica = replica
     this.#registry = registry
     this.#uploads = uploads
@@ -227,6 +235,8 @@ export class TransactionHandler {
       attach: names,
       snapshot,
       keepsLog = false,
+      cache,
+      lacksCache,
     }: BeginRequest,
     time: TransactionTime,
     timeoutMs: number,
@@ -260,7 +270,10 @@ export class TransactionHandler {
       lastStep: undefined,
       keepsLog,
       grantCommits: 0,
+      mayCommitLogs: !principal || cache !== undefined,
+      uncachedSinceMs: undefined,
     }
+    if (cache) this.#metrics?.onCacheCounts(cache, !principal)
     this.#open.set(transaction, open)
     if (!readOnly) writes.openTransactions.set(transaction, name)
     let timedOut = false
@@ -280,6 +293,7 @@ export class TransactionHandler {
         long,
         concurrent,
         attach,
+        cache: cache && { checksum: cache.checksum },
         // The index of the snapshot is not checked, so only the node's own process may name one.
         snapshot: responder.isInProcess ? snapshot : undefined,
         stream,
@@ -292,6 +306,9 @@ export class TransactionHandler {
         open.beginning = 0
         if (report.kind === 'begun') {
           const position = reads.positionAt(report.index ?? state.appliedIndex)
+          if (lacksCache && !readOnly && !concurrent) open.uncachedSinceMs = clock.nowMs()
+          // A client that does not read its responses gets no update, and runs its statements here.
+          const isUnread = report.cacheUpdate && this.#quotas.unreadBytes.refusal(this.#stream)
           const grant = readOnly
             ? undefined
             : {
@@ -300,6 +317,7 @@ export class TransactionHandler {
                 durationMs: time.durationMs,
                 timeMs: clock.wallMs(),
                 release: PRODUCT_VERSION,
+                cacheUpdate: isUnread ? undefined : report.cacheUpdate,
               }
           return responder.send({ kind: 'begun', value: { transaction, position, nodeId, grant } })
         }
@@ -428,6 +446,10 @@ export class TransactionHandler {
     // The transaction was rolled back before its first COMMIT arrived, so no copy of this request
     // can have succeeded.
     if (ended) throw ended
+    if (grant && open?.mayCommitLogs === false) {
+      const message = 'committing a statement log requires the cluster secret or a page cache'
+      throw new QuorumliteError('PERMISSION_DENIED', message)
+    }
     if (open && open.grantCommits !== (grant?.predecessors ?? open.grantCommits)) {
       const error = new QuorumliteError(
         'TRANSACTION_LOST',
@@ -504,6 +526,8 @@ export class TransactionHandler {
     const open = this.#open.get(transaction)
     if (open?.readOnly) this.#quotas.openReads.release(this.#stream, 1, open.database)
     else if (open) this.#quotas.transactions.release(this.#stream)
+    if (open?.uncachedSinceMs !== undefined)
+      this.#metrics?.remoteLocks.add(open.name, this.#replica.clock.nowMs() - open.uncachedSinceMs)
     this.#open.delete(transaction)
     this.#replica.writes.openTransactions.delete(transaction)
     this.#registry.close(transaction)

@@ -76,7 +76,8 @@ export class DatabaseFactory {
   adopt({ database, draft, checksum }: AdoptDraftCommand): void {
     const source = this.#databases.get(draft).store
     verifyChecksum(database, source.checksum, checksum)
-    const { store } = this.#databases.beginChange(database)
+    const { store, writer } = this.#databases.beginChange(database)
+    writer.cacheUpdates.beforeAdopt(draft, source)
     this.#services.memory.retry(() => store.adopt(source))
   }
 

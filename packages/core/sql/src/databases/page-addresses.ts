@@ -160,7 +160,7 @@ export function connectHostThread(
   versions: VersionHistory,
   publications: Publications,
   loadDatabase: (database: number) => void,
-): StoreListener & { detachReaders(): void } {
+): StoreListener {
   // The readers of this engine. The host thread may still detach a reader of an earlier engine that
   // has failed, which has to be ignored.
   const readers = new Set<number>()
@@ -183,9 +183,6 @@ export function connectHostThread(
     },
     onPublished: (index) => {
       if (publications.publish(index)) port.post({ kind: 'published' })
-    },
-    detachReaders: () => {
-      for (const reader of readers) engine.detachReader(reader)
     },
   }
 }

@@ -30,12 +30,14 @@ export const CHANGES: RegExp = /\bchanges\b/i
  */
 const TELLS_REQUESTS_APART = new RegExp(`\\bdeferred\\b|${CHANGES.source}`, 'i')
 
+const VIRTUAL_TABLE = /^create\s+virtual\b/i
+
 interface KnownSchema {
   readonly version: unknown
-  /**
-   * Undefined until every schema definition has been examined, or one of them rules out sharing.
-   */
-  mayShare?: boolean | undefined
+  /** Whether every definition has been examined. The next two describe those examined so far. */
+  isExamined?: boolean
+  tellsRequestsApart?: boolean
+  hasVirtualTables?: boolean
   nextRowid: bigint
 }
 
@@ -62,27 +64,31 @@ export function schemaMayShare(writer: Connection, unitsMax: number = Infinity):
     let schema = schemas.get(writer)
     if (!schema || schema.version !== version)
       schemas.set(writer, (schema = { version, nextRowid: ROWID_MIN }))
-    schema.mayShare ??= examineTexts(writer, schema, unitsMax)
-    return schema.mayShare ?? false
+    schema.isExamined ||= examineTexts(writer, schema, unitsMax)
+    return schema.isExamined && !schema.tellsRequestsApart
   } catch (error) {
     if (isOrdinarySqlError(error)) return false
     throw error
   }
 }
 
-function examineTexts(
-  writer: Connection,
-  schema: KnownSchema,
-  unitsMax: number,
-): boolean | undefined {
+/** False if `schemaMayShare` has examined the whole schema, and has found no virtual table. */
+export function mayHaveVirtualTables(writer: Connection): boolean {
+  const schema = schemas.get(writer)
+  return !schema?.isExamined || schema.hasVirtualTables === true
+}
+
+/** Returns whether it has reached the end of the schema. */
+function examineTexts(writer: Connection, schema: KnownSchema, unitsMax: number): boolean {
   using texts = writer.cached(TEXTS_FROM)
   texts.bind([schema.nextRowid])
   for (let units = 0; ;) {
     const { rows, done } = texts.step(STEP_ROWS)
     for (const [rowid, sql] of rows) {
       schema.nextRowid = BigInt(String(rowid))
-      if (units > unitsMax) return undefined
-      if (TELLS_REQUESTS_APART.test(String(sql))) return false
+      if (units > unitsMax) return false
+      schema.tellsRequestsApart ||= TELLS_REQUESTS_APART.test(String(sql))
+      schema.hasVirtualTables ||= VIRTUAL_TABLE.test(String(sql))
       units += ROW_UNITS + String(sql).length
     }
     if (done) return true

@@ -1,7 +1,10 @@
 import type { OverlayChanges } from '@quorumlite/sqlite'
 import type {
+  CacheUpdate,
   CaptureRequest,
   Failure,
+  FetchedPages,
+  FetchPagesRequest,
   GrantCommit,
   PinnedSnapshot,
   TableList,
@@ -19,6 +22,8 @@ export type RequestCommand =
   | RollbackCommand
   | QueryCommand
   | ExportCommand
+  | FetchPagesCommand
+  | PurgeRecentCommitsCommand
   | GrantCreditCommand
   | CancelCommand
   | ResumeStreamCommand
@@ -39,6 +44,7 @@ export type RequestReport =
   | RowsReport
   | ReadDelayed
   | ExportChunkReport
+  | FetchedPagesReport
   | SlowStatementReport
   | SqlTimeReport
 
@@ -176,6 +182,8 @@ export interface AttachedDatabase {
  */
 export interface BeginCommand extends FromStream {
   readonly kind: 'begin'
+  /** Set if the client has a page cache. With a checksum, `Begun` includes the update for it. */
+  readonly cache?: { readonly checksum: string | undefined } | undefined
   readonly requestId: number
   readonly transaction: number
   readonly database: number
@@ -337,6 +345,7 @@ export interface Refused {
 }
 export interface Begun {
   readonly kind: 'begun'
+  readonly cacheUpdate?: CacheUpdate
   readonly requestId: number
   readonly transaction: number
   /** For a read-only transaction: the log index of its snapshot. */
@@ -413,4 +422,20 @@ export interface SlowStatementReport {
   readonly isTruncated: boolean
   readonly parameterCount: number
   readonly durationMs: number
+}
+
+/** Reads pages for the page cache of a driver. */
+export interface FetchPagesCommand extends FromStream, Omit<FetchPagesRequest, 'database'> {
+  readonly kind: 'fetchPages'
+  readonly requestId: number
+  readonly database: number
+}
+export interface FetchedPagesReport {
+  readonly kind: 'fetchedPages'
+  readonly requestId: number
+  readonly pages: FetchedPages
+}
+/** Forgets the contents of the commits that are kept for page caches. */
+export interface PurgeRecentCommitsCommand {
+  readonly kind: 'purgeRecentCommits'
 }

@@ -29,7 +29,12 @@ import { LRUCache } from 'lru-cache'
 import { RowError, toStatementFailure } from '../execution/errors.ts'
 import { inputsOf, isRepeatable, withUsedInputs } from '../execution/repeatable-statements.ts'
 import { EMPTY_RESULT, encodeStepped, ResultBudget } from '../execution/result-encoding.ts'
-import { beginInner, endInner, schemaMayShare } from '../execution/shared-transactions.ts'
+import {
+  beginInner,
+  endInner,
+  mayHaveVirtualTables,
+  schemaMayShare,
+} from '../execution/shared-transactions.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
 import { INTEGRITY_CHECK } from './query-runner.ts'
 import { Failures, READ_BUDGET, TEXTS_MAX, type ThreadBudget } from './thread-budget.ts'
@@ -118,6 +123,7 @@ export class BudgetedTransactions {
       assert(this.#writer === writer, 'the local writer was used after it was released')
     const writer: LocalWriter = {
       mayShareCommit,
+      hasVirtualTables: mayHaveVirtualTables(connection),
       get writtenTables() {
         return connection.takeWrittenTables()
       },
@@ -256,8 +262,8 @@ export class BudgetedTransactions {
       if (connection.autocommit) return 'error'
       return inputs.usesTimeZone ? 'unsuitable_sql' : stepped
     })
-    if (isSlowPath(outcome)) known.failures.add(outcome)
-    else known.failures.clear()
+    if (!isSlowPath(outcome)) known.failures.clear()
+    else if (outcome !== 'cache_miss') known.failures.add(outcome)
     return outcome
   }
 

@@ -5,7 +5,6 @@ import { type Backoff, backoffMs, type Clock } from '@quorumlite/runtime'
 import {
   ClosedError,
   type Connection,
-  type PageSource,
   PageStoreError,
   ParameterError,
   type ReaderEngine,
@@ -25,8 +24,6 @@ export const READ_BUDGET = {
    * remaining statement.
    */
   runWithWriteLockMs: 5,
-  /** The time for a statement that has read the disk, in a thread that may wait for that. */
-  runWithDiskMs: 200,
   /** The time for compiling a statement. It is longer, because the result is kept for later calls. */
   compileMs: 10,
   /** How much of an unread schema one call reads. That takes a few milliseconds. */
@@ -58,7 +55,9 @@ export interface ThreadBudgetOptions {
   /** The size limit of a result, and of each value that a statement computes. */
   readonly bytesMax: number
   /** When the thread reads a page that is not in memory from the page source of its engine. */
-  readonly readsDisk: 'never' | 'while it is fast' | 'always'
+  readonly readsDisk: 'never' | 'while it is fast'
+  /** The counters of the page cache, if the engine reads from one. */
+  readonly cacheReads?: { readonly misses: number }
 }
 
 /** Runs the work of all connections of one thread within `READ_BUDGET`. */
@@ -67,30 +66,35 @@ export class ThreadBudget {
   readonly versions: VersionHistory
   readonly clock: Clock
   readonly bytesMax: number
-  readonly #pages: PageSource | undefined
+  readonly #pages: FastDiskReads | undefined
+  readonly #cacheReads: ThreadBudgetOptions['cacheReads']
 
-  constructor({ engine, versions, clock, bytesMax, readsDisk }: ThreadBudgetOptions) {
+  constructor({ engine, versions, clock, bytesMax, readsDisk, cacheReads }: ThreadBudgetOptions) {
     this.engine = engine
     this.versions = versions
     this.clock = clock
     this.bytesMax = bytesMax
     const source = readsDisk === 'never' ? undefined : engine.pageSource
-    if (!source) return
-    this.#pages =
-      readsDisk === 'always' ? withTimeToRead(source, engine) : new FastDiskReads(source, clock)
+    this.#pages = source && new FastDiskReads(source, clock)
+    this.#cacheReads = cacheReads
   }
 
   get isDiskSlow(): boolean {
-    return this.#pages instanceof FastDiskReads && this.#pages.isPaused
+    return this.#pages?.isPaused ?? false
   }
 
   /** Calls `work` with the time for a compilation. Returns the reason if it fails as a statement can. */
   attempt<T>(work: () => T): T | SlowPath {
+    const cache = this.#cacheReads
+    const misses = cache?.misses
+    let result: T | SlowPath
     try {
-      return this.engine.withinBudget(READ_BUDGET.compileMs, this.#pages, work)
+      result = this.engine.withinBudget(READ_BUDGET.compileMs, this.#pages, work)
     } catch (error) {
-      return toSlowPath(error)
+      result = cache && isMalformed(error) ? 'mismatch' : toSlowPath(error)
     }
+    // SQLite ignores some failed reads, so the result cannot be trusted after a miss.
+    return cache?.misses === misses ? result : 'cache_miss'
   }
 
   /**
@@ -143,13 +147,9 @@ export class Failures {
   }
 }
 
-function withTimeToRead(source: PageSource, engine: ReaderEngine): PageSource {
-  return {
-    read(root, pgno, hash, page) {
-      engine.setTimeLimit(READ_BUDGET.runWithDiskMs)
-      return source.read(root, pgno, hash, page)
-    },
-  }
+function isMalformed(error: unknown): boolean {
+  if (error instanceof RowError) return isMalformed(error.cause)
+  return error instanceof SqliteError && /^SQLITE_(CORRUPT|NOTADB)/.test(error.name)
 }
 
 /** @throws `error` if no statement can cause it */

@@ -46,6 +46,8 @@ export interface SqlServiceOptions {
   readonly startWriteThread: WriteThreadsOptions['start']
   /** Receives the store of each database, for reads in the host thread. */
   readonly storeListener?: StoreListener | undefined
+  /** The built-in SQL functions that the node overrides, in lower case. */
+  readonly overriddenFunctions?: readonly string[] | undefined
   /** The progress counter of the SQL worker: see `Started.steps`. */
   readonly steps?: Int32Array | undefined
   /** Why an earlier service has lost its databases. Commands are refused until `resetDatabases`. */

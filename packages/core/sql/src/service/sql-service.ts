@@ -21,6 +21,7 @@ import {
 } from '../execution/errors.ts'
 import { heapCapacity, measureMemory } from '../execution/heap-usage.ts'
 import { OpenTransactions } from '../execution/open-transactions.ts'
+import { RecentCommits } from '../execution/recent-commits.ts'
 import { RunningRequest } from '../execution/running-request.ts'
 import { Scheduler } from '../execution/scheduler.ts'
 import { SizeLimits } from '../execution/size-limit-settings.ts'
@@ -38,6 +39,7 @@ import { ShortWriteTime } from '../writer/short-write-time.ts'
 import { handleDraftCommand } from '../writer/long-writes/long-write.ts'
 import { WriteThreads } from '../writer/write-threads.ts'
 import { UnsentResults } from '../writer/unsent-results.ts'
+import { PageFetches } from './page-fetches.ts'
 import { ReadRouter } from './read-router.ts'
 import type { SqlServiceOptions } from './sql-options.ts'
 
@@ -52,6 +54,8 @@ export class SqlService {
   readonly #report: SendReport
   readonly #leadership = { term: 0 }
   readonly #sizeLimits = new SizeLimits()
+  readonly #recentCommits = new RecentCommits()
+  readonly #pageFetches: PageFetches
   readonly #scheduler: Scheduler
   readonly #running: RunningRequest
   readonly #transactions: OpenTransactions
@@ -164,9 +168,12 @@ export class SqlService {
       unsentResults: this.#unsentResults,
       shortWrites: this.#shortWrites,
       threads: this.#writeThreads,
+      recentCommits: this.#recentCommits,
+      overriddenFunctions: options.overriddenFunctions ?? [],
       report,
     }
     this.#factory = new DatabaseFactory(databases, writerServices)
+    this.#pageFetches = new PageFetches(writerServices, databases)
     this.#scrubber = new PageScrubber(() => databases.entries())
 
     this.#queries = new QueryRunner(readServices)
@@ -314,6 +321,10 @@ export class SqlService {
         return this.#withDatabase(command, ({ store }) =>
           this.#exports.start(command.requestId, store, command.credit),
         )
+      case 'fetchPages':
+        return this.#pageFetches.add(command)
+      case 'purgeRecentCommits':
+        return this.#recentCommits.dropEncodings()
       case 'grantCredit':
         if (this.#threads?.forward(command)) return
         this.#queries.grantCredit(command.requestId, command.count)
@@ -495,6 +506,7 @@ export class SqlService {
     why = failure('UNAVAILABLE', "this node's databases are being replaced by a snapshot"),
   ): void {
     this.#databases.reset(why)
+    this.#recentCommits.dropEncodings()
     this.#memory.onCheckpoint()
   }
 

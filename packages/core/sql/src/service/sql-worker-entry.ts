@@ -18,7 +18,7 @@ import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import { startReaderThread } from '../reader/start-reader-thread.ts'
 import { startWriteThread } from '../writer/threads/start-write-thread.ts'
 import { startSqlService } from './start-sql-service.ts'
-import type { AddedHostThread, SqlWorkerData } from './start-sql-worker.ts'
+import type { SqlWorkerData } from './start-sql-worker.ts'
 
 const data = workerData as SqlWorkerData
 const { dataDir } = data.options
@@ -29,7 +29,7 @@ startBufferCollector(systemClock)
 // An uncaught error ends this worker. The host thread then stops the node.
 const functions = await importFunctions(data.options.functions)
 const blocks = await new Promise<string>(listen)
-const supervisor = await startSqlService({
+await startSqlService({
   functions,
   pageSource: (await openBlocks(blocks)).pages,
   port: createThreadPort<SqlReport, SqlCommand>(data.port, systemClock, {
@@ -48,12 +48,6 @@ const supervisor = await startSqlService({
   hostPort: createThreadPort<HostThreadReport, AddressCommand>(data.localPort, systemClock),
   publications: new Publications(data.publicationsMemory),
 })
-parentPort?.on('message', ({ localPort, publicationsMemory }: AddedHostThread) =>
-  supervisor.addHostThread(
-    createThreadPort(localPort, systemClock),
-    new Publications(publicationsMemory),
-  ),
-)
 
 /**
  * Creates the memory that other threads can read. Returns undefined if the system has no address

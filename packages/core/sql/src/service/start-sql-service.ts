@@ -8,7 +8,7 @@ import {
 } from '@quorumlite/sqlite'
 import type { Clock, Random, Port, PortDelay } from '@quorumlite/runtime'
 import type { Failure } from '@quorumlite/wire'
-import type { StoreListener } from '../databases/page-addresses.ts'
+import { connectHostThread, type StoreListener } from '../databases/page-addresses.ts'
 import { Publications } from '../databases/publications.ts'
 import { toNodeFailure } from '../execution/errors.ts'
 import { VersionHistory } from '../execution/version-history.ts'
@@ -20,7 +20,6 @@ import { directoryScratchDisk } from '../writer/threads/directory-scratch-disk.t
 import type { ScratchDisk } from '../writer/threads/scratch-disk-types.ts'
 import { startInlineWriteThread } from '../writer/threads/start-write-thread.ts'
 import type { StartedWriteThread, WriteThreadSetup } from '../writer/write-threads.ts'
-import { HostThreads } from './host-threads.ts'
 import type { SqlOptions } from './sql-options.ts'
 import { SqlService } from './sql-service.ts'
 
@@ -101,9 +100,7 @@ export function createNodeEngine(
 export class SqlSupervisor {
   readonly #options: StartSqlOptions
   readonly #port: ReusablePort<SqlReport, SqlCommand>
-  readonly #hostPorts = new Map<ReusablePort<HostThreadReport, AddressCommand>, Publications>()
-  /** Undefined while the service has no engine. */
-  #hostThreads: HostThreads | undefined
+  readonly #hostPort: ReusablePort<HostThreadReport, AddressCommand> | undefined
   #service: SqlService
   #current: { readonly engine: Engine; readonly versions: VersionHistory } | undefined
   #localReader: { readonly engine: ReaderEngine; readonly number: number } | undefined
@@ -111,24 +108,8 @@ export class SqlSupervisor {
   constructor(options: StartSqlOptions, engine: Engine) {
     this.#options = options
     this.#port = new ReusablePort(options.port)
-    const { hostPort, publications = new Publications() } = options
-    if (hostPort) this.#hostPorts.set(new ReusablePort(hostPort), publications)
+    this.#hostPort = options.hostPort && new ReusablePort(options.hostPort)
     this.#service = this.#serve(engine)
-  }
-
-  /**
-   * Lets an additional thread read in the same way as the host thread. Its port must stay open
-   * until the thread exits.
-   */
-  addHostThread(given: Port<HostThreadReport, AddressCommand>, publications: Publications): void {
-    const port = new ReusablePort(given)
-    this.#hostPorts.set(port, publications)
-    port.onClosed(() => {
-      this.#hostPorts.delete(port)
-      this.#hostThreads?.remove(port)
-    })
-    if (this.#hostThreads) this.#hostThreads.add(port, publications)
-    else port.pause()
   }
 
   /**
@@ -166,8 +147,7 @@ export class SqlSupervisor {
     engine.setPageSource(this.#options.pageSource)
     engine.setMemoryLimit(memoryBytesMax)
     const versions = new VersionHistory()
-    this.#hostThreads = new HostThreads(engine, versions, (id) => this.#service.loadDatabase(id))
-    for (const [port, publications] of this.#hostPorts) this.#hostThreads.add(port, publications)
+    const { publications = new Publications() } = this.#options
     this.#current = { engine, versions }
     return new SqlService({
       port: this.#port,
@@ -179,7 +159,12 @@ export class SqlSupervisor {
       readerThreads:
         startReader && threadsMax > 0 ? { threadsMax, reserve, start: startReader } : undefined,
       startWriteThread: (setup) => this.#startWriteThread(engine, setup),
-      storeListener: this.#options.hostPort ? this.#hostThreads : storeListener,
+      storeListener: this.#hostPort
+        ? connectHostThread(this.#hostPort, engine, versions, publications, (database) =>
+            this.#service.loadDatabase(database),
+          )
+        : storeListener,
+      overriddenFunctions: options.functions?.overrides,
       steps,
       corruption,
       onEngineFailed: (why) => void this.#restart(why),
@@ -199,16 +184,13 @@ export class SqlSupervisor {
     this.#closeLocalReader()
     this.#current = undefined
     this.#port.pause()
-    this.#hostThreads = undefined
-    for (const port of this.#hostPorts.keys()) {
-      port.pause()
-      port.post({ kind: 'engineFailed' })
-    }
+    this.#hostPort?.pause()
+    this.#hostPort?.post({ kind: 'engineFailed' })
     try {
       const engine = await createNodeEngine(clock, random, createMemory?.(), steps)
       if (this.#port.isClosed) return
       this.#service = this.#serve(engine, why)
-      for (const port of this.#hostPorts.keys()) port.resume()
+      this.#hostPort?.resume()
       this.#port.resume()
     } catch (error) {
       this.#port.post({ kind: 'sqlFailed', failure: toNodeFailure(error) })

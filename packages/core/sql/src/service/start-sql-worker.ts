@@ -14,12 +14,6 @@ export interface SqlWorkerData {
 }
 
 /**
- * A message to a running worker that lets an additional thread read in the same way as the host
- * thread.
- */
-export type AddedHostThread = Pick<SqlWorkerData, 'localPort' | 'publicationsMemory'>
-
-/**
  * Starts the SQL worker of a node; both ports of `data` are transferred to it. It waits for one
  * message: the directory of the blocks, which the caller keeps open until the worker has ended.
  */

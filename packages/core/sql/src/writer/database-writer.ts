@@ -21,10 +21,10 @@ import type {
   BeginCommand,
   ExecuteCommand,
   ExecutedAnswer,
-  FromStream,
   StepCommand,
 } from '../protocol/request-messages.ts'
 import { executeBatch, failedOutcome, type WriteOutcome } from './batch-execution.ts'
+import { CacheUpdates, REPLICATED } from './cache-updates.ts'
 import { type ConcurrentHost, ConcurrentExecutor } from './transactions/concurrent-executor.ts'
 import { GrowthLimits } from './growth-limits.ts'
 import { putCommit } from './put-commit.ts'
@@ -33,7 +33,11 @@ import { SpeculativeCommits } from './speculative-commits.ts'
 import { ImportChecks } from './long-writes/import-checks.ts'
 import { LongWrite, startsInThread, type LongWriteHost } from './long-writes/long-write.ts'
 import { ShortExecutor } from './transactions/short-executor.ts'
-import { WriteTransaction, type TransactionExecutor } from './transactions/write-transaction.ts'
+import {
+  WriteTransaction,
+  type TransactionExecutor,
+  type TransactionOwner,
+} from './transactions/write-transaction.ts'
 import { WriterConnection } from './writer-connection.ts'
 import { WriterQueue, type BeginTask, type WriterTask, type WriteTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'
@@ -45,6 +49,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   readonly name: string
   readonly store: PageStore
   readonly growth: GrowthLimits
+  readonly cacheUpdates: CacheUpdates
   readonly importChecks: ImportChecks = new ImportChecks(this, (task) => this.enqueue(task))
   readonly #queue: WriterQueue
   readonly #writer: WriterConnection
@@ -89,6 +94,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     )
     this.#shared = new SharedWrites(this, this.#queue, this.#writer)
     this.#speculation = new SpeculativeCommits(store)
+    this.cacheUpdates = new CacheUpdates(services, database.id, store)
     this.growth = new GrowthLimits(services, store, database.id, database.name)
   }
 
@@ -219,6 +225,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   }
 
   publish(speculation: number): void {
+    this.cacheUpdates.beforePublish(speculation)
     this.#speculation.publish(speculation)
     this.#runAtSliceEnd()
   }
@@ -226,25 +233,29 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   /** Applies the commit of another node. */
   apply(pages: Uint8Array): void {
     assert(!this.isSpeculative && !this.holder, 'speculative commits must be aborted first')
+    this.cacheUpdates.beforeApply(pages)
     this.services.memory.retryCommitted(() => this.store.apply(pages))
     this.#speculation.reset()
   }
 
   /** Prepares a fragment of a commit of another node. Readers do not see it. */
   stageFragment(pages: Uint8Array, first: boolean): void {
-    if (first) this.store.dropStaged()
+    if (first) this.discardStaged()
+    this.cacheUpdates.onFragment(REPLICATED, pages)
     this.#isStaging = true
     this.services.memory.retryCommitted(() => this.store.stageFragment(pages))
   }
 
   discardStaged(): void {
     this.store.dropStaged()
+    this.cacheUpdates.onStagingDiscarded()
     this.#isStaging = false
   }
 
   /** Publishes the staged fragments as one commit. */
   applyStaged(header: Uint8Array): void {
     assert(!this.isSpeculative && !this.holder, 'speculative commits must be aborted first')
+    this.cacheUpdates.beforeApply(header)
     this.services.memory.retryCommitted(() => this.store.applyStaged(header))
     this.#isStaging = false
     this.#speculation.reset()
@@ -259,6 +270,8 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     }
     const fragment = memory.retry(() => fragments.next())
     const header = fragment ? undefined : fragments.header
+    if (fragment) this.cacheUpdates.onFragment(speculation, fragment)
+    if (header) this.cacheUpdates.onEncoded(speculation, header)
     const transfer = fragment && transferable(fragment)
     report({ kind: 'encodedFragment', requestId, fragment, header }, transfer)
   }
@@ -278,6 +291,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     // epoch.
     if (this.long?.isStarted !== false) this.interrupt(why)
     this.store.abort()
+    this.cacheUpdates.onSpeculationAborted()
     this.#speculation.reset()
     this.#held = false
     this.#runAtSliceEnd()
@@ -299,6 +313,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   /** Refuses all requests, and closes the connection. The store stays open. */
   close(why: Failure): void {
     this.#closed = true
+    this.services.recentCommits.forget(this.database)
     this.interrupt(why)
     this.failQueue(why)
     this.#endConcurrent(why)
@@ -313,7 +328,11 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   onBegun(task: BeginTask, executor: TransactionExecutor): void {
     const { requestId, transaction } = task
     this.holder = new WriteTransaction(this, task, executor)
-    this.services.report({ kind: 'begun', requestId, transaction })
+    const cached = task.cache?.checksum
+    if (cached === undefined) return this.services.report({ kind: 'begun', requestId, transaction })
+    const cacheUpdate = this.cacheUpdates.since(cached)
+    const transfer = transferable(cacheUpdate.commits)
+    this.services.report({ kind: 'begun', requestId, transaction, cacheUpdate }, transfer)
   }
 
   onLongWriteEnd(): void {
@@ -333,7 +352,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     this.#runAtSliceEnd()
   }
 
-  beginAgain(owner: FromStream): TransactionExecutor | Failure {
+  beginAgain(owner: TransactionOwner): TransactionExecutor | Failure {
     this.#writer.endRequest()
     try {
       return new ShortExecutor(this, owner, this.#connect())
@@ -366,6 +385,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     const result = (written && outcome.resultIfChanged) ?? outcome.result
     const pages = written?.commit.bytes ?? NO_PAGES
     const speculation = draft ? this.#speculation.reserve() : (written?.speculation ?? 0)
+    if (pages.length > 0) this.cacheUpdates.onEncoded(speculation, pages)
     report(
       {
         kind: 'executed',

@@ -33,7 +33,7 @@ export type WriterTask = (
       readonly failure?: Failure | undefined
     }
   | PutCommitCommand
-  | (Pick<BeginCommand, 'kind' | 'requestId' | 'transaction' | 'time' | 'long'> & {
+  | (Pick<BeginCommand, 'kind' | 'requestId' | 'transaction' | 'time' | 'long' | 'cache'> & {
       /** The first statement of the transaction, if it has already arrived. */
       first?: StepCommand
     })

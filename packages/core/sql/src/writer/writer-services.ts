@@ -3,6 +3,7 @@ import type { NodeLimits } from '@quorumlite/wire'
 import type { Deficits } from '../execution/deficit-round-robin.ts'
 import type { MemoryReclaimer } from '../execution/heap-usage.ts'
 import type { OpenTransactions } from '../execution/open-transactions.ts'
+import type { RecentCommits } from '../execution/recent-commits.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { SizeLimits } from '../execution/size-limit-settings.ts'
@@ -22,6 +23,9 @@ export interface WriterServices {
   readonly unsentResults: UnsentResults
   readonly shortWrites: ShortWriteTime
   readonly threads: WriteThreads
+  readonly recentCommits: RecentCommits
+  /** The built-in SQL functions that the node overrides, in lower case. */
+  readonly overriddenFunctions: readonly string[]
   readonly limits: NodeLimits
   readonly sizeLimits: SizeLimits
   /**

@@ -15,8 +15,10 @@ import {
   type EngineSharing,
   type StoreAddress,
   loadPageReader,
+  type ReaderPages,
   RemotePages,
 } from '../module/page-reader.ts'
+import { type FindStore, ProvidedPages } from '../module/provided-pages.ts'
 import type { ScratchFile } from '../module/scratch-handles.ts'
 import type { SharedVersion } from '../page-store/share-version.ts'
 import { Overlay, type OverlayOptions } from '../page-store/overlay.ts'
@@ -91,6 +93,18 @@ export async function createReaderEngine(options: ReaderEngineOptions): Promise<
   return instantiateReader(options, module, await loadPageReader(true))
 }
 
+/** Creates a reader engine whose pages are provided by the caller, as from a cache. */
+export async function createProvidedEngine(
+  find: FindStore,
+  options: Required<Pick<EngineOptions, 'now' | 'random' | 'monotonicMs'>>,
+): Promise<ReaderEngine> {
+  const remote = new ProvidedPages(find)
+  return new WasmReaderEngine(
+    new Runtime({ ...options, module: await loadModule(), remote }),
+    remote,
+  )
+}
+
 /** `createReaderEngine` with modules that are compiled already. */
 export function instantiateReader(
   options: ReaderEngineOptions,
@@ -114,10 +128,10 @@ export function instantiateReader(
 
 class WasmReaderEngine extends WasmEngineBase implements ReaderEngine {
   readonly #runtime: Runtime
-  readonly #remote: RemotePages
+  readonly #remote: ReaderPages
   #opened = 0
 
-  constructor(runtime: Runtime, remote: RemotePages) {
+  constructor(runtime: Runtime, remote: ReaderPages) {
     super(runtime)
     this.#runtime = runtime
     this.#remote = remote

@@ -57,6 +57,9 @@ export const QL_UNREADABLE = 8202
  */
 export const READER_HOLE = 1
 export const READER_MISS = 2
+/** Errors of reading a page: the store was dropped, or the snapshot was evicted. */
+export const READER_GONE = -1
+export const READER_EVICTED = -2
 
 /**
  * Each of at most READERS_MAX reader engines has a record in the writer's memory. The second half
@@ -65,6 +68,8 @@ export const READER_MISS = 2
 export const READERS_MAX = 32
 export const READER_RECORD_BYTES = 64
 export const READER_MARK_BYTES = 32
+/** The offsets of the fields of `ql_mark` in wasm/src/store/store.h. */
+export const MARK_AT = { version: 0, changeId: 8, checksum: 16, pageCount: 24 } as const
 
 export const ENTRY_HEADER_BYTES = 32
 /** The offsets of the fields in the header of an encoded commit. `@quorumlite/wire` has a copy. */

@@ -148,7 +148,8 @@ export function instantiate(options: InstantiateOptions): Instance {
         const seed = kept?.seed ?? new Uint8Array(bytes)
         if (!kept?.seed) random(seed)
         if (kept) kept.seed = seed
-        new Uint8Array(memory.buffer, address >>> 0, bytes).set(seed.subarray(0, bytes))
+        // A client could send a short seed, to learn the key that other databases have used.
+        new Uint8Array(memory.buffer, address >>> 0, bytes).fill(0).set(seed.subarray(0, bytes))
       },
       ...(options.remote?.importsFor(memory) ?? NO_REMOTE_PAGES),
       ...options.scratch.importsFor(memory),

@@ -47,6 +47,9 @@ export function loadPageReader(shared: boolean): Promise<WebAssemblyModule> {
  */
 const MISSES_PER_REQUEST = 7
 
+/** Where a reader engine finds its pages. */
+export type ReaderPages = Pick<RemotePages, 'requestsPages' | 'unpin' | 'importsFor'>
+
 export class RemotePages {
   /** Whether the writer is asked to load some of the missing pages. A scan would replace useful ones. */
   requestsPages = false

@@ -13,7 +13,7 @@ import { ClosedError, type ClosedReason, SqliteError } from '../errors.ts'
 import { Heap } from './heap.ts'
 import { type InstantiateOptions, instantiate, type StatementInputs } from './instantiate.ts'
 import { type InterruptSources, Interrupts } from './interrupts.ts'
-import type { RemotePages } from './page-reader.ts'
+import type { ReaderPages } from './page-reader.ts'
 import { type ScratchFile, ScratchHandles } from './scratch-handles.ts'
 
 export type RuntimeOptions = Omit<
@@ -21,7 +21,7 @@ export type RuntimeOptions = Omit<
   'keptInputs' | 'poll' | 'watchdog' | 'callFunction' | 'readPage' | 'onUnwound' | 'scratch'
 > &
   InterruptSources & {
-    readonly remote?: RemotePages
+    readonly remote?: ReaderPages
     readonly createScratchFile?: (() => ScratchFile) | undefined
   }
 

@@ -6,6 +6,7 @@ export interface KeptTicks {
 }
 
 const TICKS_PER_MS = 4096n
+const AHEAD_MS_MAX = 1_000
 
 /**
  * Returns the clock for `uuid7()`. Its ticks increase monotonically, even within a millisecond or
@@ -26,8 +27,12 @@ export function createUuid7Clock(
       kept.lastTick === undefined ? (kept.firstTick ??= fresh(kept.clock)) : kept.lastTick + 1n)
   return () => {
     const kept = keptInputs()
+    const isFresh = kept?.firstTick === undefined
     const tick = kept ? repeatable(kept) : fresh()
-    if (tick > highest) highest = tick
+    // Recorded ticks come from a client, which must not move the clock of other databases far ahead.
+    const isPlausible =
+      isFresh || tick === highest + 1n || tick / TICKS_PER_MS <= now() + AHEAD_MS_MAX
+    if (tick > highest && isPlausible) highest = tick
     return tick
   }
 }

@@ -1,12 +1,5 @@
 // Reads the encoded commits of an overlay. The byte tables are in wasm/include/quorumlite.h.
-import {
-  ENTRY_AT,
-  ENTRY_FLAG_FRAGMENTED,
-  ENTRY_HEADER_BYTES,
-  RECORD_HEADER_BYTES,
-} from '../module/abi.ts'
-
-const RECORD_LENGTH_AT = 6
+import { ENTRY_AT, ENTRY_FLAG_FRAGMENTED, ENTRY_HEADER_BYTES } from '../module/abi.ts'
 
 /**
  * Joins consecutive encoded commits, whose page numbers ascend, into one fragmented commit: the
@@ -33,15 +26,6 @@ export class JoinedCommits {
       )
     }
     return fragment
-  }
-}
-
-/** The numbers of the pages that an encoded commit has records for. */
-export function* changedPagesOf(commit: Uint8Array): Generator<number> {
-  const view = viewOf(commit)
-  for (let at = ENTRY_HEADER_BYTES; at < commit.length;) {
-    yield view.getUint32(at, true)
-    at += RECORD_HEADER_BYTES + view.getUint16(at + RECORD_LENGTH_AT, true)
   }
 }
 

@@ -9,6 +9,7 @@ import type {
   Consistency,
   WriteOperation,
 } from '../messages/client-request.ts'
+import { PREFETCH_PAGES_MAX } from '../limits.ts'
 import { readAccessChange } from './access-codec.ts'
 import { readFleetChange, writeFleetChange } from './fleet-codec.ts'
 import { decodeMessage, EMPTY_BYTES, encodeMessage, readEnum, readOneOf } from './protobuf.ts'
@@ -73,6 +74,8 @@ function readBody(body: Body): ClientRequestBody {
   const needsWindow = body.kind === 'export' || body.kind === 'pages' || body.kind === 'commits'
   if (needsWindow && body.value.window === 0)
     throw malformed('stream request has no flow control window')
+  if (body.kind === 'fetchPages' && body.value.prefetched.length > PREFETCH_PAGES_MAX)
+    throw malformed(`page request prefetches more than ${PREFETCH_PAGES_MAX} pages`)
   switch (body.kind) {
     case 'openSession':
       // A client must not choose the other fields, such as the owner.

@@ -5,6 +5,7 @@
 
 import { createHash } from 'node:crypto'
 import * as pb from '../../generated/messages.js'
+import { malformed } from '../errors.ts'
 import { decodeMessage, encodeMessage } from './protobuf.ts'
 import type { LoggedStatement, Statement, TransactionLog } from '../messages/statement.ts'
 
@@ -13,6 +14,8 @@ export type StatementOutcome = Uint8Array | { readonly code: string; readonly me
 
 /** The limit on the size of a log: of its SQL texts, parameters and digests. */
 export const STATEMENT_LOG_BYTES_MAX: number = 128 * 1024
+/** A driver sends at most two full logs together, and UTF-8 can triple the size of their SQL. */
+const ENCODED_LOGS_BYTES_MAX = 8 * STATEMENT_LOG_BYTES_MAX
 /** The limit on the size of all results. Hashing more would take more than a few milliseconds. */
 const RESULT_BYTES_MAX = 4 * 1024 * 1024
 /** A result up to this size is its own digest, because copying it costs less than hashing it. */
@@ -71,6 +74,8 @@ export function encodeTransactionLogs(logs: readonly TransactionLog[]): Uint8Arr
 
 /** Byte fields are views of `bytes`. Throws MALFORMED. */
 export function decodeTransactionLogs(bytes: Uint8Array): readonly TransactionLog[] {
+  if (bytes.length > ENCODED_LOGS_BYTES_MAX)
+    throw malformed(`the statement logs of a commit exceed ${ENCODED_LOGS_BYTES_MAX} bytes`)
   return decodeMessage(pb.TransactionLogs, bytes).logs
 }
 

@@ -43,6 +43,8 @@ export interface LocalSnapshot extends LocalConnection {
 export interface LocalWriter extends LocalConnection {
   /** False if the transactions could notice that they share a commit on the leader. */
   readonly mayShareCommit: boolean
+  /** False if the schema is known to have no virtual tables. */
+  readonly hasVirtualTables: boolean
   /** The tables that its transactions may have written. Undefined means any table. */
   readonly writtenTables: TableList
   /**
@@ -52,6 +54,11 @@ export interface LocalWriter extends LocalConnection {
   endTransaction(rollsBack: boolean): boolean
   /** Leaves this SQL text to the leader from now on, because it had another outcome there. */
   avoid(sql: string): void
+}
+
+/** A `LocalWriter` whose statements may have to wait for pages. */
+export interface GrantWriter extends Omit<LocalWriter, 'run' | 'hasVirtualTables'> {
+  run(statement: Statement, clock: () => number): NowOrSoon<LocalOutcome | SlowPath>
 }
 
 /** A value, or a promise of it if the call has to wait, which takes a few milliseconds. */

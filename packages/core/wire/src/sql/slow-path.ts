@@ -1,5 +1,5 @@
 // The reasons why a query or transaction could not run in the application thread of a process that
-// embeds a node. The names appear in metrics, spans and the status, and are documented in
+// embeds a node or has a page cache. The names appear in metrics, spans and the status, and are documented in
 // docs/reference/monitoring.md.
 
 /** For each reason, the end of a sentence that begins with "because", and what an operator can do. */
@@ -23,6 +23,8 @@ export const SLOW_PATHS = {
   large_schema: 'the schema is too large; spread the tables across several databases',
   slow_disk:
     'they read pages from a slow disk; increase limits.pageMemoryBytes, or use a faster disk',
+  cache_miss:
+    'they need pages that are not in the page cache; increase pageCacheBytes, or add an index to avoid a scan',
   no_lease:
     'the node has no read lease; check the readLeases option, and whether the node is overloaded',
   node_behind: 'the node is slow to apply commits; check its CPU, disk and network',
@@ -44,6 +46,6 @@ export function isSlowPath(attempt: unknown): attempt is SlowPath {
 }
 
 /** Parses a reason from another process, whose release may define additional reasons. */
-export function parseSlowPath(name: string = 'node_unavailable'): SlowPath {
+export function parseSlowPath(name: string): SlowPath {
   return Object.hasOwn(SLOW_PATHS, name) ? (name as SlowPath) : 'other_release'
 }

@@ -4,13 +4,12 @@
 
 import { crc32, gunzipSync, gzipSync } from 'node:zlib'
 import type { CommitEvent, StoredDatabase } from '@quorumlite/client'
-import { PAGE_BYTES, type TermStart, TRANSACTION_BYTES_MAX } from '@quorumlite/wire'
+import { PAGE_BYTES, type TermStart, TRANSACTION_BYTES_MAX, isValidCommit } from '@quorumlite/wire'
 import * as v from 'valibot'
 import { damaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { readBytes, type ObjectSource } from '../stores/object-store.ts'
 import type { ClockStep } from './catalog.ts'
-import { isValidCommit } from './encoded-commit.ts'
 import {
   COUNT,
   DATABASE_FIELDS,

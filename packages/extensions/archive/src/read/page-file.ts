@@ -3,12 +3,16 @@ import { open } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import type { Page } from '@quorumlite/client'
 import { syncFile } from '@quorumlite/runtime'
-import { COMMIT_HEADER, PAGE_BYTES } from '@quorumlite/wire'
+import {
+  COMMIT_HEADER,
+  PAGE_BYTES,
+  PAGE_RECORD,
+  applyPageRecord,
+  forEachPageRecord,
+} from '@quorumlite/wire'
 import type { LtxPage } from '../ltx/ltx-encoder.ts'
 import { hashPage } from '../ltx/page-hash.ts'
-import { PAGE_RECORD } from '../objects/encoded-commit.ts'
 
-const { raw: RAW, gone: GONE, headerBytes: RECORD_HEADER_BYTES } = PAGE_RECORD
 /**
  * Where page 1 has the size of the database in pages:
  * https://sqlite.org/fileformat2.html#in_header_database_size
@@ -92,17 +96,12 @@ export class PageFile implements Disposable {
   /** Applies an encoded commit, which must have passed `isValidCommit`. */
   applyCommit(commit: Buffer): void {
     this.resize(commit.readUInt32LE(COMMIT_HEADER.pageCount))
-    for (let at: number = COMMIT_HEADER.bytes; at < commit.length;) {
-      const [pgno, kind] = [commit.readUInt32LE(at), commit.readUInt16LE(at + 4)]
-      const end = at + RECORD_HEADER_BYTES + commit.readUInt16LE(at + 6)
-      at += RECORD_HEADER_BYTES
-      const page = this.#dirty.get(pgno) ?? this.#load(pgno, kind !== RAW && kind !== GONE)
-      this.#mark(pgno, kind !== GONE)
-      if (kind === GONE) page.fill(0)
-      else if (kind === RAW) commit.copy(page, 0, at, end)
-      else while (at < end) at += 4 + copyRange(commit, at, page)
-      at = end
-    }
+    forEachPageRecord(commit, COMMIT_HEADER.bytes, (pgno, at) => {
+      const kind = commit.readUInt16LE(at + 4)
+      const page = this.#dirty.get(pgno) ?? this.#load(pgno, kind === PAGE_RECORD.delta)
+      this.#mark(pgno, kind !== PAGE_RECORD.gone)
+      applyPageRecord(commit, at, page)
+    })
   }
 
   /**
@@ -220,14 +219,4 @@ export class PageFile implements Disposable {
     }
     this.#present[at] = isPresent ? this.#present[at]! | bit : this.#present[at]! & ~bit
   }
-}
-
-/**
- * Copies one range of a delta into the page, and returns its length. A range is encoded as offset,
- * length and bytes.
- */
-function copyRange(commit: Buffer, at: number, page: Buffer): number {
-  const length = commit.readUInt16LE(at + 2)
-  commit.copy(page, commit.readUInt16LE(at), at + 4, at + 4 + length)
-  return length
 }

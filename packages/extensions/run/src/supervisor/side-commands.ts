@@ -8,7 +8,6 @@ import type { Account } from '../program/account.ts'
 export const SIDE_COMMAND_SOCKET: LocalSocket = {
   purpose: 'run',
   keyFile: 'run.key',
-  keepsProcessAlive: true,
 }
 
 /** What the supervisor sends. The other side sends one empty frame, when its command has ended. */

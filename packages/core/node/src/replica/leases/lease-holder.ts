@@ -72,7 +72,6 @@ export class LeaseHolder {
     const { raft, clock, mayRequest, send } = this.#options
     this.dropIfOutdated()
     this.#observeHost()
-    if (this.#options.shared.takeDemand()) this.#demandEndMs = clock.nowMs() + DEMAND_MS
     if (this.#end && !this.isValid) this.#endLease()
     for (const [request, end] of this.#requests)
       if (this.#hasPassed(end)) this.#requests.delete(request)

@@ -10,8 +10,7 @@ export interface LeaseEnd {
 const END = 0
 const WALL_END = 1
 const LAST_READ = 2
-const IS_WANTED = 3
-const WORDS = 4
+const WORDS = 3
 const HEADER_BYTES = WORDS * BigInt64Array.BYTES_PER_ELEMENT
 
 /**
@@ -52,35 +51,11 @@ export class SharedLease {
     this.#store(LAST_READ, nowMs)
   }
 
-  /** Asks for a lease, without a time of the host thread. */
-  noteDemand(): void {
-    this.#store(IS_WANTED, 1)
-  }
-
-  /** Whether `noteDemand` was called since the last call of this method. */
-  takeDemand(): boolean {
-    return Atomics.exchange(this.#words, IS_WANTED, 0n) === 1n
-  }
-
   #load(word: number): number {
     return Number(Atomics.load(this.#words, word))
   }
 
   #store(word: number, ms: number): void {
     Atomics.store(this.#words, word, BigInt(Math.floor(ms)))
-  }
-}
-
-/**
- * The lease as seen from an additional thread, whose monotonic clock may have a different origin
- * from the host thread's. It uses only the wall clock, so linearizable reads must not rely on it.
- */
-export class LeaseEstimate extends SharedLease {
-  override isValid(_nowMs: number, wallMs: number): boolean {
-    return super.isValid(-Infinity, wallMs)
-  }
-
-  override noteRead(): void {
-    this.noteDemand()
   }
 }

@@ -1,4 +1,5 @@
 import { type Clock, sleep } from '@quorumlite/runtime'
+import type { SqlClient } from '@quorumlite/sql'
 import type { ReplicaStorage, StoragePurge } from '@quorumlite/storage'
 import { type MemberPurge, QuorumliteError } from '@quorumlite/wire'
 import type { LogRetention } from '../checkpoint/log-retention.ts'
@@ -8,6 +9,7 @@ import type { StateMachine } from '../state-machine/state-machine.ts'
 
 export interface NodePurgeOptions {
   readonly state: StateMachine
+  readonly sql: SqlClient
   readonly storage: ReplicaStorage
   readonly snapshots: SnapshotExchange
   readonly retention: LogRetention
@@ -102,6 +104,7 @@ export class NodePurge {
   async *#purge(index: number): Steps {
     const { storage, retention, clock } = this.#options
     yield* this.#checkpoint(index)
+    this.#options.sql.send({ kind: 'purgeRecentCommits' })
     const purge = storage.beginPurge()
     while (!(await purge.renewJournal()))
       yield 'waiting for a log entry in order to start a new journal file'

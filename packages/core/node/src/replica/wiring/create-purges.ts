@@ -7,7 +7,7 @@ import type { ReplicaOptions } from './replica-options.ts'
 /** Builds the two parts of a purge: the one that the leader runs, and the one of every member. */
 export function createPurges(
   { nodeId, clock, network, storage, listQuarantined }: ReplicaOptions,
-  { state, retention, spareFeeds }: ReplicaCore,
+  { state, sql, retention, spareFeeds }: ReplicaCore,
   parts: Pick<Replica, 'writes' | 'reads' | 'snapshots' | 'membership'>,
 ): Pick<Replica, 'clusterPurge' | 'nodePurge'> {
   const { writes, reads, snapshots } = parts
@@ -26,6 +26,7 @@ export function createPurges(
     }),
     nodePurge: new NodePurge({
       state,
+      sql,
       storage,
       snapshots,
       retention,

@@ -53,6 +53,7 @@ const ROUTINE = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
   'query',
   'begin',
   'step',
+  'fetchPages',
   'commit',
   'rollback',
   'openSession',

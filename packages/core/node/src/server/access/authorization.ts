@@ -34,6 +34,7 @@ export function authorize(
       return needsRole(principal, 'read', value.database)
     // Raw pages need the role `admin`, because their free space contains deleted rows.
     case 'export':
+    case 'fetchPages':
     case 'pages':
       return needsRole(principal, 'admin', value.database)
     case 'commits':
@@ -46,6 +47,7 @@ export function authorize(
     case 'begin':
       return (
         needsRole(principal, value.readOnly ? 'read' : 'write', value.database) ??
+        (value.cache && needsCacheRole(principal, value.database)) ??
         needsAttached(principal, value.attach)
       )
     case 'write':
@@ -59,9 +61,7 @@ export function authorize(
       if (value.database === undefined) return needsWriteRole(principal)
       return needsRole(principal, 'admin', value.database)
     case 'commit':
-      // A statement log lets the client choose the time and the random values that its statements
-      // see.
-      if (value.grant) return needsSecret('commit with a write lock grant')
+      // `TransactionHandler` checks the permission for a statement log, which depends on the BEGIN.
       // A read-only transaction has no session.
       return value.request.session === 0
         ? undefined
@@ -162,6 +162,18 @@ function needsRole(principal: Principal, role: AccessRole, database: string): Re
     principal,
     role,
     isValidDatabaseName(database) ? `database '${database}'` : 'all databases',
+  )
+}
+
+function needsCacheRole(principal: Principal, database: string): Refusal {
+  const refusal = needsRole(principal, 'admin', database)
+  if (!refusal) return undefined
+  return new QuorumliteError(
+    'PERMISSION_DENIED',
+    `${refusal.message}, which the page cache requires`,
+    {
+      hint: 'Remove the pageCacheBytes option, or connect with an admin token or the cluster secret. Cached pages expose deleted rows, and let the client choose timestamps.',
+    },
   )
 }
 

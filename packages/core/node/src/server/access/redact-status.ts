@@ -145,6 +145,7 @@ export const redactStatus: Redaction<NodeStatus> = allowing<NodeStatus>({
   limits: () => [],
   setAside: 'hidden',
   slowPaths: 'hidden',
+  remotelyLockedDatabase: 'hidden',
   archive: 'hidden',
   archiveCheck: 'hidden',
 })

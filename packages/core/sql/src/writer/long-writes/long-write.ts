@@ -1,10 +1,12 @@
-import { changedPagesOf, JoinedCommits, type OverlayChanges } from '@quorumlite/sqlite'
+import { JoinedCommits, type OverlayChanges } from '@quorumlite/sqlite'
 import {
   describeLimit,
   errorToFailure,
   memoryLow,
   type Failure,
   type Statement,
+  COMMIT_HEADER,
+  pageNumbersOf,
 } from '@quorumlite/wire'
 import { diverged, failure, isOutOfMemory } from '../../execution/errors.ts'
 import type { TimeLimit } from '../../execution/request-timer.ts'
@@ -327,6 +329,6 @@ export class LongWrite implements ThreadUser, TransactionExecutor {
     }
     if (removedFrom < this.#verifiedFrom) verify(removedFrom, pin.pageCount)
     this.#verifiedFrom = removedFrom
-    for (const pgno of changedPagesOf(part)) verify(pgno, 1)
+    for (const pgno of pageNumbersOf(part, COMMIT_HEADER.bytes)) verify(pgno, 1)
   }
 }

@@ -2,12 +2,11 @@ import type { Connection } from '@quorumlite/sqlite'
 import type { Failure, Statement } from '@quorumlite/wire'
 import { inputsOf } from '../../execution/repeatable-statements.ts'
 import { RequestTimer } from '../../execution/request-timer.ts'
-import type { FromStream } from '../../protocol/request-messages.ts'
 import { needsThread, type WriteOutcome } from '../batch-execution.ts'
 import type { StepOutcome } from '../step-outcome.ts'
 import { runLogs } from './run-logs.ts'
 import { type AroundStatement, TransactionStatements } from './transaction-statements.ts'
-import type { TransactionHost, TransactionExecutor } from './write-transaction.ts'
+import type { TransactionHost, TransactionExecutor, TransactionOwner } from './write-transaction.ts'
 
 const LONG_HINT =
   'To run the statement in a write thread, begin the transaction with `long: true`, or send the statement outside a transaction. Over HTTP, send the whole transaction in one request. In the shell, use BEGIN without CONCURRENT.'
@@ -16,11 +15,11 @@ const LONG_HINT =
 export class ShortExecutor implements TransactionExecutor {
   readonly statements: TransactionStatements
   readonly #host: TransactionHost
-  readonly #owner: FromStream
+  readonly #owner: TransactionOwner
   readonly #writer: Connection
 
   /** Begins the transaction. */
-  constructor(host: TransactionHost, owner: FromStream, writer: Connection) {
+  constructor(host: TransactionHost, owner: TransactionOwner, writer: Connection) {
     const { running, limits } = host.services
     const rules = {
       temporaryBytesMax: limits.temporaryBytesMax,
@@ -36,8 +35,9 @@ export class ShortExecutor implements TransactionExecutor {
     const { unsentResults, engine } = this.#host.services
     const budget = unsentResults.budgetFor(this.#owner, statement)
     // The holder of a token must not choose the time, with which it could backdate a trigger.
+    // A page cache requires the role `admin`, which could replace the whole database anyway.
     const around: AroundStatement | undefined =
-      statement.inputs && !this.#owner.principal
+      statement.inputs && (!this.#owner.principal || this.#owner.cache)
         ? (run) => engine.withInputs(inputsOf(statement), run)
         : undefined
     done(this.run(requestId, (timer) => this.statements.step(statement, budget, timer, around)))

@@ -11,6 +11,14 @@ import type { StepOutcome } from '../step-outcome.ts'
 import type { BeginTask } from '../writer-queue.ts'
 import type { WriterServices } from '../writer-services.ts'
 
+export type TransactionOwner = FromStream & Pick<BeginTask, 'cache'>
+
+/**
+ * A token's grant ends when its logs have run for this long. The logs bypass the writer's queue, so
+ * a client that sends many at once could otherwise keep the thread from other databases.
+ */
+const TOKEN_GRANT_MS_MAX = 250
+
 /** The database writer that a transaction holds. */
 export interface TransactionHost {
   readonly services: WriterServices
@@ -26,7 +34,7 @@ export interface TransactionHost {
   onTransactionEnd(transaction: WriteTransaction): void
   reportExecuted(requestId: number, outcome: WriteOutcome): void
   /** Begins the next transaction for the holder of the write lock, or returns why that has failed. */
-  beginAgain(owner: FromStream): TransactionExecutor | Failure
+  beginAgain(owner: TransactionOwner): TransactionExecutor | Failure
 }
 
 /**
@@ -43,6 +51,7 @@ export interface TransactionExecutor {
   rollback(): void
 }
 
+const GRANT_EXHAUSTED = failure('TRANSACTION_LOST', 'the write lock grant has used up its time')
 const NOT_GRANTABLE = failure(
   'INVALID_ARGUMENT',
   'the write lock cannot be granted to a client in this kind of transaction',
@@ -55,16 +64,18 @@ const NOT_GRANTABLE = failure(
 export class WriteTransaction implements OpenTransaction {
   readonly transaction: number
   readonly #host: TransactionHost
-  readonly #owner: FromStream
+  readonly #owner: TransactionOwner
   readonly #deadline: TransactionDeadline
   #executor: TransactionExecutor
+  /** The time spent running the logs of the grant. */
+  #logsMs = 0
 
   constructor(
     host: TransactionHost,
-    { transaction, stream, principal, time }: BeginTask,
+    { transaction, stream, principal, time, cache }: BeginTask,
     executor: TransactionExecutor,
   ) {
-    this.#owner = { stream, principal }
+    this.#owner = { stream, principal, cache }
     this.transaction = transaction
     this.#host = host
     this.#executor = executor
@@ -126,13 +137,15 @@ export class WriteTransaction implements OpenTransaction {
    * driver then runs each transaction by itself, and so learns which one fails, and why.
    */
   #commitLogs(requestId: number, { logs, keepsWriteLock }: GrantLogs): void {
-    const { transactions, report } = this.#host.services
+    const { transactions, report, scheduler } = this.#host.services
     const refuse = (why: Failure): void => {
       const lost = failure('TRANSACTION_LOST', why.message)
       transactions.end(this, lost)
       const refusal = why.code === 'TRANSACTION_CONFLICT' ? why : lost
       report({ kind: 'refused', requestId, failure: refusal })
     }
+    if (this.#owner.principal && this.#logsMs > TOKEN_GRANT_MS_MAX) return refuse(GRANT_EXHAUSTED)
+    const startedMs = scheduler.clock.nowMs()
     const executor = this.#executor
     const why = executor.runLogs ? executor.runLogs(requestId, logs) : NOT_GRANTABLE
     if (why) return refuse(why)
@@ -146,6 +159,7 @@ export class WriteTransaction implements OpenTransaction {
       const next = this.#host.beginAgain(this.#owner)
       if ('code' in next) return transactions.end(this, failure('TRANSACTION_LOST', next.message))
       this.#executor = next
+      this.#logsMs += scheduler.clock.nowMs() - startedMs
       this.#deadline.restart()
     })
   }
