@@ -15,8 +15,8 @@ import type { Service } from './service.ts'
 export interface Contestant {
   readonly name: string
   readonly servers: Servers
-  /** Returns one of the processes for clients, which is started at the first call. */
-  readonly service: (index: number) => Service
+  /** Returns one of the processes for clients, which is started at the first call, or a new one. */
+  readonly service: (index: number | undefined) => Service
   readonly circumstance?: Circumstance | undefined
 }
 
@@ -47,6 +47,8 @@ const IDLE_WARM_UPS = 10
 const IDLE_SLICES = 4
 /** A caller begins its first call in any slice, and no second one in a slice as short as this. */
 const ONE_CALL_SECONDS = 0.01
+/** With the default duration, a cold start is measured for 10 s. */
+const COLD_SLICES = 10
 /** Elections are random, and vary more than rates. */
 const FREEZES_PER_REPEAT = 2
 /** Followers measure the leader's heartbeats meanwhile. */
@@ -66,7 +68,10 @@ export async function measureLoad(
 /** Whether the event loops of the services and the paths of their calls are measured. */
 export function watchesServices(load: Load): boolean {
   if ('cost' in load) return false
-  return load.takesCircumstances ?? (load.embedded === 'all' || 'control' in load.bars)
+  return (
+    load.takesCircumstances ??
+    (load.embedded === 'all' || load.processes !== undefined || 'control' in load.bars)
+  )
 }
 
 interface Run extends Contestant {
@@ -108,15 +113,23 @@ async function startCallers(
   { name, servers, service }: Contestant,
   context: Sizes & { readonly table: string; readonly isResumed?: boolean },
 ): Promise<Service[]> {
-  const role = 'embedded' in load && load.embedded
-  const embedding = role ? await servers.processesOf?.(role) : undefined
-  const services = embedding ?? Array.from({ length: role === 'all' ? 3 : 1 }, (_, i) => service(i))
+  const rateLoad: Partial<RateLoad> = 'cost' in load ? {} : load
+  const { embedded: role, processes = role === 'all' ? 3 : 1, pageCacheMib, startsCold } = rateLoad
+  // Release 0.6 has no page cache.
+  const client = pageCacheMib && name !== 'base' ? { pageCacheBytes: pageCacheMib * 2 ** 20 } : {}
+  const embedding = role ? await servers.processesOf?.(role, client) : undefined
+  const services =
+    embedding ?? Array.from({ length: processes }, (_, i) => service(startsCold ? undefined : i))
+  const target = embedding ? ({ kind: 'embedded' } as const) : await servers.target()
   for (const [index, each] of services.entries())
     await each.call('start', {
       ...context,
       dataBytes: 'takesCircumstances' in load ? context.dataBytes : undefined,
       load: load.name,
-      target: embedding ? { kind: 'embedded' } : await servers.target(),
+      target:
+        target.kind === 'remote'
+          ? { ...target, options: { ...target.options, ...client } }
+          : target,
       concurrent: 'concurrent' in load && name !== 'default mode',
       contestant: name,
       share: { index, count: services.length },
@@ -164,8 +177,9 @@ async function measureRate(
   const counter = watchesServices(load) ? new PathCounter() : undefined
   const samples = await inRounds(load, runs, rounds, async (run) => {
     await counter?.settled(run.servers)
-    if (run.circumstance?.restarts) await restart(load, run, options.sizes)
-    const slice = (): Promise<Sample> => measureSlice(load, run, rounds.seconds)
+    if (run.circumstance?.restarts || load.startsCold) await restart(load, run, options.sizes)
+    const slice = (): Promise<Sample> =>
+      measureSlice(load, run, rounds.seconds * (load.startsCold ? COLD_SLICES : 1))
     return counter ? counter.count(run.servers, run.counts, slice) : slice()
   })
   for (const { servers } of runs) await counter?.settled(servers)
@@ -179,7 +193,7 @@ async function measureRate(
 
 async function restart(load: Load, run: Run, sizes: Sizes): Promise<void> {
   await finish([run])
-  await run.servers.restart?.()
+  if (run.circumstance?.restarts) await run.servers.restart?.()
   run.services = await startCallers(load, run, { ...sizes, table: run.table, isResumed: true })
 }
 

@@ -24,7 +24,7 @@ const running = new Map<string, { workload: Workload; clients: KeyValueClient[] 
 const commands: Commands = {
   async embed({ checkout, options }) {
     const { open } = await importProduct(checkout)
-    embedded = await open({ ...options, client: { timeoutMs: CALL_TIMEOUT_MS } })
+    embedded = await open({ ...options, client: { ...options.client, timeoutMs: CALL_TIMEOUT_MS } })
     return embedded.node.nodeId
   },
 

@@ -138,7 +138,8 @@ async function startContestants(
   ): Promise<void> => {
     progress(`starting ${name}`)
     const services: Service[] = []
-    const service = (index: number): Service => (services[index] ??= owner.use(new Service()))
+    const service = (index = services.length): Service =>
+      (services[index] ??= owner.use(new Service()))
     contestants.set(name, { name, servers: await start(), service, circumstance })
   }
   if (postgres) await add('PostgreSQL', () => startPostgres(postgres, owner, addVersion))

@@ -2,7 +2,7 @@
 // the same effect on the data without the habit.
 
 import { randomInt } from 'node:crypto'
-import type { Database, Transaction } from 'quorumlite'
+import type { Client, Database, Transaction } from 'quorumlite'
 import { QuorumliteClient } from '../clients/quorumlite-client.ts'
 import { createOrderTables, CUSTOMERS, SavedOrders } from './save.ts'
 import { expectEqual, ownCallers, type StartWorkload, type WorkloadContext } from './workload.ts'
@@ -61,15 +61,16 @@ function activeHabit(habit: Habit, { contestant }: WorkloadContext): Habit | und
 /** Returns databases of this load alone, which the first process creates. */
 async function openTenants(habit: Habit, context: WorkloadContext): Promise<Database[]> {
   const { table, share, embedded } = context
-  if (!embedded) throw new Error('this load needs an embedded node')
+  const client =
+    embedded?.client ?? (((await context.connect()) as QuorumliteClient).database as Client)
   const count = activeHabit(habit, context) === '200 tenants' ? TENANTS : 1
   const copies = Array.from({ length: count - 1 }, (_, i) => `${table}-${i}`)
   if (share.index === 0) {
-    await embedded.client.createDatabase(table)
-    await createOrderTables(new QuorumliteClient(embedded.database(table)), table)
-    for (const name of copies) await embedded.client.copyDatabase(table, name)
+    await client.createDatabase(table)
+    await createOrderTables(new QuorumliteClient(client.database(table)), table)
+    for (const name of copies) await client.copyDatabase(table, name)
   }
-  return [table, ...copies].map((name) => embedded.database(name))
+  return [table, ...copies].map((name) => client.database(name))
 }
 
 /** Reads a random customer, and returns its id. */

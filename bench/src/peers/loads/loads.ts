@@ -36,6 +36,12 @@ export interface RateLoad {
   readonly concurrent?: true
   /** The callers run in processes of quorumlite. Those of other systems get as many of their own. */
   readonly embedded?: Embedding
+  /** The number of client processes. Default: 3 if `embedded` is `all`, and otherwise 1. */
+  readonly processes?: number
+  /** The size of the page cache of each remote client or guest. */
+  readonly pageCacheMib?: number
+  /** Each round starts new remote clients or guests, and measures their first seconds. */
+  readonly startsCold?: true
   /** The bars are for `--round-trip` with this value. Default: 0. */
   readonly roundTripMs?: number
   /** One call is measured on fresh servers, without a warm-up. */
@@ -158,6 +164,52 @@ const DISTANT_LOADS: readonly RateLoad[] = [
     workload: queriesWith(habit),
     embedded: 'follower',
   })),
+]
+
+const CLIENTS = { processes: 3, pageCacheMib: 512 } as const
+const GUESTS = { processes: 6, embedded: 'pairs' } as const
+
+/**
+ * `base` is meant to be 0.6.0. The tables of all loads share a database, which has to fit into the
+ * caches, so run each TPC-C load separately, with two warehouses.
+ */
+const PAGE_CACHE_LOADS: readonly RateLoad[] = [
+  {
+    ...CLIENTS,
+    name: 'page cache: save, 3 clients',
+    bars: { PostgreSQL: 0.7 },
+    workload: save({ callers: 15 }),
+  },
+  {
+    ...CLIENTS,
+    name: 'page cache: save, 12 clients',
+    bars: { PostgreSQL: 0.45, base: false },
+    workload: save({ callers: 24 }),
+    processes: 12,
+  },
+  {
+    ...GUESTS,
+    name: 'page cache: save, guests',
+    bars: { base: 1.5 },
+    workload: save({ callers: 48 }),
+  },
+  ...[
+    { setup: CLIENTS, who: 'clients', callers: 15, warm: { PostgreSQL: 1.3 } },
+    { setup: GUESTS, who: 'guests', callers: 30, warm: { base: 1.5 } },
+  ].flatMap(({ setup, who, callers, warm }): RateLoad[] => {
+    const common = { ...setup, bars: { base: 0.8 } }
+    const onTpcc = { ...common, workload: tpcc(callers), remark: TPCC.remark }
+    return [
+      {
+        ...common,
+        name: `page cache: 200 tenants, ${who}`,
+        workload: transactionsWith('200 tenants', callers),
+      },
+      { ...onTpcc, name: `page cache: TPC-C, warm ${who}`, bars: warm },
+      { ...onTpcc, name: `page cache: TPC-C, cold ${who}`, startsCold: true },
+      { ...onTpcc, name: `page cache: TPC-C, 32 MiB ${who}`, pageCacheMib: 32 },
+    ]
+  }),
 ]
 
 /** In the order of the run: the first three need fresh servers, and large writes leave work behind. */
@@ -295,7 +347,7 @@ export const LOADS: readonly Load[] = [
     workload: transactions({ callers: 16, variant: 'hot row' }),
     concurrent: true,
   },
-  ...DISTANT_LOADS.map((load) => ({ ...load, roundTripMs: 1 })),
+  ...[...DISTANT_LOADS, ...PAGE_CACHE_LOADS].map((load) => ({ ...load, roundTripMs: 1 })),
   {
     name: 'writes of 1 MB',
     bars: { PostgreSQL: 0.65, etcd: null },

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { NODE_FLAGS, preloading } from '@quorumlite/harness/node-subprocess'
 import type { Metrics } from '@quorumlite/wire'
-import { freeAddresses, type Client, generateSecret } from 'quorumlite'
+import { freeAddresses, type Client, type ClientOptions, generateSecret } from 'quorumlite'
 import { importProduct } from '../../cluster/base-build.ts'
 import { Container } from '../../cluster/container.ts'
 import { importManyTables } from '../../cluster/many-tables.ts'
@@ -62,6 +62,7 @@ class QuorumliteServers implements Servers {
   readonly #settings: Settings
   readonly #access: { readonly addresses: string[]; readonly secret: string }
   #nodes: readonly RunningNode[] = []
+  #pairedGuests: readonly Service[] = []
 
   constructor(checkout: string, owner: Owner, machines: readonly Machine[], settings: Settings) {
     this.#checkout = checkout
@@ -101,8 +102,19 @@ class QuorumliteServers implements Servers {
   readonly metrics = (): Promise<Metrics[]> =>
     Promise.all(this.#nodes.map(({ service }) => service.call('metrics', undefined)))
 
-  async processesOf(role: Embedding): Promise<Service[] | undefined> {
+  async processesOf(role: Embedding, options: ClientOptions): Promise<Service[] | undefined> {
     if (role === 'all') return this.#services
+    if (role === 'pairs') {
+      await Promise.all(this.#pairedGuests.map((guest) => guest.stop()))
+      this.#pairedGuests = await Promise.all(
+        this.#machines.map(async (machine) => {
+          const guest = this.#fork(machine)
+          await this.#embed(guest, machine, options)
+          return guest
+        }),
+      )
+      return [...this.#services, ...this.#pairedGuests]
+    }
     await using client = await this.#connect()
     const { service, machine } = await this.#find(role === 'leader' ? role : 'follower', client)
     if (role !== 'guest') return [service]
@@ -157,12 +169,16 @@ class QuorumliteServers implements Servers {
     )
   }
 
-  #embed(service: Service, { address, dataDir }: Machine): Promise<number> {
+  #embed(
+    service: Service,
+    { address, dataDir }: Machine,
+    client: ClientOptions = {},
+  ): Promise<number> {
     const { addresses: peers, secret } = this.#access
     const { dataBytes, dataPerMemory } = this.#settings
     const limits =
       dataBytes && dataPerMemory ? { pageMemoryBytes: Math.floor(dataBytes / dataPerMemory) } : {}
-    const options = { dataDir, peers, secret, listen: [address], limits }
+    const options = { dataDir, peers, secret, listen: [address], limits, client }
     return service.call('embed', { checkout: this.#checkout, options })
   }
 

@@ -1,8 +1,12 @@
 import type { Metrics } from '@quorumlite/wire'
+import type { ClientOptions } from 'quorumlite'
 import type { Service, Target } from '../service.ts'
 
-/** In which processes of quorumlite callers run. A guest shares the directory of a follower. */
-export type Embedding = 'follower' | 'leader' | 'guest' | 'all'
+/**
+ * In which processes of quorumlite callers run. A guest shares the directory of a follower. With
+ * `pairs`, each machine gets a new guest, and callers run in both of its processes.
+ */
+export type Embedding = 'follower' | 'leader' | 'guest' | 'all' | 'pairs'
 
 /** Three servers of one system on loopback. A write is answered when two of them have synced it. */
 export interface Servers {
@@ -12,7 +16,7 @@ export interface Servers {
   /** Where clients connect now. */
   target(): Promise<Target>
   /** Only in quorumlite: the process of a node with this role, or those of all nodes. */
-  processesOf?(role: Embedding): Promise<Service[] | undefined>
+  processesOf?(role: Embedding, client: ClientOptions): Promise<Service[] | undefined>
   /** Only in systems that replace a leader: freezes it, and returns the time until a write succeeds. */
   freezeLeader?(): Promise<number>
   /** Only in quorumlite: returns the metrics of each node. */
