@@ -344,6 +344,8 @@ export class InlineCluster {
         onHealth,
         signal: overrides.signal,
       })
+      // The startup of a crashed process can still complete, when its dials end.
+      if (machine.clock !== clock) return
       machine.node = node
       this.#isBootstrapped = true
       this.#options.observer?.onNode(i, node)

@@ -37,6 +37,8 @@ test.each([
   ['deployment', [712_301_426]],
   // The simulator compared timelines before a restarted node had finished its startup survey.
   ['recovery', [1_005]],
+  // A process that was killed during that survey was later mistaken for its successor.
+  ['recovery', [1_060_000_721]],
 ] as const)('the %s layer is clean with the seeds %j', async (name, seeds) => {
   const layer = await loadLayer(name)
   for (const seed of seeds) expect((await layer.run(seed)).failure, `seed ${seed}`).toBeUndefined()
