@@ -36,18 +36,16 @@ test.for(SEEDS)('devices of a cluster converge, with each mutation once: seed %i
   await cluster.run(clients[0]!.createDatabase('ledger'))
   const faults = { 'killed leader': () => killLeader(cluster) }
   const world = { clock: cluster.clock, clients, faults, serve }
-  const counts = await cluster.run(runRandomSync(world, seed, ROUNDS), LIMIT_MS)
-  expect(counts['killed leader']).toBe(ROUNDS)
-  for (const it of [
-    'applied',
-    'rejected',
-    'sight with pending',
+  const events = [
     'doubled request',
     'killed device',
     'restored backup',
     'changed login',
     'broken link',
-  ])
+  ]
+  const counts = await cluster.run(runRandomSync(world, seed, ROUNDS, events), LIMIT_MS)
+  expect(counts['killed leader']).toBe(ROUNDS)
+  for (const it of ['applied', 'rejected', 'sight with pending'])
     expect(counts[it], it).toBeGreaterThan(ROUNDS)
   await cluster.run(Promise.all(clients.map((it) => it.close())))
   await cluster.close()

@@ -70,12 +70,14 @@ const SETTLE_MS = 60_000
 
 /**
  * Lets each fault of the world and of the database happen `rounds` times, checks the result, and
- * resolves with how often everything has happened.
+ * resolves with how often everything has happened. The devices go on until each of the `awaited`
+ * random events has happened more than `rounds` times.
  */
 export async function runRandomSync(
   world: SyncWorld,
   seed: number,
   rounds: number,
+  awaited: readonly string[] = [],
 ): Promise<Record<string, number>> {
   const { clock, clients } = world
   const random = createSeededRandom(seed)
@@ -145,6 +147,7 @@ export async function runRandomSync(
         await fault().then(() => count(name), ignoreDisabledFeed)
       }
     }
+    for (const event of awaited) await until(clock, event, () => (counts[event] ?? 0) > rounds)
   }
   try {
     await Promise.all([disturb().finally(() => (network.isCalm = true)), ...working])
