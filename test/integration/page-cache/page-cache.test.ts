@@ -4,14 +4,22 @@ import type { Client, Database } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { sleep } from '@quorumlite/runtime'
 import { BudgetedReader } from '@quorumlite/sql'
-import { checksumAt, COMMIT_HEADER, readCommitField, toBuffer } from '@quorumlite/wire'
+import {
+  checksumAt,
+  COMMIT_HEADER,
+  readCommitField,
+  toBuffer,
+  type FetchedPages,
+} from '@quorumlite/wire'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { RecentCommits } from '../../../packages/core/sql/src/execution/recent-commits.ts'
 import { SeededRandom } from '../../sim/random.ts'
 import { InlineCluster, type InlineClusterOptions } from '../../support/inline-cluster.ts'
 import { InlineFleet } from '../../support/inline-fleet.ts'
 import { ObservedPageCache } from '../../support/observed-page-cache.ts'
 import { scaled } from '../../support/scale.mjs'
 import { seeds } from '../../support/seed.ts'
+import { startTenants } from '../access/tenants.ts'
 
 const series = (count: number): string =>
   `with recursive n(i) as (select 1 union all select i + 1 from n where i < ${count})`
@@ -132,16 +140,31 @@ test.each<[string, (scene: Scene) => Promise<unknown>]>([
 )
 
 test('a purge removes deleted rows from the commits that are kept for caches', () =>
-  withCache(async ({ cache, db, plain }) => {
-    for (const purges of [false, true]) {
-      await plain.execute("insert into other values ('confidential')")
-      await plain.execute('delete from other')
-      await increment(plain)
-      if (purges) await clusterOf(plain).purge()
-      await read(db)
-      expect(toBuffer(cache.updates.at(-1)!.commits).includes('confidential')).toBe(!purges)
-    }
+  withCache(async ({ plain }) => {
+    using add = vi.spyOn(RecentCommits.prototype, 'add')
+    const isKept = (): boolean =>
+      add.mock.calls.some(
+        ([, { encoded }]) => encoded && toBuffer(encoded).includes('confidential'),
+      )
+    await plain.execute("insert into other values ('confidential')")
+    await plain.execute('delete from other')
+    expect(isKept()).toBe(true)
+    await clusterOf(plain).purge()
+    expect(isKept()).toBe(false)
   }))
+
+test('a node omits the pages that have changed since the requested version', async () => {
+  const { run, root, tokenFor, openRaw } = await startTenants({ nodes: 1 })
+  const raw = await openRaw(await tokenFor('tenant', 'admin', 'shop'))
+  const fetchPages = async (checksum: string): Promise<FetchedPages> => {
+    const value = { database: 'shop', checksum, missed: 2, prefetched: [1] }
+    return (await raw.ask({ kind: 'fetchPages', value })).value as FetchedPages
+  }
+  const { checksum, pageNumbers } = await fetchPages('')
+  expect(pageNumbers).toEqual([2, 1])
+  await run(root.database('shop').execute('insert into t values (1)'))
+  expect(await fetchPages(checksum)).toMatchObject({ checksum, pageNumbers: [1] })
+})
 
 test('the cache follows a database that is replaced by an import, or dropped and recreated', () =>
   withCache(async ({ cache, db, plain, warmUp }) => {

@@ -13,11 +13,6 @@ export const PAGE_CACHE_MUTANTS: readonly Mutant[] = [
       'unchangedPages(pageNumbers, later)',
       'unchangedPages(pageNumbers, [])',
     ],
-    'a node sends pages that are newer than the cache': [
-      'sql/src/service/page-fetches.ts',
-      'later ?? []',
-      '[]',
-    ],
   }),
   ...mutantsOfTests('test/integration/transactions/random-transactions.test.ts', {
     'local transactions equal those on the leader': {
@@ -39,6 +34,13 @@ export const PAGE_CACHE_MUTANTS: readonly Mutant[] = [
         DATABASE,
         'for (const pgno of dropped)',
         'for (const pgno of [])',
+      ],
+    },
+    'a node omits the pages': {
+      'a node sends pages that are newer than the cache': [
+        'sql/src/service/page-fetches.ts',
+        'later ?? []',
+        '[]',
       ],
     },
     'a stale cache commits nothing wrong': {
