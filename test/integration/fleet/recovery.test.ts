@@ -103,6 +103,16 @@ describe.each([
     expect(await find('a')).toEqual(['c2', [1, 2]])
   })
 
+  test('a cluster serves nothing before the controller has compared its copies', async () => {
+    const { world, fleet, run, mark, owners } = await start('c2')
+    const rewind = await mark('c2')
+    await run(fleet.move('a', 'c3'))
+    world.startsAgents = false
+    for (const name of world.clusters.keys()) world.killAgents(name)
+    await rewind()
+    expect(owners().get('a')).toEqual(['c3'])
+  })
+
   test('a target that has forgotten a move leaves the database to its source', async () => {
     const { fleet, run, insert, mark, settle, find } = await start('c3')
     const rewind = await mark('c3')
@@ -246,3 +256,16 @@ test.each(['c1', 'c3'])(
     expect(owners().get('a')).toBeUndefined()
   },
 )
+
+test('the source of a move keeps its copy until the target has activated its own', async () => {
+  const { world, fleet, copiesOf, find } = await setUp()
+  fleet.move('a', 'c3').catch(() => undefined)
+  await world.until(() => copiesOf('a').includes('c2:released'), 'release')
+  world.startsAgents = false
+  world.killAgents('c3')
+  await world.clock.advance(90_000)
+  expect(copiesOf('a')).toEqual(['c2:released', 'c3:sealed'])
+  world.startsAgents = true
+  await world.until(() => copiesOf('a').includes('c3:active'), 'activation')
+  expect(await find('a')).toEqual(['c3', [1]])
+})

@@ -23,6 +23,16 @@ test('a transaction does not go on in a new database of the same name', () =>
     expect(await valuesOf(db.database('shop'), NOTES)).toEqual([])
   }))
 
+test('a transaction does not go on if its results have changed during a failover', () =>
+  withLocalCluster(SCHEMA, async ({ cluster, db, remote }) => {
+    const tx = await remote.begin()
+    await tx.execute(NOTE, ['was given the id 1'])
+    cluster.crash(0)
+    await db.execute(NOTE, ['has the id 1'])
+    expect(await codeOf(tx.commit())).toBe('TRANSACTION_LOST')
+    expect(await valuesOf(db, NOTES)).toEqual(['has the id 1'])
+  }))
+
 test.each([
   ['remote', 'client-0', 'db'],
   ['db', 'peer-1', 'remote'],

@@ -1,6 +1,6 @@
 // Mutants in the `raft` package.
 
-import { type Mutant, mutantsOf } from './mutant.ts'
+import { type Mutant, mutantsOf, mutantsOfTests } from './mutant.ts'
 
 /** A candidate counts its votes a second time without rolled-back voters, which hides a miscount. */
 const WITHOUT_TRUSTED_MAJORITY = [
@@ -9,7 +9,7 @@ const WITHOUT_TRUSTED_MAJORITY = [
   'trustedIndex(this.#conf, granted, isTrusted) >= 0',
 ] as const
 
-export const CORE_MUTANTS: readonly Mutant[] = mutantsOf('core', {
+const SIMULATED = mutantsOf('core', {
   'entries of an older term are committed by counting replicas': [
     'raft/src/log/log.ts',
     'if (index > this.committed && this.matchTerm(index, term)) {',
@@ -171,11 +171,6 @@ export const CORE_MUTANTS: readonly Mutant[] = mutantsOf('core', {
     '  raft.tracker.configure(conf, log.lastIndex() + 1, raft.ticks)\n',
     '',
   ],
-  'a configuration change from before a snapshot is applied after it': [
-    'raft/src/roles/reconfigure.ts',
-    'if (raft.log.unstable.snapshot !== undefined) {',
-    'if (raft.log.unstable.snapshot !== undefined && raft.id === 0) {',
-  ],
   'a crash loses a committed configuration change': [
     'raft/src/append-queue.ts',
     'raft.log.committedConfChange > this.#hardState.commit',
@@ -205,3 +200,16 @@ export const CORE_MUTANTS: readonly Mutant[] = mutantsOf('core', {
     ],
   ],
 })
+
+export const CORE_MUTANTS: readonly Mutant[] = [
+  ...SIMULATED,
+  ...mutantsOfTests('test/unit/raft/snapshot.test.ts', {
+    'is applied to the previous configuration until': {
+      'a configuration change from before a snapshot is applied after it': [
+        'raft/src/roles/reconfigure.ts',
+        'if (raft.log.unstable.snapshot !== undefined) {',
+        'if (raft.log.unstable.snapshot !== undefined && raft.id === 0) {',
+      ],
+    },
+  }),
+]

@@ -46,23 +46,10 @@ const SIMULATED = mutantsOf('fleet', {
         if (state === 'sealed' && ageMs > 2_000) await this.#place(copy!, UNSEALED)
         else if (state === 'sealed') await`,
   ],
-  'the source drops its copy before the activation': [
-    [LEFTOVERS, '?.copies.some(isWaiting) === false', '?.copies.some(isWaiting) !== null'],
-    [
-      LEFTOVERS,
-      'if (ageMs < KEEP_MS) continue',
-      "if (ageMs < KEEP_MS && state !== 'released') continue",
-    ],
-  ],
   'a revocation returns although a cluster lacks it': [
     'fleet/src/changes/copy-access.ts',
     'if (takesAway && lacking.length > 0)',
     'if (takesAway && lacking.length > 9)',
-  ],
-  'a recovered cluster serves without a confirmation': [
-    'node/src/recovery/unconfirm.ts',
-    'fleet.unconfirmedIndex || appliedIndex',
-    'fleet.unconfirmedIndex && appliedIndex',
   ],
 })
 
@@ -140,6 +127,23 @@ export const FLEET_MUTANTS: readonly Mutant[] = [
     },
   }),
   ...mutantsOfTests('test/integration/fleet/recovery.test.ts', {
+    'keeps its copy until the target has activated': {
+      'the source drops its copy before the activation': [
+        [LEFTOVERS, '?.copies.some(isWaiting) === false', '?.copies.some(isWaiting) !== null'],
+        [
+          LEFTOVERS,
+          'if (ageMs < KEEP_MS) continue',
+          "if (ageMs < KEEP_MS && state !== 'released') continue",
+        ],
+      ],
+    },
+    'serves nothing before the controller has compared': {
+      'a recovered cluster serves without a confirmation': [
+        'node/src/recovery/unconfirm.ts',
+        'fleet.unconfirmedIndex || appliedIndex',
+        'fleet.unconfirmedIndex && appliedIndex',
+      ],
+    },
     'and dropped stays dropped after a recovery': {
       'a recovery brings back a database that was moved and dropped': [
         'fleet/src/controller/resolve-copies.ts',

@@ -1,6 +1,6 @@
 // Mutants in node, SQL worker, storage and client. Each one breaks a rule in the README of its package.
 
-import { type Mutant, mutantsOf } from './mutant.ts'
+import { type Mutant, mutantsOf, mutantsOfTests } from './mutant.ts'
 
 const WRITES = 'node/src/replica/writes/write-service.ts'
 const RUNNER = 'node/src/replica/writes/write-runner.ts'
@@ -16,7 +16,7 @@ const CHECKPOINTER = 'node/src/replica/checkpoint/checkpointer.ts'
 const APPLY_UNSETTLED =
   'const isOne = others.length === 0 && commit.count === 0\n    const reason = isOne ? this.#whyNotNew(commit.request) : this.#whyNotAllNew(commit, others)\n    if (reason) return reject(reason)\n    const { commitId } = commit'
 
-export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
+const SIMULATED = mutantsOf('full', {
   'votes and acknowledgements are sent before the write is durable': [
     'node/src/replica/raft/ready-loop.ts',
     'if (ready.appendSequence > 0) this.#persist(ready, handlers)',
@@ -208,11 +208,6 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
     "if (connection.sawAbortedVersion) connection.close('aborted')",
     "if (connection.closed) connection.close('aborted')",
   ],
-  'a write of an earlier writer epoch is proposed': [
-    PROPOSER,
-    'if (!epochs.isCurrent(execution)) return writes.forEach(retry)\n',
-    '',
-  ],
   'a sequence number below the low watermark is executed again': [
     'node/src/replica/state-machine/session-table.ts',
     'if (number < session.lowWatermark) return BELOW_WATERMARK\n',
@@ -278,11 +273,6 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
     'const append = { entries, hardState, mustSync }',
     'const append = { entries, hardState, mustSync: mustSync && false }',
   ],
-  'row checksums are not verified': [
-    'storage/src/rows/checksummed-row.ts',
-    'if (crc32(bytes.subarray(FORMAT_OFFSET), crc32(key)) !== checksum) {',
-    'if (crc32(bytes.subarray(FORMAT_OFFSET), crc32(key)) < 0) {',
-  ],
   'connections of unknown members are refused': [
     'node/src/replica/raft/peer-network.ts',
     'if (remote.nodeId > 0 && this.#members.isRemoved(remote.nodeId)) {',
@@ -309,3 +299,25 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
     'return await this.connect(target)',
   ],
 })
+
+export const FULL_MUTANTS: readonly Mutant[] = [
+  ...SIMULATED,
+  ...mutantsOfTests('test/unit/node/writes/write-service.test.ts', {
+    'of an aborted epoch is executed again': {
+      'a write of an earlier writer epoch is proposed': [
+        PROPOSER,
+        'if (!epochs.isCurrent(execution)) return writes.forEach(retry)\n',
+        '',
+      ],
+    },
+  }),
+  ...mutantsOfTests('test/unit/storage/tampering.test.ts', {
+    'a flipped bit in any': {
+      'row checksums are not verified': [
+        'storage/src/rows/checksummed-row.ts',
+        'if (crc32(bytes.subarray(FORMAT_OFFSET), crc32(key)) !== checksum) {',
+        'if (crc32(bytes.subarray(FORMAT_OFFSET), crc32(key)) < 0) {',
+      ],
+    },
+  }),
+]

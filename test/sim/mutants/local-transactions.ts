@@ -29,11 +29,6 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
       'const loss = sent && (await',
       "const loss = sent && how === 'rollback' ? void sent.catch(() => undefined) : sent && (await",
     ],
-    '9: a transaction goes on although its results have changed': [
-      MOVING,
-      'if (!differing) return',
-      'if (!differing || loss) return',
-    ],
     '10: a log runs again although its commit may have succeeded': [
       MOVING,
       "const sent = this.#endInGrant(how !== 'commit', deadline)",
@@ -80,6 +75,13 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
     },
   }),
   ...mutantsOfTests('test/integration/transactions/replay.test.ts', {
+    'if its results have changed during a failover': {
+      '9: a transaction goes on although its results have changed': [
+        MOVING,
+        'if (!differing) return',
+        'if (!differing || loss) return',
+      ],
+    },
     'in a new database of the same name': {
       '9: a transaction goes on in a database that was dropped and created again': [
         REPLAY,

@@ -4,7 +4,6 @@
  * which are found within seconds.
  */
 export const RARE: ReadonlySet<string> = new Set([
-  'a configuration change from before a snapshot is applied after it',
   'a crash loses a committed configuration change',
   'a new leader keeps match indexes of an earlier term',
   'a follower commits entries beyond those of the append',
@@ -14,14 +13,13 @@ export const RARE: ReadonlySet<string> = new Set([
   'a leader serves linearizable reads without a quorum',
   'a leader accepts writes before it has applied an entry of its term',
   'proposals of an earlier term are appended and their base is not checked',
+  'a log that conflicts with the installed snapshot is kept',
   'a failed sync is treated as success',
   'a failed sync of the journal is treated as success',
   'a power failure loses a committed removal',
-  'row checksums are not verified',
   'a duplicate of a request in flight is executed again',
   'a session read does not wait for its position',
   'only one of several coalesced writes is recorded',
   '3: a snapshot reads the changes of the open grant',
   '6: the end of a transaction without writes is not verified',
-  '9: a transaction goes on although its results have changed',
 ])

@@ -3,6 +3,7 @@
 import { type Mutant, mutantsOfTests } from './mutant.ts'
 
 const COPY = 'sync/src/device/local-copy.ts'
+const HANDLER = 'sync/src/server/create-sync-handler.ts'
 
 export const SYNC_MUTANTS: readonly Mutant[] = mutantsOfTests(
   'test/integration/sync/random.test.ts',
@@ -39,9 +40,8 @@ export const SYNC_MUTANTS: readonly Mutant[] = mutantsOfTests(
         "series: 'a', position: number",
       ],
       'a queue runs in the database of the next login': [
-        'sync/src/server/create-sync-handler.ts',
-        'database !== undefined && database !== welcome.database',
-        'false',
+        [HANDLER, 'database !== undefined && database !== welcome.database', 'false'],
+        [HANDLER, 'checkDatabaseId(db, database, databaseId)', 'Promise.resolve()'],
       ],
       'a pull that ends within a snapshot counts as complete': [
         'sync/src/server/device-stream.ts',
