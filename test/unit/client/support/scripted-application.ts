@@ -128,7 +128,7 @@ export class ScriptedApplication {
         Object.assign(actor, { target: tx, code: startCode(), result: withResolvers() })
         return actor.result!.promise
       }
-      return target[method]!(work, options)
+      return target[method]!(work, target instanceof RemoteDatabase ? options : given)
     }
     if (method === 'session') {
       actor.target = new SqlSession({ database: () => this.#client, ...given })
