@@ -39,6 +39,8 @@ test.each([
   ['recovery', [1_005]],
   // A process that was killed during that survey was later mistaken for its successor.
   ['recovery', [1_060_000_721]],
+  // The simulator took a node for settled just before it stopped as diverged.
+  ['rollback', [1_060_000_703]],
 ] as const)('the %s layer is clean with the seeds %j', async (name, seeds) => {
   const layer = await loadLayer(name)
   for (const seed of seeds) expect((await layer.run(seed)).failure, `seed ${seed}`).toBeUndefined()
