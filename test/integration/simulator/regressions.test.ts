@@ -41,6 +41,8 @@ test.each([
   ['recovery', [1_060_000_721]],
   // The simulator took a node for settled just before it stopped as diverged.
   ['rollback', [1_060_000_703]],
+  // The simulator required a leader to have an old entry that only a later term had committed.
+  ['core', [1_060_059_192]],
 ] as const)('the %s layer is clean with the seeds %j', async (name, seeds) => {
   const layer = await loadLayer(name)
   for (const seed of seeds) expect((await layer.run(seed)).failure, `seed ${seed}`).toBeUndefined()

@@ -53,6 +53,8 @@ export class Invariants {
   readonly #lostLogs = new Map<number, MemoryStorage[]>()
   /** By `voteKey`: the candidates that a node has voted for before a restore. */
   readonly #forgottenVotes = new Map<number, number[]>()
+  /** The term in which each entry was committed, which can be later than the entry's own term. */
+  readonly #commitTerms: number[] = []
   #conf: ConfState | undefined
   #highestCommit = 0
   #confirmedReads = 0
@@ -103,6 +105,7 @@ export class Invariants {
     if (commit > this.#highestCommit) {
       this.#checkDurable(node, commit)
       this.#highestCommit = commit
+      while (this.#commitTerms.length < commit) this.#commitTerms.push(term)
     }
   }
 
@@ -238,8 +241,10 @@ export class Invariants {
     this.#checkedLeaders.add(raw.term)
     for (let index = storage.firstIndex(); index <= this.#committed.length; index++) {
       const { term } = this.#committed[index - 1]!
+      // Delayed votes can elect a leader after a later term has begun (Raft paper, figure 3).
+      const commitTerm = this.#commitTerms[index - 1] ?? term
       check(
-        term >= raw.term || (index <= storage.lastIndex() && storage.term(index) === term),
+        commitTerm >= raw.term || (index <= storage.lastIndex() && storage.term(index) === term),
         () => `leader completeness: leader ${node.id} of term ${raw.term} lacks ${index}/${term}`,
       )
     }
