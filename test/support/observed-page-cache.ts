@@ -19,6 +19,8 @@ export class ObservedPageCache {
   readonly missed: number[] = []
   readonly updates: CacheUpdate[] = []
   fetchedPages = 0
+  /** Replaces the node on the client's machine. */
+  localNode: FetchPages | undefined
   onUpdate = (update: CacheUpdate): CacheUpdate => update
   onFetched = (pages: FetchedPages): FetchedPages | undefined => pages
   onMiss = (): void => undefined
@@ -43,7 +45,7 @@ export class ObservedPageCache {
       this.paths.push(path)
       countTransaction(path)
     }
-    cache.beginWriting = (database, grant, { local, leader }) => {
+    cache.beginWriting = (database, grant, { local = this.localNode, leader }) => {
       const cacheUpdate = grant.cacheUpdate && this.onUpdate(grant.cacheUpdate)
       if (cacheUpdate) this.updates.push(cacheUpdate)
       const origins = { local: local && this.#fetching(local), leader: this.#fetching(leader) }

@@ -4,6 +4,7 @@ import { ENGINE_ATTACKS } from './engine-attacks.ts'
 import { PEER_ATTACKS } from './peer-attacks.ts'
 import { REQUEST_ATTACKS } from './request-attacks.ts'
 import { RESOURCE_ATTACKS } from './resource-attacks.ts'
+import { TENANT_ATTACKS } from './tenant-attacks.ts'
 
 export const ATTACKS: readonly Attack[] = [
   PEER_ATTACKS,
@@ -11,4 +12,5 @@ export const ATTACKS: readonly Attack[] = [
   RESOURCE_ATTACKS,
   ENGINE_ATTACKS,
   REQUEST_ATTACKS,
+  TENANT_ATTACKS,
 ].flat()

@@ -1,6 +1,7 @@
 // The three nodes that all tests share, with real threads, sockets and disks. No test waits for one
 // of their time limits, which are long so that a slow machine does not reach them.
 
+import assert from 'node:assert'
 import { mkdtempSync } from 'node:fs'
 import { test } from 'node:test'
 import { inspect } from 'node:util'
@@ -20,6 +21,12 @@ export const nodes = await Promise.all(
   }),
 )
 export const client = await connect({ addresses: peers, secret, ...WAIT_OPTIONS })
+export const cachedClient = await connect({
+  addresses: peers,
+  secret,
+  pageCacheBytes: 1 << 20,
+  ...WAIT_OPTIONS,
+})
 
 /** Two indexes fit the query of `tasksExcept`, so the order of its rows depends on the statistics. */
 export const CREATE_TASKS = `
@@ -67,12 +74,17 @@ export function testEachTool(title, body, { concurrency = true } = {}) {
 }
 
 export const countLocalTransactions = () => sumOf('quorumlite_local_transactions_total')
+export const countCacheHits = () => sumOf('quorumlite_page_cache_reads_total')
 export const countMismatches = () => sumOf('quorumlite_local_transaction_mismatches_total')
 
 async function sumOf(counter) {
   const line = new RegExp(`^${counter}\\S* (\\d+)`, 'm')
   const texts = await Promise.all(nodes.map((node) => node.metrics('prometheus')))
-  return texts.reduce((sum, text) => sum + Number(line.exec(text)[1]), 0)
+  assert.ok(
+    texts.some((text) => line.test(text)),
+    `no node reports ${counter}`,
+  )
+  return texts.reduce((sum, text) => sum + Number(line.exec(text)?.[1] ?? 0), 0)
 }
 
 /** Returns the texts of an error and of the driver's error, which each ORM wraps in its own way. */
@@ -91,6 +103,6 @@ export async function allEnded(calls) {
 export const atOnce = (count, call) => allEnded(Array.from({ length: count }, (_, i) => call(i)))
 
 export async function closeCluster() {
-  await client.close()
+  await Promise.all([client.close(), cachedClient.close()])
   await Promise.all(nodes.map((node) => node.close()))
 }

@@ -1,6 +1,7 @@
-// Random programs run at once on a healthy cluster, in the clients of all three nodes and in one of
-// `connect()`. Each acknowledged increment has to be stored, and no other. A program may fail only
-// with an error that it has caused. The seed repeats the programs, but not their timing.
+// Random programs run at once on a healthy cluster, in the clients of all three nodes and in
+// `connect()` clients with and without a page cache. Each acknowledged increment has to be stored,
+// and no other. A program may fail only with an error that it has caused.
+// The seed repeats the programs, but not their timing.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,7 +9,9 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { createSeededRandom } from '@quorumlite/runtime'
 import {
   atOnce,
+  cachedClient,
   client,
+  countCacheHits,
   countLocalTransactions,
   countMismatches,
   CREATE_TASKS,
@@ -197,7 +200,7 @@ await testEachTool(`random programs of seed ${SEED} lose no update`, async (open
     insert into item values (2, 0), (3, 0);
     create table receipt (id integer primary key, name text);
     analyze`)
-  const handles = [...nodes, client].map((it) => it.database(database.name))
+  const handles = [cachedClient, ...nodes, client].map((it) => it.database(database.name))
   const tools = await Promise.all(handles.map((handle) => openTool(handle)))
   const ledger = { counters: { 1: 0, 2: 0, 3: 0 }, receipts: [], kinds: {} }
   const firstSeed = SEED + Object.keys(TOOLS).indexOf(name) * CALLER_COUNT
@@ -221,4 +224,5 @@ await testEachTool(`random programs of seed ${SEED} lose no update`, async (open
 await test('the leader has had the same results as the calling threads', async (t) => {
   t.diagnostic(`${(await countLocalTransactions()) - localBefore} local transactions`)
   assert.equal(await countMismatches(), 0)
+  assert.ok((await countCacheHits()) > 0)
 })

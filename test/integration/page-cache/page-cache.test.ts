@@ -10,6 +10,7 @@ import {
   readCommitField,
   toBuffer,
   type FetchedPages,
+  type FetchPages,
 } from '@quorumlite/wire'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { RecentCommits } from '../../../packages/core/sql/src/execution/recent-commits.ts'
@@ -293,6 +294,20 @@ test('a transaction moves to the leader if no page arrives, and its function run
       await Promise.all([increment(db, 70), increment(db, 80)])
       expect(cache.paths).toEqual(['cache_miss', 'cache_miss'])
       expect(await read(plain)).toEqual([{ n: 2, count: 100 }])
+    },
+    { pages: 8 },
+  ))
+
+test('pages come from the leader for a while after the local node has failed to answer', () =>
+  withCache(
+    async ({ cluster, cache, db }) => {
+      cache.localNode = vi.fn<FetchPages>().mockResolvedValue(undefined)
+      for (const id of [60, 70, 80]) await increment(db, id)
+      expect(cache.paths).toEqual(Array(3).fill('local'))
+      expect(cache.localNode).toHaveBeenCalledTimes(1)
+      await sleep(cluster.clock, 5_000)
+      await increment(db, 90)
+      expect(cache.localNode).toHaveBeenCalledTimes(2)
     },
     { pages: 8 },
   ))

@@ -10,6 +10,7 @@ import {
   type OpenOptions,
   type Quorumlite,
 } from 'quorumlite'
+import { backup, openArchive } from 'quorumlite/archive'
 import { connect as connectWithoutSqlite } from 'quorumlite/client'
 import { expect, onTestFinished, test } from 'vitest'
 import { directoryForTest } from '../../support/directories.ts'
@@ -143,6 +144,18 @@ test(
       .toContain('slow_paths_total{call="transaction",reason="option"} 1')
   },
 )
+
+test('the cache follows a database that is restored from an archive', async () => {
+  const { owner, guest } = await startMachine()
+  const url = directoryForTest()
+  await backup(owner.client, url)
+  await guest.db.transaction((tx) => tx.execute('update t set v = 1'))
+  await untilLocal(guest)
+  await (await openArchive(url)).restoreInto(owner.client, 'main', { replace: true })
+  await untilLocal(guest, 1, async () => {
+    expect(await guest.db.transaction((tx) => tx.query('select v from t'))).toEqual([{ v: 0 }])
+  })
+})
 
 test('SQL functions run on the leader, including those that override a built-in one', async () => {
   const functions = join(directoryForTest(), 'functions.mjs')
