@@ -39,7 +39,7 @@ test.each([
   ['recovery', [1_005]],
   // A process that was killed during that survey was later mistaken for its successor.
   ['recovery', [1_060_000_721]],
-  // The simulator took a node for settled just before it stopped as diverged.
+  // After a term was reused, a node applied its own conflicting entry and reported ready.
   ['rollback', [1_060_000_703]],
   // The simulator required a leader to have an old entry that only a later term had committed.
   ['core', [1_060_059_192]],

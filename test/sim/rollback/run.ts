@@ -153,15 +153,10 @@ export class RollbackRun {
     const isSettled = (): boolean => {
       const running = servers.filter(({ isUp }) => isUp)
       const states = running.map((server) => cluster.replicaOf(server)?.state)
-      // A term number can be reused after a restore, so a node that is about to stop as diverged may
-      // differ only in the times of its terms.
-      const histories = states.map((it) =>
-        JSON.stringify([it?.appliedIndex, it?.appliedTerm, it?.termStarts]),
-      )
       return (
         cluster.voters.length > 0 &&
         running.every((server) => cluster.healthOf(server)?.ready) &&
-        new Set(histories).size === 1
+        new Set(states.map((state) => `${state?.appliedIndex}/${state?.appliedTerm}`)).size === 1
       )
     }
     await cluster.advance(SETTLE_MS, isSettled)

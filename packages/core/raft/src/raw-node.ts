@@ -127,6 +127,11 @@ export class RawNode {
     return this.#raft.log.term(index)
   }
 
+  /** Whether the log has this entry. After a rollback, uncommitted entries match nothing. */
+  matches(index: Index, term: Term): boolean {
+    return this.#raft.log.matchTerm(index, term)
+  }
+
   /** On the leader, the last index that a member has acknowledged. Undefined for other nodes. */
   matchOf(id: NodeId): Index | undefined {
     return this.#raft.tracker.get(id)?.match

@@ -1,8 +1,14 @@
+import { createMessage, MessageType } from '@quorumlite/raft'
 import { withResolvers } from '@quorumlite/runtime'
+import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
-import { HistoryCheck } from '../../../../packages/core/node/src/replica/raft/history-check.ts'
+import {
+  HistoryCheck,
+  ownEntriesCommittedBy,
+} from '../../../../packages/core/node/src/replica/raft/history-check.ts'
 import { StateMachine } from '../../../../packages/core/node/src/replica/state-machine/state-machine.ts'
 import { voters } from '../../raft/support/cluster.ts'
+import { entries } from '../../raft/support/messages.ts'
 import { Single } from '../../raft/support/single.ts'
 
 const FIRST_TERM = { index: 1, timeMs: 10 }
@@ -35,6 +41,39 @@ test('entries that are committed but not applied are compared too', () => {
   expect(check.admitsFrame(2, secondTermAt(4))).toBe(true)
   expect(check.admitsFrame(3, secondTermAt(3))).toBe(false)
   expect(check.admitsFrame(3, { messages: [] })).toBe(false)
+})
+
+test('the entries that a message would commit are those that Raft commits', () => {
+  const terms = fc
+    .array(fc.integer({ min: 1, max: 2 }), { maxLength: 5 })
+    .map((it) => it.toSorted((a, b) => a - b))
+  const type = fc.constantFrom(MessageType.append, MessageType.heartbeat, MessageType.preVote)
+  const property = fc.property(
+    terms,
+    terms,
+    type,
+    fc.nat(5),
+    fc.nat(5),
+    (own, other, type, a, b) => {
+      const { raw } = new Single({ log: own, term: 2 })
+      const [index, commit] = [Math.min(a, other.length), Math.min(b, other.length)]
+      const message = Object.assign(
+        createMessage(type, 2, 1, type === MessageType.preVote ? 3 : 2),
+        {
+          index,
+          logTerm: other[index - 1] ?? 0,
+          commit: type === MessageType.heartbeat ? Math.min(commit, index) : commit,
+          rejectHint: other[commit - 1] ?? 0,
+          entries: type === MessageType.append ? entries(index + 1, ...other.slice(index)) : [],
+        },
+      )
+      const predicted = ownEntriesCommittedBy(message, raw)
+      raw.step(message)
+      const replaced = own.findIndex((term, i) => raw.termAt(i + 1) !== term)
+      expect(predicted).toBe(Math.min(raw.commit, replaced < 0 ? own.length : replaced))
+    },
+  )
+  fc.assert(property, { numRuns: 2_000 })
 })
 
 test('a member is told of a divergence only when the conflict is stored', async () => {

@@ -16,9 +16,13 @@ export interface CommittedLog {
  * Extends the applied history by the committed entries that follow it. On startup, these are all
  * entries since the last checkpoint. Only the first few entries of each term are read.
  */
-export function committedHistory(applied: AppliedHistory, log: CommittedLog): CommittedHistory {
+export function committedHistory(
+  applied: AppliedHistory,
+  log: CommittedLog,
+  commit: number = log.commit,
+): CommittedHistory {
   let { termStarts, appliedIndex: index, appliedTerm: term } = applied
-  for (; index < log.commit; index++) {
+  for (; index < commit; index++) {
     const next = index + 1
     const isFirstOfTerm = log.termAt(next) !== term
     if (!isFirstOfTerm && termStarts.at(-1)?.timeMs) continue

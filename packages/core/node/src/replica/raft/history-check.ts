@@ -6,7 +6,7 @@
 // Two members that have diverged exchange no Raft messages, so neither overwrites the other. Each
 // stores the conflict for `status`, and then tells the other. The side without a leader stops.
 
-import type { RawNode } from '@quorumlite/raft'
+import { type Message, MessageType, type RawNode } from '@quorumlite/raft'
 import {
   encodeRaftFrame,
   haveDiverged,
@@ -40,6 +40,8 @@ interface Link {
   // The state machine replaces its list at each change, so these two are compared by identity.
   sentStarts?: readonly TermStart[]
   checkedStarts?: readonly TermStart[]
+  /** The commit index when the history was last sent. */
+  sentCommit?: number
 }
 
 /** From this cluster version on, all members read the field `history` of a frame. */
@@ -69,8 +71,11 @@ export class HistoryCheck {
   share(nodeId: number): void {
     const { raft, state, network } = this.#options
     const link = this.#linkTo(nodeId)
-    if (link.sentStarts === state.termStarts) return
+    // The member must have the history of a commit before it learns of the commit itself.
+    const hasNewCommits = link.sentCommit !== raft.commit && !this.#isAppliedHistoryAt(raft.commit)
+    if (link.sentStarts === state.termStarts && !hasNewCommits) return
     link.sentStarts = state.termStarts
+    link.sentCommit = raft.commit
     const history = committedHistory(state, raft)
     const mayLeadOldNodes = raft.role === 'leader' && state.clusterVersion < HISTORY_VERSION
     const termStarts = mayLeadOldNodes ? history.termStarts : undefined
@@ -107,6 +112,20 @@ export class HistoryCheck {
     return isNews && link.received ? this.admits(nodeId, link.received) : link.state === 'agreed'
   }
 
+  /**
+   * Whether Raft may process this message. If a term was reused, the message could commit entries of
+   * this node that differ from the leader's. Those must never be applied, or reads would see them.
+   */
+  admitsMessage(message: Message): boolean {
+    const { raft, state } = this.#options
+    const commit = ownEntriesCommittedBy(message, raft)
+    if (commit <= raft.commit || this.#isAppliedHistoryAt(commit)) return true
+    const { received } = this.#linkTo(message.from)
+    if (!received || !haveDiverged(committedHistory(state, raft, commit), received)) return true
+    this.noteDivergence(message.from)
+    return false
+  }
+
   /** Whether this node may take data from a member that has this history. */
   admits(nodeId: number, history: CommittedHistory): boolean {
     const { raft, state } = this.#options
@@ -127,6 +146,13 @@ export class HistoryCheck {
     const start = own.termStarts.at(-1)
     const isSameStart = start?.timeMs === 0 && start.index === termStarts.at(-1)?.index
     return this.#leads && isSameStart && index > this.#options.raft.lastIndex
+  }
+
+  /** Whether the entries up to `index` can neither start a term nor give one its timestamp. */
+  #isAppliedHistoryAt(index: number): boolean {
+    const { raft, state } = this.#options
+    if (index <= state.appliedIndex) return true
+    return raft.termAt(index) === state.appliedTerm && Boolean(state.termStarts.at(-1)?.timeMs)
   }
 
   get #leads(): boolean {
@@ -180,5 +206,30 @@ export class HistoryCheck {
     let link = this.#links.get(nodeId)
     if (!link) this.#links.set(nodeId, (link = { state: 'agreed' }))
     return link
+  }
+}
+
+/** The last index that the message commits among the entries that are already in the log, or 0. */
+export function ownEntriesCommittedBy(message: Message, raft: RawNode): number {
+  const { commit, index, logTerm, entries } = message
+  if (commit <= raft.commit) return 0
+  switch (message.type) {
+    case MessageType.preVote:
+    case MessageType.preVoteResponse:
+    case MessageType.vote:
+    case MessageType.voteResponse:
+      return raft.matches(commit, message.rejectHint) ? commit : 0
+    case MessageType.heartbeat: {
+      const lacksMatch = index > raft.commit && !raft.matches(index, logTerm)
+      const isTrusted = raft.matches(commit, raft.termAt(commit))
+      return message.term < raft.term || lacksMatch || !isTrusted ? 0 : commit
+    }
+    case MessageType.append: {
+      if (message.term < raft.term || index < raft.commit || !raft.matches(index, logTerm)) return 0
+      const firstNew = entries.findIndex((entry) => !raft.matches(entry.index, entry.term))
+      return Math.min(commit, index + (firstNew < 0 ? entries.length : firstNew))
+    }
+    default:
+      return 0
   }
 }

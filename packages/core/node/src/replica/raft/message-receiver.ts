@@ -165,7 +165,7 @@ export class RaftMessageReceiver {
       if (message.from !== nodeId) continue
       // Snapshots come on a stream of their own, with their pages.
       if (message.type === MessageType.snapshot) continue
-      this.#step(message)
+      if (this.history.admitsMessage(message)) this.#step(message)
       if (this.history.hasDivergedFrom(nodeId)) break
     }
     loop.wake()
