@@ -184,13 +184,15 @@ test('connect() has a page cache only with the option, which quorumlite/client r
   )
 })
 
-test("a read-only transaction of a follower's guest runs on that follower", NIGHTLY, async () => {
+test('a new guest reads from the node on its machine', async () => {
   const [peers, secret] = [await freeAddresses(3), generateSecret()]
   const machines = peers.map((it) => ({ dataDir: directoryForTest(), peers, secret, listen: [it] }))
-  await Promise.all(machines.map(opened))
+  const owners = await Promise.all(machines.map(opened))
+  for (const { db } of owners) await db.execute('create table if not exists t (v)')
   for (const options of machines) {
     await using guest = await open({ ...options, guest: true })
-    const read = () => guest.db.transaction((tx) => tx.query('select 1'), { readOnly: true })
-    await expect.poll(async () => (await read()).nodeId).toBe(guest.node.nodeId)
+    const rows = await guest.db.transaction((tx) => tx.query('select 1'), { readOnly: true })
+    expect(rows.nodeId).toBe(guest.node.nodeId)
+    expect((await guest.db.query('select 1')).nodeId).toBe(guest.node.nodeId)
   }
 })

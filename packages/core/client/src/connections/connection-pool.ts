@@ -102,6 +102,13 @@ export class ConnectionPool {
     return this.#connections.get(nodeId) ?? this.#relayed.get(nodeId)
   }
 
+  /** Like `get`, but opens a missing connection in the background, for a later call. */
+  getOrDial(nodeId: number): NodeConnection | undefined {
+    const open = this.get(nodeId)
+    if (!open) this.connect(this.#options.topology.target(nodeId)).catch(() => undefined)
+    return open
+  }
+
   /** Calls `listener` whenever a node is late with its answer to a probe. */
   onSilent(listener: (connection: NodeConnection) => void): void {
     this.#silenceListeners.push(listener)

@@ -107,7 +107,9 @@ export class Router {
     if (typeof readFrom === 'number') return this.node(readFrom, deadline)
     const ownId = readFrom === 'any' ? this.#pool.inProcessNodeId : undefined
     const topology = this.#topology
-    if (ownId !== undefined && !failed.has(ownId) && !topology.isAvoidedReader(ownId)) {
+    // Until the first connection has reported the members, the node has no address to dial.
+    const isOwnKnown = ownId !== undefined && topology.isMember(ownId)
+    if (isOwnKnown && !failed.has(ownId) && !topology.isAvoidedReader(ownId)) {
       // If the node in this process has failed, hangs or was removed, another node is used.
       const own = await this.#pool
         .connectQuickly(topology.target(ownId), deadline)

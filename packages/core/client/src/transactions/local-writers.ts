@@ -44,7 +44,7 @@ export function writingOnPageCache(
 ): BeginWriting {
   return async (database, { begun: { grant }, connection, pool }) => {
     if (!grant) return 'node_unavailable'
-    const nearest = embedded?.isGuestOfReadyNode ? pool.get(embedded.nodeId) : undefined
+    const nearest = embedded?.isGuestOfReadyNode ? pool.getOrDial(embedded.nodeId) : undefined
     const writer = cache.beginWriting(database, grant, {
       local: nearest && fetchingFrom(nearest, clock, LOCAL_FETCH_MS),
       leader: fetchingFrom(connection, clock, LEADER_FETCH_MS),

@@ -4,9 +4,11 @@ import type { CachedDatabase } from './cached-database.ts'
 import type { PagePool } from './page-pool.ts'
 
 /** While the cache has room, a miss also fetches the rest of an extent of this size. */
-const EXTENT_PAGES = 16
+const EXTENT_PAGES = 4
 /** Each miss earns this many background requests, so a client that does little also loads little. */
 const REQUESTS_PER_MISS = 8
+/** Loading pauses this many times as long as a request took, to leave the CPU to transactions. */
+const PAUSE_FACTOR = 3
 
 /** After a failed fetch, the local node is skipped for this long. It may be frozen. */
 const LOCAL_PAUSE_MS = 5_000
@@ -39,7 +41,8 @@ export class PageLoader {
     const neighbors = this.#neighborsOf(database, pgno)
     if (local) await database.fetch(local, pgno, neighbors)
     if (!database.has(pgno)) await database.fetch(leader, pgno, neighbors)
-    this.#loadMore(database, local ?? leader)
+    // A guest does not load its whole database from the leader just because its own node is busy.
+    if (local || !origins.local) this.#loadMore(database, local ?? leader)
     return database.has(pgno)
   }
 
@@ -87,8 +90,7 @@ export class PageLoader {
       const added = pageNumbers.length > 0 ? await database.fetch(load.from, 0, pageNumbers) : 0
       load.requestsLeft = added > 0 ? Math.max(0, load.requestsLeft - 1) : 0
       if (load.requestsLeft > 0) this.#queue.add(database)
-      // Pausing for as long as the request took leaves CPU and bandwidth for transactions.
-      if (added > 0) await sleep(this.#clock, this.#clock.nowMs() - startedMs)
+      if (added > 0) await sleep(this.#clock, PAUSE_FACTOR * (this.#clock.nowMs() - startedMs))
     }
     this.#isLoading = false
   }
