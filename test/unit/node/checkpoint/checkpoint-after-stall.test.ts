@@ -36,7 +36,7 @@ test('a checkpoint continues after a disk stall, however much log is applied mea
   await clock.advance(STALL_MS + 1)
   // 16 MiB/s for a minute make the next checkpoint due sixty times.
   for (let s = 0; s < 60; s++) {
-    checkpointer.onApplied(16 << 20)
+    for (let i = 0; i < 1024; i++) checkpointer.onApplied(16 << 10)
     checkpointer.tick()
     await clock.advance(1_000)
   }

@@ -12,7 +12,7 @@ function checkpointStarts(nodeIds: readonly number[], entries: number): number[]
     const begun: number[] = []
     for (let entry = 1; entry <= entries; entry++) {
       due.onApplied(ENTRY_BYTES)
-      if (!due.isDueByLog) continue
+      if (!due.isDueByLog()) continue
       due.start()
       begun.push(entry)
     }
@@ -41,7 +41,7 @@ test('a checkpoint is due when the oldest entry has a certain age, and the stagg
   const untilDue = (): number => {
     for (let entry = 1; ; entry++) {
       due.onApplied(ENTRY_BYTES)
-      if (due.isDueByLog) return entry
+      if (due.isDueByLog()) return entry
     }
   }
   const first = untilDue()
@@ -56,4 +56,28 @@ test('a checkpoint is due when the oldest entry has a certain age, and the stagg
   due.start()
   expect(due.isDueByTime).toBe(false)
   expect(untilDue()).toBe(first)
+})
+
+test.each([
+  [100, 16],
+  [32 << 10, 16],
+  [1 << 20, 106],
+  [8 << 20, 128],
+])('entries of %i bytes trigger a checkpoint every %i MiB', (entryBytes, mib) => {
+  const limits = { ...LIMITS, checkpointLogBytes: 16 << 20 }
+  const schedule = new CheckpointSchedule(createVirtualClock(), limits, 1)
+  for (let round = 0; round < 2; round++) {
+    schedule.start()
+    while (!schedule.isDueByLog()) schedule.onApplied(entryBytes)
+  }
+  expect(schedule.logBytes >> 20).toBe(mib)
+})
+
+test('large entries count in full if their checkpoint might not fit above the disk reserve', () => {
+  const limits = { ...LIMITS, checkpointLogBytes: 16 << 20 }
+  const schedule = new CheckpointSchedule(createVirtualClock(), limits, 1)
+  schedule.onApplied(20 << 20)
+  const isDue = (freeMib: number): boolean =>
+    schedule.isDueByLog({ freeBytes: freeMib << 20, reserveBytes: 256 << 20 })
+  expect([300, 270].map(isDue)).toEqual([false, true])
 })

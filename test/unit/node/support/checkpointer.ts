@@ -69,6 +69,7 @@ export function createCheckpointer(
     } as never,
     state,
     retention,
+    diskSpace: {} as never,
     clock,
     limits,
     onFailure,

@@ -221,7 +221,7 @@ values with commas. Command-line options take precedence.`)
     .optionsGroup('Limits:')
     .option(
       '--checkpoint-mib <N>',
-      'log size that triggers a checkpoint, and roughly the most that is replayed on restart (default: 16)',
+      'log size that triggers a checkpoint, which bounds the restart time; large entries can fill up to 8 times as much (default: 16)',
       integer(1),
     )
     .option(

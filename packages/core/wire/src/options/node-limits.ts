@@ -57,7 +57,7 @@ export const STABLE_LIMITS = {
   readerTimeLimitMs: [60_000, 1, DAY] as Setting,
   /** How long a query can hold its snapshot, which retains old pages in memory. A read-only transaction can request more time. */
   snapshotAgeMaxMs: [times(1, 'readerTimeLimitMs', 60_000), 1, DAY] as Setting,
-  /** Amount of new log data that triggers a checkpoint. Lower values mean faster restarts but more disk writes. */
+  /** Amount of new log data that triggers a checkpoint. Beyond its first 32 KiB, an entry counts at 1/8 of its size. Lower values mean faster restarts but more disk writes. */
   checkpointLogBytes: [16 * MIB, KIB] as Setting,
   /** Rate limit for sending compressed snapshots. The minimum prevents receivers from timing out. */
   snapshotBytesPerSecond: [128 * MIB, 32 * KIB] as Setting,

@@ -6,6 +6,7 @@ import type { CorruptPage, DirtyLevel, PinnedDatabase, SqlClient } from '@quorum
 import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeEventListener } from '../../api/events.ts'
 import type { NodeLimits } from '../../api/resolve-limits.ts'
+import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
 import type { Histogram, MetricRegistry } from '../../monitoring/metric-registry.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import { BackgroundThrottle } from './background-throttle.ts'
@@ -22,6 +23,7 @@ export interface CheckpointerOptions {
   readonly state: StateMachine
   readonly retention: LogRetention
   readonly roots: SharedRoots
+  readonly diskSpace: DiskSpace
   readonly clock: Clock
   readonly limits: NodeLimits
   readonly metrics: MetricRegistry
@@ -213,7 +215,7 @@ export class Checkpointer {
 
   #startIfDue(isDue = false): void {
     const isUrgent = this.#dirty !== 'low' || this.#rewrites.length > 0
-    if (!isUrgent && !isDue && !this.#schedule.isDueByLog) return
+    if (!isUrgent && !isDue && !this.#schedule.isDueByLog(this.#options.diskSpace)) return
     if (this.#options.clock.nowMs() >= this.#retryAtMs) void this.checkpoint({ isUrgent })
   }
 

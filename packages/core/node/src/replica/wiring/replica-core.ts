@@ -97,6 +97,7 @@ export async function restoreCore(
     state,
     retention,
     roots: new SharedRoots(storage, sql, clock),
+    diskSpace,
     clock,
     limits,
     metrics,

@@ -5,6 +5,7 @@ import type { RaftTiming } from '../../api/options.ts'
 import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
 import { requestPeer, type PeerRequester } from '../raft/peer-request.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
+import { LARGE_ENTRY_LOG_FACTOR } from '../checkpoint/checkpoint-schedule.ts'
 
 export interface DraftMembersOptions extends PeerRequester {
   readonly raft: RawNode
@@ -35,7 +36,8 @@ export class DraftMembers {
   async requireRoom(draftPages: number): Promise<void> {
     // The last parts of the draft take space twice, since they are also in the log.
     const { trailingBytes, checkpointLogBytes } = this.#options.limits
-    const logPages = Math.ceil((trailingBytes + checkpointLogBytes) / PAGE_BYTES)
+    const logBytes = trailingBytes + checkpointLogBytes * LARGE_ENTRY_LOG_FACTOR
+    const logPages = Math.ceil(logBytes / PAGE_BYTES)
     const pages = draftPages + Math.min(draftPages, logPages)
     this.requireOwnRoom(pages)
     const body = { kind: 'status', value: { withoutDatabases: true } } as const
