@@ -82,6 +82,17 @@ async function saysWhenAProtocolIsUnsupported(harness: TransportHarness): Promis
   await openChannel(harness, dialer, target)
 }
 
+async function rejectsAnOptimisticProposal(harness: TransportHarness): Promise<void> {
+  const dialer = await harness.createTransport()
+  const target = await harness.createTransport()
+  const failing = dialer
+    .open(target.addresses[0]!, '/quorumlite/unheard-of/1', { optimistic: true })
+    .then(async (channel) => Promise.reject(await channel.closed))
+  const error = await rejection(harness, failing, 'UNAVAILABLE')
+  assert(error instanceof DialError)
+  assert.equal(error.failure, 'UNSUPPORTED')
+}
+
 async function obeysASignal(harness: TransportHarness): Promise<void> {
   const dialer = await harness.createTransport()
   const target = await harness.createTransport()
@@ -193,6 +204,7 @@ export const connectionContract: readonly TransportContractCase[] = [
     name: 'reports that the peer does not support a protocol',
     run: saysWhenAProtocolIsUnsupported,
   },
+  { name: 'reports that an optimistic proposal was rejected', run: rejectsAnOptimisticProposal },
   { name: 'aborts on a signal', run: obeysASignal },
   { name: 'carries many channels at once', run: carriesManyChannelsAtOnce },
   { name: 'supports simultaneous dials', run: survivesSimultaneousDials },

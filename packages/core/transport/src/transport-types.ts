@@ -111,6 +111,11 @@ export interface OpenOptions {
    * Accepts an address without `/p2p/ID`. The peer then has to prove its identity by the handshake.
    */
   readonly anyPeer?: boolean
+  /**
+   * Allows the call to resolve before the peer has accepted the protocol, which saves a round trip.
+   * If the peer rejects it, the channel is closed with the error that the call would have thrown.
+   */
+  readonly optimistic?: boolean
 }
 
 export interface Transport extends AsyncDisposable {

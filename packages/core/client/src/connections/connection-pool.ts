@@ -316,7 +316,11 @@ export class ConnectionPool {
   async #openChannel(address: string, protocol: string): Promise<Channel> {
     const { signal } = this.#closing
     if (signal.aborted) throw closed()
-    return this.#options.transport.open(address, protocol, { signal, anyPeer: !hasPeer(address) })
+    return this.#options.transport.open(address, protocol, {
+      signal,
+      anyPeer: !hasPeer(address),
+      optimistic: true,
+    })
   }
 
   /** Called when `PositionTracker` has detected a rollback. Ends the streams of the old history. */

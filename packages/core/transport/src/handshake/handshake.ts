@@ -18,7 +18,8 @@
 //   of the label.
 // - A downgrade of the version invalidates the proof.
 // - The responder sends a proof only after it has verified that of the initiator.
-// - Each side sends its ids only after it has verified the proof of the other.
+// - Each side sends its ids only after it has verified the proof of the other. A new client has no
+//   ids, so it sends its empty Identity together with its proof, which saves a round trip.
 // - A refusal before the responder's proof may come from an unauthenticated peer, so it can only be
 //   about the handshake itself. All other frames are authenticated by the peer id.
 //
@@ -172,6 +173,7 @@ export async function initiateHandshake(
     }
     const keys = keysOf(credential)
     frames.sendFrame({ kind: 'proof', value: initiatorProof(credential, transcript) })
+    if (isAnonymous(side)) frames.sendFrame({ kind: 'identity', value: side })
     const proof = expectUnproven((await frames.receive()).frame, 'proof')
     const key = keys.find((each) =>
       isSameMac(proof.mac, hmac(each, messageOf('responder', transcript))),
@@ -190,7 +192,7 @@ export async function initiateHandshake(
       role: credential.role,
     }
     checkAdmission(result, options, findTimelineConflict(side, result.remote))
-    frames.sendFrame({ kind: 'identity', value: side })
+    if (!isAnonymous(side)) frames.sendFrame({ kind: 'identity', value: side })
     expectFrame((await frames.receive()).frame, 'welcome')
     channel.markAuthenticated?.('token' in credential ? credential.token.id : undefined)
     return { ...result, remoteNonce: hello.nonce }
@@ -338,6 +340,11 @@ function encodeHello({ random }: HandshakeOptions): Uint8Array {
 }
 
 // Ids
+
+/** Whether the side is a client that has not connected to any node yet. */
+function isAnonymous({ clusterId, nodeId, storageId, timeline }: HandshakeSide): boolean {
+  return clusterId.length === 0 && nodeId === 0 && storageId === '' && !timeline
+}
 
 async function receiveIdentity(
   channel: Channel,

@@ -12,10 +12,11 @@ import { type BufferingChannel, createFramedChannel } from '../framed-channel.ts
 import { createIdentity, type Identity } from './identity.ts'
 import { toDialError } from './libp2p-errors.ts'
 import { noiseCrypto } from './noise-crypto.ts'
+import { negotiateNoiseOptimistically, proposeOptimistically } from './optimistic-negotiation.ts'
 import { paceDisconnects } from './paced-disconnects.ts'
 import { withScreening } from './socket-screening.ts'
 import { UnauthenticatedConnections } from './unauthenticated-connections.ts'
-import { createMuxerFactory, takeStream } from './stream-muxer.ts'
+import { createMuxerFactory, type TakenStream, takeStream } from './stream-muxer.ts'
 import {
   ACCEPT_TIMEOUT_MS,
   CONNECTION_CLOSE_TIMEOUT_MS,
@@ -123,8 +124,11 @@ function startLibp2p(
     ],
     connectionEncrypters: [noise({ crypto: noiseCrypto })],
     streamMuxers: [() => createMuxerFactory(unauthenticated)],
-    // This is registered as a service, because only services get libp2p's internal events.
-    services: { pacing: ({ events }) => paceDisconnects(events, systemClock) },
+    // These are registered as services, because only services get libp2p's components.
+    services: {
+      pacing: ({ events }) => paceDisconnects(events, systemClock),
+      negotiation: ({ upgrader }) => negotiateNoiseOptimistically(upgrader),
+    },
     // Refuses a socket that was closed during a successful upgrade. libp2p's TCP listener would
     // otherwise keep it forever.
     connectionGater: { denyInboundUpgradedConnection: (_, socket) => socket.status !== 'open' },
@@ -165,7 +169,7 @@ class Libp2pTransport implements Transport {
   async handle(protocol: string, accept: (channel: Channel) => void): Promise<void> {
     this.#assertOpen()
     const serve = (stream: Stream, connection: Connection): void => {
-      const channel = this.#wrap(stream, connection, protocol)
+      const channel = this.#wrap(takeStream(stream), connection, protocol)
       try {
         accept(channel)
       } catch (error) {
@@ -195,7 +199,7 @@ class Libp2pTransport implements Transport {
     const { timeoutMs = DIAL_TIMEOUT_MS, signal } = options
     const scope = new AbortScope(signal).abortAfter(systemClock, timeoutMs, SETUP_TURNS_MIN)
     try {
-      return await this.#openWithin(target, protocol, scope, timeoutMs)
+      return await this.#openWithin(target, protocol, scope, options)
     } catch (error) {
       this.#assertOpen()
       throw signal?.aborted
@@ -240,14 +244,16 @@ class Libp2pTransport implements Transport {
     target: Multiaddr,
     protocol: string,
     scope: AbortScope,
-    timeoutMs: number,
+    { timeoutMs = DIAL_TIMEOUT_MS, optimistic = false }: OpenOptions,
   ): Promise<Channel> {
     const peerId = peerIdOf(target)
     const existing = new Set(this.#node.getConnections())
     const { signal } = scope
     const connection = await this.#node.dial(target, { signal })
     try {
-      return await this.#openStream(connection, protocol, signal)
+      // On an existing connection, the negotiation also checks that the peer is still there.
+      const negotiateFully = !optimistic || existing.has(connection)
+      return await this.#openStream(connection, protocol, signal, negotiateFully)
     } catch (error) {
       // For an address without a peer id, libp2p completes a new connection before it returns the
       // existing one. That proves that the peer is alive, and only slow.
@@ -269,16 +275,21 @@ class Libp2pTransport implements Transport {
     connection: Connection,
     protocol: string,
     signal: AbortSignal,
+    negotiateFully = true,
   ): Promise<Channel> {
     const stream = await connection.newStream(protocol, {
       signal,
+      negotiateFully,
       maxOutboundStreams: STREAMS_PER_CONNECTION_MAX,
     })
-    return this.#wrap(stream, connection, protocol)
+    const taken = takeStream(stream)
+    const rejection = (): Error =>
+      new DialError('UNSUPPORTED', connection.remoteAddr.toString(), protocol)
+    if (!negotiateFully) proposeOptimistically(taken.bytes, protocol, rejection)
+    return this.#wrap(taken, connection, protocol)
   }
 
-  #wrap(stream: Stream, connection: Connection, protocol: string): Channel {
-    const { bytes, guard } = takeStream(stream)
+  #wrap({ bytes, guard }: TakenStream, connection: Connection, protocol: string): Channel {
     const channel: BufferingChannel = createFramedChannel(bytes, {
       remotePeer: connection.remotePeer.toString(),
       remoteAddress: formatAddress(connection.remoteAddr.toString()),

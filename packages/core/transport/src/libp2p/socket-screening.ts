@@ -5,10 +5,8 @@
 import assert from 'node:assert'
 import type { Server, Socket } from 'node:net'
 import type { Listener, Transport } from '@libp2p/interface'
+import { GREETING } from './optimistic-negotiation.ts'
 import type { UnauthenticatedConnections } from './unauthenticated-connections.ts'
-
-/** The first message of every dialer: multistream-select, with its length prefix. */
-const GREETING = Buffer.from('\x13/multistream/1.0.0\n')
 
 /** Wraps the factory of libp2p's TCP transport. Without `unauthenticated`, it changes nothing. */
 export function withScreening<Components>(

@@ -4,8 +4,10 @@
 
 import assert from 'node:assert'
 import type {
+  CreateStreamOptions,
   MessageStream,
   MessageStreamDirection,
+  NewStreamOptions,
   Stream,
   StreamMuxer,
   StreamMuxerEvents,
@@ -38,11 +40,13 @@ export function createMuxerFactory(
   }
 }
 
-/** Takes a stream of this muxer over from libp2p, after libp2p has negotiated its protocol. */
-export function takeStream(stream: Stream): {
+export interface TakenStream {
   readonly bytes: YamuxStream
   readonly guard: ConnectionGuard | undefined
-} {
+}
+
+/** Takes a stream of this muxer over from libp2p, after libp2p has negotiated its protocol. */
+export function takeStream(stream: Stream): TakenStream {
   assert(stream instanceof NegotiatedStream, 'libp2p has no other muxer')
   return { bytes: stream.take(), guard: stream.guard }
 }
@@ -93,9 +97,12 @@ class Muxer extends TypedEventEmitter<StreamMuxerEvents> implements StreamMuxer 
     queueMicrotask(() => this.#session.start())
   }
 
-  async createStream(): Promise<Stream> {
+  /** With `negotiateFully: false`, libp2p leaves the negotiation to the caller of `newStream`. */
+  async createStream(options: CreateStreamOptions & NewStreamOptions = {}): Promise<Stream> {
     this.#guard?.onOwnStream()
-    return this.#wrap(this.#session.open(), 'outbound')
+    const stream = this.#wrap(this.#session.open(), 'outbound')
+    if (options.negotiateFully === false) stream.protocol = options.protocol ?? ''
+    return stream
   }
 
   async close(): Promise<void> {

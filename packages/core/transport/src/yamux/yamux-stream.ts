@@ -57,6 +57,7 @@ export class YamuxStream implements ByteStream {
   /** The `onHeld` callback of `gateInput`, while the input is gated. */
   #gate: (() => void) | undefined
   #isInputHeld = false
+  #filter: ((bytes: Uint8Array) => Uint8Array) | undefined
 
   constructor(id: number, host: StreamHost) {
     this.id = id
@@ -133,6 +134,11 @@ export class YamuxStream implements ByteStream {
     this.#unreadBytes = 0
     this.#keep(unread)
     this.#keep(held)
+  }
+
+  /** Passes all further input through `filter`, which may abort the stream. */
+  filterInput(filter: (bytes: Uint8Array) => Uint8Array): void {
+    this.#filter = filter
   }
 
   attach(events: ByteStreamEvents): void {
@@ -230,6 +236,7 @@ export class YamuxStream implements ByteStream {
    */
   onData(bytes: Uint8Array): void {
     this.#chargedBytes += bytes.length
+    if (this.#filter) bytes = this.#filter(bytes)
     if (this.#closed || this.#readState !== 'open') return
     if (this.#gate && !this.#isInputHeld) {
       this.#isInputHeld = true
