@@ -18,11 +18,7 @@ if (run('git', 'tag', '--list', tag)) refuse(`The tag ${tag} already exists.`)
 
 run('npx', '--no-install', 'changeset', 'version')
 run('npm', 'install', '--package-lock-only')
-replaceIn(
-  'packages/core/node/src/api/product-version.ts',
-  `'${release.oldVersion}'`,
-  `'${version}'`,
-)
+replaceIn('packages/core/wire/src/product-version.ts', `'${release.oldVersion}'`, `'${version}'`)
 // The docs name the exact tarball, because Windows shells don't expand globs.
 const oldTarball = `quorumlite-${release.oldVersion}.tgz`
 const installPages = run('git', 'grep', '-lF', oldTarball, '--', '*.md', ':!CHANGELOG.md')

@@ -72,7 +72,7 @@ function copyWorkspace(workspace, staging) {
     const path = posix.join(placeOf(name), file)
     let content = readFileSync(join(directory, file))
     if (file.endsWith('.d.ts')) content = stripInternal(content.toString())
-    if (/\.(js|d\.ts)$/.test(file)) content = link(content.toString(), path)
+    if (/\.(c?js|d\.ts)$/.test(file)) content = link(content.toString(), path)
     mkdirSync(dirname(join(staging, path)), { recursive: true })
     writeFileSync(join(staging, path), content)
   }

@@ -252,11 +252,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
     'packages/core/sqlite/src/engine/engine.ts': ['performance.now'],
     'packages/core/sqlite/src/engine/reader-engine.ts': ['performance.now'],
     'packages/core/sqlite/src/functions/defined-functions.ts': ['performance.now'],
-    'packages/core/sqlite/src/module/instantiate.ts': [
-      'Date.now',
-      'node:fs/promises',
-      'randomFillSync',
-    ],
+    'packages/core/sqlite/src/module/instantiate.ts': ['Date.now', 'randomFillSync'],
     'packages/core/sqlite/src/module/page-reader.ts': ['node:fs/promises'],
   },
   '@quorumlite/storage': {
@@ -278,6 +274,12 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
     'packages/core/storage/src/leveldb/table-check.ts': ['node:fs', 'node:fs/promises'],
   },
   '@quorumlite/node': {
+    'packages/core/node/src/host/code-cache.ts': [
+      'node:fs',
+      'node:fs/promises',
+      'node:os',
+      'randomUUID',
+    ],
     'packages/core/node/src/host/replica-worker-entry.ts': ['node:worker_threads'],
     'packages/core/node/src/host/replica-worker.ts': ['systemClock'],
     'packages/core/node/src/host/thread-channel.ts': ['node:worker_threads', 'systemClock'],

@@ -53,7 +53,7 @@ ${list}
   --warm-up S   warm-up time before each measurement (default: 10; for peers: 3; for run: 5; for vectors: 1)
   --repeats R   number of runs per measurement (default: 3)
   --scale F     multiply the size of the data, and the number of failovers, by F (default: 1); peers uses --warehouses instead
-  --base DIR    baseline checkout for peers and restart. Run 'npm ci && npm run build' in it first
+  --base DIR    baseline checkout for peers, footprint and restart. Run 'npm ci && npm run build' in it first
   --round-trip MS  simulate this round-trip time; 1 is typical between availability zones. Requires Linux, root, cc and iproute2
   --only TEXT   run only measurements whose name contains TEXT, such as 'callers=64 '; use 'A|B' to match either
   --json FILE   also write the results, machine details and versions to FILE

@@ -2,9 +2,9 @@
 
 import { accessSync, constants, existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
+import { PRODUCT_VERSION } from '@quorumlite/wire'
 import { removeLeftoversAtExit } from '@quorumlite/harness/leftovers'
 import { createProgressLine } from '@quorumlite/harness/progress'
-import { PRODUCT_VERSION } from '@quorumlite/node'
 import { createEngine } from '@quorumlite/sqlite'
 import { helpText, parseArguments, UsageError, type Arguments } from './arguments.ts'
 import { describeMachine, measureSyncFloor } from './machine.ts'
@@ -13,6 +13,7 @@ import { HAS_ROUND_TRIP, runWithRoundTrip } from './round-trip.ts'
 import type { Suite } from './suite.ts'
 import { archive } from './suites/archive.ts'
 import { failover } from './suites/failover.ts'
+import { footprint } from './suites/footprint.ts'
 import { hostile } from './suites/hostile.ts'
 import { memory } from './suites/memory.ts'
 import { peers } from './suites/peers.ts'
@@ -27,6 +28,7 @@ const SUITES: readonly Suite[] = [
   peers,
   failover,
   restart,
+  footprint,
   memory,
   space,
   archive,

@@ -14,10 +14,19 @@ const THREADS = {
   },
 }
 
-/** These extensions are bundled into `quorumlite`, which always loads them. They export no classes. */
-const INLINED = new Set(['@quorumlite/locks', '@quorumlite/migrations'])
+const INLINED = new Set([
+  // These extensions are bundled into `quorumlite`, which always loads them. They export no classes.
+  '@quorumlite/locks',
+  '@quorumlite/migrations',
+  // These libraries consist of many files, or are mostly unused.
+  'birpc',
+  'fastest-levenshtein',
+  'long',
+  'protobufjs/minimal.js',
+  'valibot',
+])
 
-for (const manifest of globSync('{quorumlite,core/*}/package.json', {
+for (const manifest of globSync('{quorumlite,core/*,extensions/*}/package.json', {
   cwd: PACKAGES,
   absolute: true,
 })) {
@@ -34,10 +43,8 @@ for (const manifest of globSync('{quorumlite,core/*}/package.json', {
     external: (id) =>
       (!INLINED.has(id) && !/^\.|^\/|^[a-z]:\\/i.test(id)) || id.includes('cannot be bundled'),
     makeAbsoluteExternalsRelative: false,
-    treeshake: false,
     minify: false,
     plugins: [keepLocations(directory)],
-    listsLibraries: false,
     comments: { annotation: true, jsdoc: false, legal: false },
   })
 }

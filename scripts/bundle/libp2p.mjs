@@ -8,7 +8,7 @@ const GLOBALS = join(import.meta.dirname, 'libp2p-globals.mjs')
 
 await writeBundle(resolve('bundle'), {
   input: [resolve('dist/vendor/libp2p.js'), resolve('dist/vendor/libp2p-keys.js')],
-  plugins: [keepLocksLocal()],
+  plugins: [keepLocksLocal(), omitUnusedHash()],
   transform: {
     inject: {
       // An application's tests may install fake global timers, which would stall connections.
@@ -34,6 +34,20 @@ function keepLocksLocal() {
     load: {
       filter: { id: /mortice[\\/]dist[\\/]src[\\/]node\.js$/ },
       handler: () => 'export default () => new EventTarget()',
+    },
+  }
+}
+
+/**
+ * A plugin that removes the WebAssembly implementation of SHA-256. Noise compiles it when it is
+ * loaded, but always hashes with node:crypto.
+ */
+function omitUnusedHash() {
+  return {
+    name: 'omit-unused-hash',
+    load: {
+      filter: { id: /as-sha256[\\/]lib[\\/]index\.js$/ },
+      handler: () => 'export const digest = undefined',
     },
   }
 }

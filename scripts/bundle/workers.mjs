@@ -1,20 +1,31 @@
 // The `bundle` task for packages with worker threads. The arguments are the workers' compiled entry
 // points. A bundle loads five times as fast as the hundreds of modules that it replaces.
+//
+// --commonjs is for a worker that uses V8's code cache, because Node has no stable API to cache an
+// ES module.
 
 import { readFileSync } from 'node:fs'
 import { basename, relative, resolve, sep } from 'node:path'
+import { parseArgs } from 'node:util'
 import { MODULES_CONDITION, PACKAGES, writeBundle } from './write-bundle.mjs'
 
 const COMPILED = /packages[\\/]core[\\/]\w+[\\/]dist[\\/]/
 /** `npm run coverage` needs source maps. Generating them does not change the bundles. */
 const needsMaps = Boolean(process.env.QUORUMLITE_COVERAGE)
 
-for (const entry of process.argv.slice(2)) {
-  await writeBundle(resolve('bundle', basename(entry, '-entry.js')), {
+const { values, positionals } = parseArgs({
+  options: { commonjs: { type: 'boolean' } },
+  allowPositionals: true,
+})
+const isCommonJs = values.commonjs
+
+for (const entry of positionals) {
+  await writeBundle(resolve('bundle', basename(entry, isCommonJs ? '.js' : '-entry.js')), {
     input: resolve(entry),
+    output: isCommonJs && { format: 'cjs', entryFileNames: '[name].cjs', strict: true },
     resolve: { conditionNames: [MODULES_CONDITION, 'node', 'import', 'default'] },
     // Native addons cannot be bundled, so the worker's package must also declare the dependency.
-    external: ['classic-level', /^@quorumlite\/transport\/vendor\//],
+    external: ['classic-level'],
     plugins: [importStatically(), keepLocations(), needsMaps && readSourceMaps()],
     sourcemap: needsMaps && 'hidden',
   })
@@ -52,7 +63,10 @@ function keepLocations() {
       filter: { id: COMPILED, code: 'import.meta.url' },
       handler(code, id) {
         const { name, file } = locate(id)
-        const url = `new URL('${file}', import.meta.resolve('${name}')).href`
+        const base = isCommonJs
+          ? `require('node:url').pathToFileURL(require.resolve('${name}'))`
+          : `import.meta.resolve('${name}')`
+        const url = `new URL('${file}', ${base}).href`
         return { code: code.replaceAll('import.meta.url', url), map: null }
       },
     },

@@ -14,20 +14,13 @@ export const MODULES_CONDITION = '@quorumlite/modules'
  */
 export async function writeBundle(
   directory,
-  {
-    plugins = [],
-    sourcemap = false,
-    comments = false,
-    minify = 'dce-only',
-    listsLibraries = true,
-    ...options
-  },
+  { plugins = [], sourcemap = false, comments = false, minify = 'dce-only', output, ...options },
 ) {
   const bundle = await rolldown({
     ...options,
     cwd: join(PACKAGES, '..'),
     platform: 'node',
-    plugins: [...plugins, escapeNonAscii(), listsLibraries && listLibraries()],
+    plugins: [...plugins, escapeNonAscii(), listLibraries()],
     checks: { pluginTimings: false },
     onLog: (level, log, handle) => handle(level === 'warn' ? 'error' : level, log),
   })
@@ -41,6 +34,7 @@ export async function writeBundle(
     comments,
     minify,
     sourcemap,
+    ...output,
   })
   await bundle.close()
   rmSync(directory, { recursive: true, force: true })

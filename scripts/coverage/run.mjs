@@ -29,6 +29,7 @@ const { status } = spawnSync(
   {
     env: {
       ...env,
+      NODE_DISABLE_COMPILE_CACHE: '1',
       NODE_OPTIONS: `${env.NODE_OPTIONS ?? ''} ${flags}`,
       QUORUMLITE_THREAD_OPTIONS: flags,
     },

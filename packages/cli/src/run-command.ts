@@ -1,6 +1,5 @@
 import { Command, CommanderError, type ParseOptionsResult } from '@commander-js/extra-typings'
-import { PRODUCT_VERSION } from '@quorumlite/node'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, PRODUCT_VERSION } from '@quorumlite/wire'
 import { usage, type CommandIo } from './command-types.ts'
 import { COMMANDS } from './commands/index.ts'
 import { toJson } from './output.ts'

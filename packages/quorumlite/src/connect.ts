@@ -1,5 +1,4 @@
 import type { Client, ConnectOptions } from '@quorumlite/client'
-import { createPageCache } from '@quorumlite/node'
 import { connect as connectWithoutSqlite } from './connect-without-sqlite.ts'
 
 /**
@@ -19,7 +18,9 @@ import { connect as connectWithoutSqlite } from './connect-without-sqlite.ts'
  * await using db = await connect({ addresses: ['db-0:4100'], token: { file: 'shop.token' } })
  * const rows = await db.query('select * from invoice where customer = ?', [7])
  */
-export function connect(options: ConnectOptions): Promise<Client> {
+export async function connect(options: ConnectOptions): Promise<Client> {
   // Options that are not an object are passed on unchanged, and rejected there.
-  return connectWithoutSqlite(options?.pageCacheBytes ? { ...options, createPageCache } : options)
+  if (!options?.pageCacheBytes) return connectWithoutSqlite(options)
+  const { createPageCache } = await import('@quorumlite/node')
+  return connectWithoutSqlite({ ...options, createPageCache })
 }

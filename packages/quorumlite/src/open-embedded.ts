@@ -22,7 +22,7 @@ import { createLocalDatabase } from './local/local-database.ts'
 import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from './open-types.ts'
 import { InProcessTransport, knownAddresses } from './services/in-process-transport.ts'
 import { SharedNode } from './process/shared-node.ts'
-import { secretOf } from './services/service.ts'
+import { secretOf } from './options/secret-option.ts'
 
 /** Implements `open` for one cluster. The options must have been checked, and have absolute paths. */
 export async function openEmbedded(

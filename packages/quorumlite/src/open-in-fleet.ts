@@ -14,7 +14,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { DatabaseHandles } from './database-handles.ts'
 import { type QuorumliteHandle, openEmbedded, withPageCache } from './open-embedded.ts'
 import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from './open-types.ts'
-import { secretOf } from './services/service.ts'
+import { secretOf } from './options/secret-option.ts'
 import { createLocalCopy } from './fleet-local-copy.ts'
 import { type FleetNode, prepareFleetNode } from './fleet/prepare-fleet-node.ts'
 

@@ -1,7 +1,7 @@
 import type { BatchObservableCallback, Meter, MeterProvider, Observable } from '@opentelemetry/api'
 import { findOpenTelemetryProvider } from '@quorumlite/client/internal'
-import { type NodeWithMonitoring, PRODUCT_VERSION } from '@quorumlite/node'
-import { flattenMetric, type Metric } from '@quorumlite/wire'
+import { type NodeWithMonitoring } from '@quorumlite/node'
+import { flattenMetric, type Metric, PRODUCT_VERSION } from '@quorumlite/wire'
 
 /**
  * Offers the metrics of a node to the global MeterProvider, if there is one. Returns a function

@@ -1,23 +1,7 @@
-import { CLIENT_RULES } from '@quorumlite/client/internal'
 import type { Fleet } from '@quorumlite/fleet'
-import { type LocalDatabasesOptions, NODE_RULES } from '@quorumlite/node'
-import { checkOptions, DATABASE_NAME_RULE, type OptionRules, rule } from '@quorumlite/wire'
-import { openEmbedded } from './open-embedded.ts'
 import type { OpenOptions, Quorumlite } from './open-types.ts'
 import type { FleetOptions } from './options/fleet-options.ts'
 import { withAbsolutePaths } from './process/absolute-paths.ts'
-
-export const OPEN_RULES: OptionRules<OpenOptions> = {
-  ...NODE_RULES,
-  database: DATABASE_NAME_RULE,
-  guest: rule.boolean,
-  client: rule.object(CLIENT_RULES),
-  local: rule.object<LocalDatabasesOptions>({ timeLimitMs: rule.number(1) }),
-  // The fields of `http` are validated later, by the rules in @quorumlite/http.
-  http: { ...rule.anyObject, isRequired: false },
-  archive: { ...rule.anyObject, isRequired: false, isSecret: true },
-  fleet: { ...rule.anyObject, isRequired: false },
-}
 
 /**
  * Starts a node in this process as part of a fleet.
@@ -52,8 +36,7 @@ export function open(
  */
 export function open(options: OpenOptions): Promise<Quorumlite>
 export async function open(options: OpenOptions): Promise<Quorumlite> {
-  checkOptions(options, rule.object(OPEN_RULES))
   const anchored = withAbsolutePaths(options)
-  if (!options.fleet) return openEmbedded(anchored)
-  return (await import('./open-in-fleet.ts')).openInFleet(anchored)
+  // A process that only calls `connect()` does not load a node's code.
+  return (await import('./open-checked.ts')).openChecked(anchored)
 }

@@ -42,6 +42,18 @@ export const SMOKE_TESTS: Readonly<Record<string, SmokeTest>> = {
     results: { 'backup lag': [...RATE, 'lagP99Ms', 'lagMaxMs', 'commits'] },
   },
   failover: { results: { failover: ['medianMs', 'worstMs', 'rounds'] } },
+  footprint: {
+    only: ['first query', 'idle gateway', 'failover'],
+    results: each(
+      [
+        'first query: connectMs',
+        'first query: openMs',
+        'idle gateway and archive: anonymousMiB',
+        'failover: nextWriteMs',
+      ],
+      ['ours'],
+    ),
+  },
   hostile: {
     only: [
       'service: thousands of errors',

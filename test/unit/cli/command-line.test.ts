@@ -1,4 +1,4 @@
-import { PRODUCT_VERSION } from '@quorumlite/node'
+import { PRODUCT_VERSION } from '@quorumlite/wire'
 import { generateSecret } from '@quorumlite/transport'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { COMMANDS } from '../../../packages/cli/src/commands/index.ts'

@@ -41,7 +41,6 @@ export {
   type RaftTiming,
   type ResolvedNodeOptions,
 } from './api/options.ts'
-export { PRODUCT_VERSION } from './api/product-version.ts'
 export type { InlineNode, InlinePlatform } from './host/inline-node.ts'
 export { HealthMonitor } from './monitoring/health-monitor.ts'
 export { NodeLog } from './monitoring/node-log.ts'

@@ -123,6 +123,7 @@ export async function openNode(
     health,
     metrics,
     whenReady: (signal?: AbortSignal) => monitor.whenReady(signal),
+    watchHealth: (listener: () => void) => monitor.watch(listener),
     holdReadiness: (reason: string) => {
       const hold = monitor.holdReadiness(reason)
       return {

@@ -32,8 +32,8 @@ export function startBufferCollector(clock: Clock): void {
   // Bun has no V8, and walks the whole heap to imitate its statistics. That can take longer than
   // CHECK_MS, so that the thread would do it for every message.
   if ('bun' in process.versions) return
-  const collect = findCollector()
-  if (!collect) return
+  // Finding the collector creates V8 contexts, which an idle node does not need.
+  let collect: Collect | undefined
   let keptBytes = bufferBytes()
   let checkedMs = clock.nowMs()
   check = () => {
@@ -42,7 +42,10 @@ export function startBufferCollector(clock: Clock): void {
     checkedMs = nowMs
     const bytes = bufferBytes()
     const isAboveLimit = bytes > keptBytes + GARBAGE_BYTES_MAX
-    if (isAboveLimit) collect({ type: 'minor' })
+    if (isAboveLimit) {
+      collect ??= findCollector() ?? (() => undefined)
+      collect({ type: 'minor' })
+    }
     if (isAboveLimit || bytes < keptBytes) keptBytes = bufferBytes()
   }
 }

@@ -2,22 +2,20 @@
 
 import protobuf from 'protobufjs/minimal.js'
 
-const { Reader, Writer, util } = protobuf
+const { Reader, util } = protobuf
 const EMPTY_BYTES = new Uint8Array(0)
 
 export const Grant = {
   create: () => ({ database: '', role: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
     if (m.role != null && m.role !== '') w.uint32(18).string(m.role)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -30,12 +28,8 @@ export const Grant = {
     }
     m = g || Grant.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -52,16 +46,12 @@ export const Grant = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -69,21 +59,18 @@ export const Grant = {
 export const PrincipalState = {
   create: () => ({ id: 0, name: '', grants: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
-      w.uint32(8).uint64(m.id)
+    if (m.id != null && m.id !== 0) w.uint32(8).uint64(m.id)
     if (m.name != null && m.name !== '') w.uint32(18).string(m.name)
     if (m.grants != null && m.grants.length) {
       for (var i = 0; i < m.grants.length; ++i)
         Grant.encode(m.grants[i], w.uint32(26).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -96,17 +83,13 @@ export const PrincipalState = {
     }
     m = g || PrincipalState.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.id = v
+          if ((v = r.uint64()) !== 0) m.id = v
           else m.id = 0
           continue
         }
@@ -124,16 +107,12 @@ export const PrincipalState = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -141,31 +120,17 @@ export const PrincipalState = {
 export const TokenDescription = {
   create: () => ({ id: '', principal: '', createdAtMs: 0, expiresAtMs: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.id != null && m.id !== '') w.uint32(10).string(m.id)
     if (m.principal != null && m.principal !== '') w.uint32(18).string(m.principal)
-    if (
-      m.createdAtMs != null &&
-      (typeof m.createdAtMs === 'object'
-        ? m.createdAtMs.low || m.createdAtMs.high
-        : m.createdAtMs !== 0)
-    )
-      w.uint32(24).uint64(m.createdAtMs)
-    if (
-      m.expiresAtMs != null &&
-      (typeof m.expiresAtMs === 'object'
-        ? m.expiresAtMs.low || m.expiresAtMs.high
-        : m.expiresAtMs !== 0)
-    )
-      w.uint32(32).uint64(m.expiresAtMs)
+    if (m.createdAtMs != null && m.createdAtMs !== 0) w.uint32(24).uint64(m.createdAtMs)
+    if (m.expiresAtMs != null && m.expiresAtMs !== 0) w.uint32(32).uint64(m.expiresAtMs)
     if (m.claimedBy != null && m.claimedBy !== '') w.uint32(482).string(m.claimedBy)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -178,12 +143,8 @@ export const TokenDescription = {
     }
     m = g || TokenDescription.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -200,13 +161,13 @@ export const TokenDescription = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.createdAtMs = v
+          if ((v = r.uint64()) !== 0) m.createdAtMs = v
           else m.createdAtMs = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.expiresAtMs = v
+          if ((v = r.uint64()) !== 0) m.expiresAtMs = v
           else m.expiresAtMs = 0
           continue
         }
@@ -218,16 +179,12 @@ export const TokenDescription = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -242,33 +199,19 @@ export const TokenState = {
     serverKey: EMPTY_BYTES,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.id != null && m.id !== '') w.uint32(10).string(m.id)
     if (m.principal != null && m.principal !== '') w.uint32(18).string(m.principal)
-    if (
-      m.createdAtMs != null &&
-      (typeof m.createdAtMs === 'object'
-        ? m.createdAtMs.low || m.createdAtMs.high
-        : m.createdAtMs !== 0)
-    )
-      w.uint32(24).uint64(m.createdAtMs)
-    if (
-      m.expiresAtMs != null &&
-      (typeof m.expiresAtMs === 'object'
-        ? m.expiresAtMs.low || m.expiresAtMs.high
-        : m.expiresAtMs !== 0)
-    )
-      w.uint32(32).uint64(m.expiresAtMs)
+    if (m.createdAtMs != null && m.createdAtMs !== 0) w.uint32(24).uint64(m.createdAtMs)
+    if (m.expiresAtMs != null && m.expiresAtMs !== 0) w.uint32(32).uint64(m.expiresAtMs)
     if (m.storedKey != null && m.storedKey.length) w.uint32(42).bytes(m.storedKey)
     if (m.serverKey != null && m.serverKey.length) w.uint32(50).bytes(m.serverKey)
     if (m.claimedBy != null && m.claimedBy !== '') w.uint32(482).string(m.claimedBy)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -281,12 +224,8 @@ export const TokenState = {
     }
     m = g || TokenState.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -303,13 +242,13 @@ export const TokenState = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.createdAtMs = v
+          if ((v = r.uint64()) !== 0) m.createdAtMs = v
           else m.createdAtMs = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.expiresAtMs = v
+          if ((v = r.uint64()) !== 0) m.expiresAtMs = v
           else m.expiresAtMs = 0
           continue
         }
@@ -333,16 +272,12 @@ export const TokenState = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -350,7 +285,6 @@ export const TokenState = {
 export const AccessChange = {
   create: () => ({ change: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.change.kind === 'grant')
@@ -365,11 +299,10 @@ export const AccessChange = {
       RevokeToken.encode(m.change.value, w.uint32(42).fork(), q + 1).ldelim()
     if (m.change.kind === 'claimToken')
       ClaimToken.encode(m.change.value, w.uint32(482).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -382,12 +315,8 @@ export const AccessChange = {
     }
     m = g || AccessChange.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -464,16 +393,12 @@ export const AccessChange = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -481,17 +406,15 @@ export const AccessChange = {
 export const GrantRole = {
   create: () => ({ principal: '', database: '', role: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.principal != null && m.principal !== '') w.uint32(10).string(m.principal)
     if (m.database != null && m.database !== '') w.uint32(18).string(m.database)
     if (m.role != null && m.role !== '') w.uint32(26).string(m.role)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -504,12 +427,8 @@ export const GrantRole = {
     }
     m = g || GrantRole.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -532,16 +451,12 @@ export const GrantRole = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -549,16 +464,14 @@ export const GrantRole = {
 export const RevokeGrant = {
   create: () => ({ principal: '', database: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.principal != null && m.principal !== '') w.uint32(10).string(m.principal)
     if (m.database != null && m.database !== '') w.uint32(18).string(m.database)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -571,12 +484,8 @@ export const RevokeGrant = {
     }
     m = g || RevokeGrant.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -593,16 +502,12 @@ export const RevokeGrant = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -610,15 +515,13 @@ export const RevokeGrant = {
 export const RemovePrincipal = {
   create: () => ({ principal: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.principal != null && m.principal !== '') w.uint32(10).string(m.principal)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -631,12 +534,8 @@ export const RemovePrincipal = {
     }
     m = g || RemovePrincipal.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -647,16 +546,12 @@ export const RemovePrincipal = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -664,15 +559,13 @@ export const RemovePrincipal = {
 export const RevokeToken = {
   create: () => ({ id: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.id != null && m.id !== '') w.uint32(10).string(m.id)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -685,12 +578,8 @@ export const RevokeToken = {
     }
     m = g || RevokeToken.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -701,16 +590,12 @@ export const RevokeToken = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -718,16 +603,14 @@ export const RevokeToken = {
 export const ClaimToken = {
   create: () => ({ id: '', peer: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.id != null && m.id !== '') w.uint32(10).string(m.id)
     if (m.peer != null && m.peer !== '') w.uint32(18).string(m.peer)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -740,12 +623,8 @@ export const ClaimToken = {
     }
     m = g || ClaimToken.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -762,16 +641,12 @@ export const ClaimToken = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -779,14 +654,12 @@ export const ClaimToken = {
 export const TokenUsesRequest = {
   create: () => ({}),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -799,23 +672,15 @@ export const TokenUsesRequest = {
     }
     m = g || TokenUsesRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       r.skipType(t & 7, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -823,18 +688,16 @@ export const TokenUsesRequest = {
 export const TokenUses = {
   create: () => ({ uses: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.uses != null && m.uses.length) {
       for (var i = 0; i < m.uses.length; ++i)
         TokenUse.encode(m.uses[i], w.uint32(10).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -847,12 +710,8 @@ export const TokenUses = {
     }
     m = g || TokenUses.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -863,16 +722,12 @@ export const TokenUses = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -880,18 +735,15 @@ export const TokenUses = {
 export const TokenUse = {
   create: () => ({ id: '', atMs: 0, address: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.id != null && m.id !== '') w.uint32(10).string(m.id)
-    if (m.atMs != null && (typeof m.atMs === 'object' ? m.atMs.low || m.atMs.high : m.atMs !== 0))
-      w.uint32(16).uint64(m.atMs)
+    if (m.atMs != null && m.atMs !== 0) w.uint32(16).uint64(m.atMs)
     if (m.address != null && m.address !== '') w.uint32(26).string(m.address)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -904,12 +756,8 @@ export const TokenUse = {
     }
     m = g || TokenUse.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -920,7 +768,7 @@ export const TokenUse = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.atMs = v
+          if ((v = r.uint64()) !== 0) m.atMs = v
           else m.atMs = 0
           continue
         }
@@ -932,16 +780,12 @@ export const TokenUse = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -949,14 +793,12 @@ export const TokenUse = {
 export const ListAccessRequest = {
   create: () => ({}),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -969,23 +811,15 @@ export const ListAccessRequest = {
     }
     m = g || ListAccessRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       r.skipType(t & 7, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -993,7 +827,6 @@ export const ListAccessRequest = {
 export const AccessList = {
   create: () => ({ principals: [], tokens: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.principals != null && m.principals.length) {
@@ -1004,11 +837,10 @@ export const AccessList = {
       for (var i = 0; i < m.tokens.length; ++i)
         TokenDescription.encode(m.tokens[i], w.uint32(18).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -1021,12 +853,8 @@ export const AccessList = {
     }
     m = g || AccessList.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -1043,16 +871,12 @@ export const AccessList = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -1060,14 +884,12 @@ export const AccessList = {
 export const ActivityRequest = {
   create: () => ({}),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -1080,23 +902,15 @@ export const ActivityRequest = {
     }
     m = g || ActivityRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       r.skipType(t & 7, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -1104,23 +918,17 @@ export const ActivityRequest = {
 export const ActivityList = {
   create: () => ({ records: [], omitted: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.records != null && m.records.length) {
       for (var i = 0; i < m.records.length; ++i)
         ActivityRecord.encode(m.records[i], w.uint32(10).fork(), q + 1).ldelim()
     }
-    if (
-      m.omitted != null &&
-      (typeof m.omitted === 'object' ? m.omitted.low || m.omitted.high : m.omitted !== 0)
-    )
-      w.uint32(16).uint64(m.omitted)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.omitted != null && m.omitted !== 0) w.uint32(16).uint64(m.omitted)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -1133,12 +941,8 @@ export const ActivityList = {
     }
     m = g || ActivityList.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -1149,22 +953,18 @@ export const ActivityList = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.omitted = v
+          if ((v = r.uint64()) !== 0) m.omitted = v
           else m.omitted = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -1186,7 +986,6 @@ export const ActivityRecord = {
     sql: '',
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.id != null && m.id !== '') w.uint32(10).string(m.id)
@@ -1200,29 +999,14 @@ export const ActivityRecord = {
     if (m.principal != null && m.principal !== '') w.uint32(74).string(m.principal)
     if (m.tokenId != null && m.tokenId !== '') w.uint32(82).string(m.tokenId)
     if (m.address != null && m.address !== '') w.uint32(90).string(m.address)
-    if (
-      m.ageMs != null &&
-      (typeof m.ageMs === 'object' ? m.ageMs.low || m.ageMs.high : m.ageMs !== 0)
-    )
-      w.uint32(96).uint64(m.ageMs)
+    if (m.ageMs != null && m.ageMs !== 0) w.uint32(96).uint64(m.ageMs)
     if (m.sql != null && m.sql !== '') w.uint32(106).string(m.sql)
-    if (
-      m.pagesDone != null &&
-      (typeof m.pagesDone === 'object' ? m.pagesDone.low || m.pagesDone.high : m.pagesDone !== 0)
-    )
-      w.uint32(1760).uint64(m.pagesDone)
-    if (
-      m.pagesTotal != null &&
-      (typeof m.pagesTotal === 'object'
-        ? m.pagesTotal.low || m.pagesTotal.high
-        : m.pagesTotal !== 0)
-    )
-      w.uint32(1768).uint64(m.pagesTotal)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.pagesDone != null && m.pagesDone !== 0) w.uint32(1760).uint64(m.pagesDone)
+    if (m.pagesTotal != null && m.pagesTotal !== 0) w.uint32(1768).uint64(m.pagesTotal)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -1235,12 +1019,8 @@ export const ActivityRecord = {
     }
     m = g || ActivityRecord.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -1311,7 +1091,7 @@ export const ActivityRecord = {
         }
         case 12: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.ageMs = v
+          if ((v = r.uint64()) !== 0) m.ageMs = v
           else m.ageMs = 0
           continue
         }
@@ -1323,28 +1103,24 @@ export const ActivityRecord = {
         }
         case 220: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesDone = v
+          if ((v = r.uint64()) !== 0) m.pagesDone = v
           else delete m.pagesDone
           continue
         }
         case 221: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesTotal = v
+          if ((v = r.uint64()) !== 0) m.pagesTotal = v
           else delete m.pagesTotal
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -1352,15 +1128,13 @@ export const ActivityRecord = {
 export const CancelActivityRequest = {
   create: () => ({ id: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.id != null && m.id !== '') w.uint32(10).string(m.id)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -1373,12 +1147,8 @@ export const CancelActivityRequest = {
     }
     m = g || CancelActivityRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -1389,16 +1159,12 @@ export const CancelActivityRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -1406,15 +1172,13 @@ export const CancelActivityRequest = {
 export const CancelOutcome = {
   create: () => ({ outcome: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.outcome != null && m.outcome !== '') w.uint32(10).string(m.outcome)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -1427,12 +1191,8 @@ export const CancelOutcome = {
     }
     m = g || CancelOutcome.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -1443,16 +1203,12 @@ export const CancelOutcome = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -1460,16 +1216,14 @@ export const CancelOutcome = {
 export const ArchiveReport = {
   create: () => ({ status: undefined, check: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.status != null) ArchiveStatus.encode(m.status, w.uint32(10).fork(), q + 1).ldelim()
     if (m.check != null) ArchiveCheck.encode(m.check, w.uint32(18).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -1482,12 +1236,8 @@ export const ArchiveReport = {
     }
     m = g || ArchiveReport.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -1504,16 +1254,12 @@ export const ArchiveReport = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -1537,77 +1283,28 @@ export const ArchiveStatus = {
     ageMs: 0,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.state != null && m.state !== '') w.uint32(10).string(m.state)
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(16).uint64(m.nodeId)
-    if (
-      m.lagMs != null &&
-      (typeof m.lagMs === 'object' ? m.lagMs.low || m.lagMs.high : m.lagMs !== 0)
-    )
-      w.uint32(24).uint64(m.lagMs)
-    if (
-      m.intervalMs != null &&
-      (typeof m.intervalMs === 'object'
-        ? m.intervalMs.low || m.intervalMs.high
-        : m.intervalMs !== 0)
-    )
-      w.uint32(32).uint64(m.intervalMs)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(16).uint64(m.nodeId)
+    if (m.lagMs != null && m.lagMs !== 0) w.uint32(24).uint64(m.lagMs)
+    if (m.intervalMs != null && m.intervalMs !== 0) w.uint32(32).uint64(m.intervalMs)
     if (m.from != null) ArchiveMoment.encode(m.from, w.uint32(42).fork(), q + 1).ldelim()
     if (m.to != null) ArchiveMoment.encode(m.to, w.uint32(50).fork(), q + 1).ldelim()
     if (m.error != null && m.error !== '') w.uint32(58).string(m.error)
     if (m.lastError != null && m.lastError !== '') w.uint32(66).string(m.lastError)
-    if (
-      m.lastErrorAtMs != null &&
-      (typeof m.lastErrorAtMs === 'object'
-        ? m.lastErrorAtMs.low || m.lastErrorAtMs.high
-        : m.lastErrorAtMs !== 0)
-    )
-      w.uint32(72).uint64(m.lastErrorAtMs)
+    if (m.lastErrorAtMs != null && m.lastErrorAtMs !== 0) w.uint32(72).uint64(m.lastErrorAtMs)
     if (m.retention != null && m.retention !== '') w.uint32(82).string(m.retention)
-    if (
-      m.pendingBytes != null &&
-      (typeof m.pendingBytes === 'object'
-        ? m.pendingBytes.low || m.pendingBytes.high
-        : m.pendingBytes !== 0)
-    )
-      w.uint32(88).uint64(m.pendingBytes)
-    if (
-      m.writtenBytes != null &&
-      (typeof m.writtenBytes === 'object'
-        ? m.writtenBytes.low || m.writtenBytes.high
-        : m.writtenBytes !== 0)
-    )
-      w.uint32(96).uint64(m.writtenBytes)
-    if (
-      m.failures != null &&
-      (typeof m.failures === 'object' ? m.failures.low || m.failures.high : m.failures !== 0)
-    )
-      w.uint32(104).uint64(m.failures)
-    if (m.gaps != null && (typeof m.gaps === 'object' ? m.gaps.low || m.gaps.high : m.gaps !== 0))
-      w.uint32(112).uint64(m.gaps)
-    if (
-      m.ageMs != null &&
-      (typeof m.ageMs === 'object' ? m.ageMs.low || m.ageMs.high : m.ageMs !== 0)
-    )
-      w.uint32(120).uint64(m.ageMs)
-    if (
-      m.verifiedAtMs != null &&
-      (typeof m.verifiedAtMs === 'object'
-        ? m.verifiedAtMs.low || m.verifiedAtMs.high
-        : m.verifiedAtMs !== 0)
-    )
-      w.uint32(128).uint64(m.verifiedAtMs)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.pendingBytes != null && m.pendingBytes !== 0) w.uint32(88).uint64(m.pendingBytes)
+    if (m.writtenBytes != null && m.writtenBytes !== 0) w.uint32(96).uint64(m.writtenBytes)
+    if (m.failures != null && m.failures !== 0) w.uint32(104).uint64(m.failures)
+    if (m.gaps != null && m.gaps !== 0) w.uint32(112).uint64(m.gaps)
+    if (m.ageMs != null && m.ageMs !== 0) w.uint32(120).uint64(m.ageMs)
+    if (m.verifiedAtMs != null && m.verifiedAtMs !== 0) w.uint32(128).uint64(m.verifiedAtMs)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -1620,12 +1317,8 @@ export const ArchiveStatus = {
     }
     m = g || ArchiveStatus.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -1636,19 +1329,19 @@ export const ArchiveStatus = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lagMs = v
+          if ((v = r.uint64()) !== 0) m.lagMs = v
           else m.lagMs = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.intervalMs = v
+          if ((v = r.uint64()) !== 0) m.intervalMs = v
           else m.intervalMs = 0
           continue
         }
@@ -1678,7 +1371,7 @@ export const ArchiveStatus = {
         }
         case 9: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lastErrorAtMs = v
+          if ((v = r.uint64()) !== 0) m.lastErrorAtMs = v
           else m.lastErrorAtMs = 0
           continue
         }
@@ -1690,52 +1383,48 @@ export const ArchiveStatus = {
         }
         case 11: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pendingBytes = v
+          if ((v = r.uint64()) !== 0) m.pendingBytes = v
           else m.pendingBytes = 0
           continue
         }
         case 12: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.writtenBytes = v
+          if ((v = r.uint64()) !== 0) m.writtenBytes = v
           else m.writtenBytes = 0
           continue
         }
         case 13: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.failures = v
+          if ((v = r.uint64()) !== 0) m.failures = v
           else m.failures = 0
           continue
         }
         case 14: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.gaps = v
+          if ((v = r.uint64()) !== 0) m.gaps = v
           else m.gaps = 0
           continue
         }
         case 15: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.ageMs = v
+          if ((v = r.uint64()) !== 0) m.ageMs = v
           else m.ageMs = 0
           continue
         }
         case 16: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.verifiedAtMs = v
+          if ((v = r.uint64()) !== 0) m.verifiedAtMs = v
           else delete m.verifiedAtMs
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -1743,24 +1432,14 @@ export const ArchiveStatus = {
 export const ArchiveMoment = {
   create: () => ({ index: 0, timeMs: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(8).uint64(m.index)
-    if (
-      m.timeMs != null &&
-      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
-    )
-      w.uint32(16).uint64(m.timeMs)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.index != null && m.index !== 0) w.uint32(8).uint64(m.index)
+    if (m.timeMs != null && m.timeMs !== 0) w.uint32(16).uint64(m.timeMs)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -1773,38 +1452,30 @@ export const ArchiveMoment = {
     }
     m = g || ArchiveMoment.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
+          if ((v = r.uint64()) !== 0) m.timeMs = v
           else m.timeMs = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -1812,16 +1483,14 @@ export const ArchiveMoment = {
 export const ArchiveCheck = {
   create: () => ({ name: '', error: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
     if (m.error != null && m.error !== '') w.uint32(18).string(m.error)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -1834,12 +1503,8 @@ export const ArchiveCheck = {
     }
     m = g || ArchiveCheck.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -1856,16 +1521,12 @@ export const ArchiveCheck = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -1873,22 +1534,15 @@ export const ArchiveCheck = {
 export const LogPosition = {
   create: () => ({ timelineId: EMPTY_BYTES, index: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.timelineId != null && m.timelineId.length) w.uint32(18).bytes(m.timelineId)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(24).uint64(m.index)
-    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
-      w.uint32(32).uint64(m.term)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.index != null && m.index !== 0) w.uint32(24).uint64(m.index)
+    if (m.term != null && m.term !== 0) w.uint32(32).uint64(m.term)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -1901,12 +1555,8 @@ export const LogPosition = {
     }
     m = g || LogPosition.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 2: {
@@ -1917,28 +1567,24 @@ export const LogPosition = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          if ((v = r.uint64()) !== 0) m.term = v
           else delete m.term
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -1946,7 +1592,6 @@ export const LogPosition = {
 export const Parameters = {
   create: () => ({ cells: EMPTY_BYTES, names: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.cells != null && m.cells.length) w.uint32(10).bytes(m.cells)
@@ -1954,11 +1599,10 @@ export const Parameters = {
       for (var i = 0; i < m.names.length; ++i) w.uint32(18).string(m.names[i])
     }
     if (m.many != null && m.many !== false) w.uint32(24).bool(m.many)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -1971,12 +1615,8 @@ export const Parameters = {
     }
     m = g || Parameters.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -1999,16 +1639,12 @@ export const Parameters = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -2016,7 +1652,6 @@ export const Parameters = {
 export const Statement = {
   create: () => ({ sql: '', parameters: Parameters.create() }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.sql != null && m.sql !== '') w.uint32(10).string(m.sql)
@@ -2026,11 +1661,10 @@ export const Statement = {
     if (m.describeTables != null && m.describeTables !== false) w.uint32(40).bool(m.describeTables)
     if (m.inputs != null) StatementInputs.encode(m.inputs, w.uint32(50).fork(), q + 1).ldelim()
     if (m.rowsBytesMax != null && m.rowsBytesMax !== 0) w.uint32(120).uint32(m.rowsBytesMax)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -2043,12 +1677,8 @@ export const Statement = {
     }
     m = g || Statement.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -2093,16 +1723,12 @@ export const Statement = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -2110,17 +1736,15 @@ export const Statement = {
 export const StatementInputs = {
   create: () => ({ nowMs: undefined, seed: undefined, firstTick: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.nowMs != null) w.uint32(9).double(m.nowMs)
     if (m.seed != null) w.uint32(18).bytes(m.seed)
     if (m.firstTick != null) w.uint32(26).string(m.firstTick)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -2133,12 +1757,8 @@ export const StatementInputs = {
     }
     m = g || StatementInputs.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -2161,16 +1781,12 @@ export const StatementInputs = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -2178,16 +1794,14 @@ export const StatementInputs = {
 export const LoggedStatement = {
   create: () => ({ statement: undefined, outcome: EMPTY_BYTES }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.statement != null) Statement.encode(m.statement, w.uint32(10).fork(), q + 1).ldelim()
     if (m.outcome != null && m.outcome.length) w.uint32(18).bytes(m.outcome)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -2200,12 +1814,8 @@ export const LoggedStatement = {
     }
     m = g || LoggedStatement.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -2221,16 +1831,12 @@ export const LoggedStatement = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.statement) throw Error('LoggedStatement.statement is missing')
     return m
   },
@@ -2239,7 +1845,6 @@ export const LoggedStatement = {
 export const TransactionLog = {
   create: () => ({ statements: [], rollsBack: false }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.statements != null && m.statements.length) {
@@ -2247,11 +1852,10 @@ export const TransactionLog = {
         LoggedStatement.encode(m.statements[i], w.uint32(10).fork(), q + 1).ldelim()
     }
     if (m.rollsBack != null && m.rollsBack !== false) w.uint32(16).bool(m.rollsBack)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -2264,12 +1868,8 @@ export const TransactionLog = {
     }
     m = g || TransactionLog.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -2286,16 +1886,12 @@ export const TransactionLog = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -2303,18 +1899,16 @@ export const TransactionLog = {
 export const TransactionLogs = {
   create: () => ({ logs: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.logs != null && m.logs.length) {
       for (var i = 0; i < m.logs.length; ++i)
         TransactionLog.encode(m.logs[i], w.uint32(10).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -2327,12 +1921,8 @@ export const TransactionLogs = {
     }
     m = g || TransactionLogs.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -2343,16 +1933,12 @@ export const TransactionLogs = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -2360,7 +1946,6 @@ export const TransactionLogs = {
 export const StatementDescription = {
   create: () => ({ columns: [], parameters: [], readOnly: false, tables: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.columns != null && m.columns.length) {
@@ -2372,11 +1957,10 @@ export const StatementDescription = {
     }
     if (m.readOnly != null && m.readOnly !== false) w.uint32(24).bool(m.readOnly)
     if (m.tables != null) w.uint32(34).string(m.tables)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -2389,12 +1973,8 @@ export const StatementDescription = {
     }
     m = g || StatementDescription.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -2423,16 +2003,12 @@ export const StatementDescription = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -2440,18 +2016,16 @@ export const StatementDescription = {
 export const ColumnDescription = {
   create: () => ({ name: '', type: '', table: '', column: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
     if (m.type != null && m.type !== '') w.uint32(18).string(m.type)
     if (m.table != null && m.table !== '') w.uint32(26).string(m.table)
     if (m.column != null && m.column !== '') w.uint32(34).string(m.column)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -2464,12 +2038,8 @@ export const ColumnDescription = {
     }
     m = g || ColumnDescription.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -2498,16 +2068,12 @@ export const ColumnDescription = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -2515,16 +2081,10 @@ export const ColumnDescription = {
 export const ClientRequest = {
   create: () => ({ id: 0, timeoutMs: 0, body: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
-      w.uint32(8).uint64(m.id)
-    if (
-      m.timeoutMs != null &&
-      (typeof m.timeoutMs === 'object' ? m.timeoutMs.low || m.timeoutMs.high : m.timeoutMs !== 0)
-    )
-      w.uint32(24).uint64(m.timeoutMs)
+    if (m.id != null && m.id !== 0) w.uint32(8).uint64(m.id)
+    if (m.timeoutMs != null && m.timeoutMs !== 0) w.uint32(24).uint64(m.timeoutMs)
     if (m.forwardedFor != null && m.forwardedFor !== '') w.uint32(34).string(m.forwardedFor)
     if (m.body.kind === 'openSession')
       OpenSession.encode(m.body.value, w.uint32(82).fork(), q + 1).ldelim()
@@ -2600,11 +2160,10 @@ export const ClientRequest = {
       LocateRequest.encode(m.body.value, w.uint32(3362).fork(), q + 1).ldelim()
     if (m.body.kind === 'exportAccess')
       ExportAccessRequest.encode(m.body.value, w.uint32(3370).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -2617,23 +2176,19 @@ export const ClientRequest = {
     }
     m = g || ClientRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.id = v
+          if ((v = r.uint64()) !== 0) m.id = v
           else m.id = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeoutMs = v
+          if ((v = r.uint64()) !== 0) m.timeoutMs = v
           else m.timeoutMs = 0
           continue
         }
@@ -3089,16 +2644,12 @@ export const ClientRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -3106,7 +2657,6 @@ export const ClientRequest = {
 export const WriteRequest = {
   create: () => ({ request: RequestKey.create(), operation: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.request != null) RequestKey.encode(m.request, w.uint32(10).fork(), q + 1).ldelim()
@@ -3137,11 +2687,10 @@ export const WriteRequest = {
       FleetChange.encode(m.operation.value, w.uint32(3362).fork(), q + 1).ldelim()
     if (m.operation.kind === 'putCommit')
       PutCommitRequest.encode(m.operation.value, w.uint32(3370).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -3154,12 +2703,8 @@ export const WriteRequest = {
     }
     m = g || WriteRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -3331,16 +2876,12 @@ export const WriteRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -3348,17 +2889,15 @@ export const WriteRequest = {
 export const CoalescedWrites = {
   create: () => ({ database: '', count: 0, statements: EMPTY_BYTES }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
     if (m.count != null && m.count !== 0) w.uint32(16).uint32(m.count)
     if (m.statements != null && m.statements.length) w.uint32(26).bytes(m.statements)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -3371,12 +2910,8 @@ export const CoalescedWrites = {
     }
     m = g || CoalescedWrites.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -3399,16 +2934,12 @@ export const CoalescedWrites = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -3416,19 +2947,13 @@ export const CoalescedWrites = {
 export const UploadedBatch = {
   create: () => ({ upload: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.upload != null &&
-      (typeof m.upload === 'object' ? m.upload.low || m.upload.high : m.upload !== 0)
-    )
-      w.uint32(8).uint64(m.upload)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.upload != null && m.upload !== 0) w.uint32(8).uint64(m.upload)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -3441,32 +2966,24 @@ export const UploadedBatch = {
     }
     m = g || UploadedBatch.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.upload = v
+          if ((v = r.uint64()) !== 0) m.upload = v
           else m.upload = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -3474,7 +2991,6 @@ export const UploadedBatch = {
 export const ExecuteBatch = {
   create: () => ({ database: '', statements: [], foreignKeysOff: false }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
@@ -3489,11 +3005,10 @@ export const ExecuteBatch = {
     }
     if (m.remembersSettings != null && m.remembersSettings !== false)
       w.uint32(1128).bool(m.remembersSettings)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -3506,12 +3021,8 @@ export const ExecuteBatch = {
     }
     m = g || ExecuteBatch.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -3552,16 +3063,12 @@ export const ExecuteBatch = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -3569,16 +3076,14 @@ export const ExecuteBatch = {
 export const CreateDatabaseRequest = {
   create: () => ({ name: '', ifNotExists: false }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
     if (m.ifNotExists != null && m.ifNotExists !== false) w.uint32(16).bool(m.ifNotExists)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -3591,12 +3096,8 @@ export const CreateDatabaseRequest = {
     }
     m = g || CreateDatabaseRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -3613,16 +3114,12 @@ export const CreateDatabaseRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -3630,16 +3127,14 @@ export const CreateDatabaseRequest = {
 export const DropDatabaseRequest = {
   create: () => ({ name: '', ifExists: false }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
     if (m.ifExists != null && m.ifExists !== false) w.uint32(16).bool(m.ifExists)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -3652,12 +3147,8 @@ export const DropDatabaseRequest = {
     }
     m = g || DropDatabaseRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -3674,16 +3165,12 @@ export const DropDatabaseRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -3691,17 +3178,15 @@ export const DropDatabaseRequest = {
 export const CopyDatabaseRequest = {
   create: () => ({ source: '', name: '', ifNotExists: false }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.source != null && m.source !== '') w.uint32(10).string(m.source)
     if (m.name != null && m.name !== '') w.uint32(18).string(m.name)
     if (m.ifNotExists != null && m.ifNotExists !== false) w.uint32(24).bool(m.ifNotExists)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -3714,12 +3199,8 @@ export const CopyDatabaseRequest = {
     }
     m = g || CopyDatabaseRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -3742,16 +3223,12 @@ export const CopyDatabaseRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -3759,20 +3236,14 @@ export const CopyDatabaseRequest = {
 export const SetSizeLimitRequest = {
   create: () => ({ database: '', pagesMax: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
-    if (
-      m.pagesMax != null &&
-      (typeof m.pagesMax === 'object' ? m.pagesMax.low || m.pagesMax.high : m.pagesMax !== 0)
-    )
-      w.uint32(16).uint64(m.pagesMax)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.pagesMax != null && m.pagesMax !== 0) w.uint32(16).uint64(m.pagesMax)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -3785,12 +3256,8 @@ export const SetSizeLimitRequest = {
     }
     m = g || SetSizeLimitRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -3801,22 +3268,18 @@ export const SetSizeLimitRequest = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesMax = v
+          if ((v = r.uint64()) !== 0) m.pagesMax = v
           else m.pagesMax = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -3824,22 +3287,16 @@ export const SetSizeLimitRequest = {
 export const ImportRequest = {
   create: () => ({ database: '', upload: 0, create: false, ifEmpty: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
-    if (
-      m.upload != null &&
-      (typeof m.upload === 'object' ? m.upload.low || m.upload.high : m.upload !== 0)
-    )
-      w.uint32(16).uint64(m.upload)
+    if (m.upload != null && m.upload !== 0) w.uint32(16).uint64(m.upload)
     if (m.create != null && m.create !== false) w.uint32(24).bool(m.create)
     if (m.ifEmpty != null) w.uint32(32).bool(m.ifEmpty)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -3852,12 +3309,8 @@ export const ImportRequest = {
     }
     m = g || ImportRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -3868,7 +3321,7 @@ export const ImportRequest = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.upload = v
+          if ((v = r.uint64()) !== 0) m.upload = v
           else m.upload = 0
           continue
         }
@@ -3886,16 +3339,12 @@ export const ImportRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -3903,26 +3352,16 @@ export const ImportRequest = {
 export const ImportChunk = {
   create: () => ({ upload: 0, offset: 0, data: EMPTY_BYTES, database: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.upload != null &&
-      (typeof m.upload === 'object' ? m.upload.low || m.upload.high : m.upload !== 0)
-    )
-      w.uint32(8).uint64(m.upload)
-    if (
-      m.offset != null &&
-      (typeof m.offset === 'object' ? m.offset.low || m.offset.high : m.offset !== 0)
-    )
-      w.uint32(16).uint64(m.offset)
+    if (m.upload != null && m.upload !== 0) w.uint32(8).uint64(m.upload)
+    if (m.offset != null && m.offset !== 0) w.uint32(16).uint64(m.offset)
     if (m.data != null && m.data.length) w.uint32(26).bytes(m.data)
     if (m.database != null) w.uint32(1922).string(m.database)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -3935,23 +3374,19 @@ export const ImportChunk = {
     }
     m = g || ImportChunk.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.upload = v
+          if ((v = r.uint64()) !== 0) m.upload = v
           else m.upload = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.offset = v
+          if ((v = r.uint64()) !== 0) m.offset = v
           else m.offset = 0
           continue
         }
@@ -3969,16 +3404,12 @@ export const ImportChunk = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -3986,27 +3417,15 @@ export const ImportChunk = {
 export const ImportProgress = {
   create: () => ({ isReplicating: false, pagesDone: 0, pagesTotal: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.isReplicating != null && m.isReplicating !== false) w.uint32(8).bool(m.isReplicating)
-    if (
-      m.pagesDone != null &&
-      (typeof m.pagesDone === 'object' ? m.pagesDone.low || m.pagesDone.high : m.pagesDone !== 0)
-    )
-      w.uint32(16).uint64(m.pagesDone)
-    if (
-      m.pagesTotal != null &&
-      (typeof m.pagesTotal === 'object'
-        ? m.pagesTotal.low || m.pagesTotal.high
-        : m.pagesTotal !== 0)
-    )
-      w.uint32(24).uint64(m.pagesTotal)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.pagesDone != null && m.pagesDone !== 0) w.uint32(16).uint64(m.pagesDone)
+    if (m.pagesTotal != null && m.pagesTotal !== 0) w.uint32(24).uint64(m.pagesTotal)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -4019,12 +3438,8 @@ export const ImportProgress = {
     }
     m = g || ImportProgress.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -4035,28 +3450,24 @@ export const ImportProgress = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesDone = v
+          if ((v = r.uint64()) !== 0) m.pagesDone = v
           else m.pagesDone = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesTotal = v
+          if ((v = r.uint64()) !== 0) m.pagesTotal = v
           else m.pagesTotal = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -4071,30 +3482,22 @@ export const QueryRequest = {
     window: 0,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
     if (m.statement != null && m.statement.length) w.uint32(18).bytes(m.statement)
     if (m.consistency != null && m.consistency !== 0) w.uint32(24).int32(m.consistency)
     if (m.minimum != null) LogPosition.encode(m.minimum, w.uint32(34).fork(), q + 1).ldelim()
-    if (
-      m.stalenessMaxMs != null &&
-      (typeof m.stalenessMaxMs === 'object'
-        ? m.stalenessMaxMs.low || m.stalenessMaxMs.high
-        : m.stalenessMaxMs !== 0)
-    )
-      w.uint32(40).uint64(m.stalenessMaxMs)
+    if (m.stalenessMaxMs != null && m.stalenessMaxMs !== 0) w.uint32(40).uint64(m.stalenessMaxMs)
     if (m.window != null && m.window !== 0) w.uint32(48).uint32(m.window)
     if (m.attach != null && m.attach.length) {
       for (var i = 0; i < m.attach.length; ++i)
         Attachment.encode(m.attach[i], w.uint32(162).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -4107,12 +3510,8 @@ export const QueryRequest = {
     }
     m = g || QueryRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -4141,7 +3540,7 @@ export const QueryRequest = {
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.stalenessMaxMs = v
+          if ((v = r.uint64()) !== 0) m.stalenessMaxMs = v
           else m.stalenessMaxMs = 0
           continue
         }
@@ -4159,16 +3558,12 @@ export const QueryRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -4176,17 +3571,15 @@ export const QueryRequest = {
 export const Attachment = {
   create: () => ({ alias: '', database: '', mirror: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.alias != null && m.alias !== '') w.uint32(10).string(m.alias)
     if (m.database != null && m.database !== '') w.uint32(18).string(m.database)
     if (m.mirror != null) w.uint32(24).uint64(m.mirror)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -4199,12 +3592,8 @@ export const Attachment = {
     }
     m = g || Attachment.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -4227,16 +3616,12 @@ export const Attachment = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -4250,25 +3635,17 @@ export const ExportRequest = {
     window: 0,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
     if (m.consistency != null && m.consistency !== 0) w.uint32(16).int32(m.consistency)
     if (m.minimum != null) LogPosition.encode(m.minimum, w.uint32(26).fork(), q + 1).ldelim()
-    if (
-      m.stalenessMaxMs != null &&
-      (typeof m.stalenessMaxMs === 'object'
-        ? m.stalenessMaxMs.low || m.stalenessMaxMs.high
-        : m.stalenessMaxMs !== 0)
-    )
-      w.uint32(32).uint64(m.stalenessMaxMs)
+    if (m.stalenessMaxMs != null && m.stalenessMaxMs !== 0) w.uint32(32).uint64(m.stalenessMaxMs)
     if (m.window != null && m.window !== 0) w.uint32(40).uint32(m.window)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -4281,12 +3658,8 @@ export const ExportRequest = {
     }
     m = g || ExportRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -4309,7 +3682,7 @@ export const ExportRequest = {
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.stalenessMaxMs = v
+          if ((v = r.uint64()) !== 0) m.stalenessMaxMs = v
           else m.stalenessMaxMs = 0
           continue
         }
@@ -4321,16 +3694,12 @@ export const ExportRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -4338,7 +3707,6 @@ export const ExportRequest = {
 export const CommitsRequest = {
   create: () => ({ after: undefined, database: '', pages: false, window: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.after != null) LogPosition.encode(m.after, w.uint32(10).fork(), q + 1).ldelim()
@@ -4349,11 +3717,10 @@ export const CommitsRequest = {
       for (var i = 0; i < m.databases.length; ++i) w.uint32(162).string(m.databases[i])
     }
     if (m.promptProgress != null && m.promptProgress !== false) w.uint32(168).bool(m.promptProgress)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -4366,12 +3733,8 @@ export const CommitsRequest = {
     }
     m = g || CommitsRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -4412,16 +3775,12 @@ export const CommitsRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -4438,19 +3797,12 @@ export const PagesRequest = {
     sendsUnlisted: false,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
     if (m.consistency != null && m.consistency !== 0) w.uint32(16).int32(m.consistency)
     if (m.minimum != null) LogPosition.encode(m.minimum, w.uint32(26).fork(), q + 1).ldelim()
-    if (
-      m.stalenessMaxMs != null &&
-      (typeof m.stalenessMaxMs === 'object'
-        ? m.stalenessMaxMs.low || m.stalenessMaxMs.high
-        : m.stalenessMaxMs !== 0)
-    )
-      w.uint32(32).uint64(m.stalenessMaxMs)
+    if (m.stalenessMaxMs != null && m.stalenessMaxMs !== 0) w.uint32(32).uint64(m.stalenessMaxMs)
     if (m.window != null && m.window !== 0) w.uint32(40).uint32(m.window)
     if (m.databases != null && m.databases.length) {
       w.uint32(50).uint64s(m.databases)
@@ -4459,11 +3811,10 @@ export const PagesRequest = {
       w.uint32(58).uint64s(m.since)
     }
     if (m.sendsUnlisted != null && m.sendsUnlisted !== false) w.uint32(64).bool(m.sendsUnlisted)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -4476,12 +3827,8 @@ export const PagesRequest = {
     }
     m = g || PagesRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -4504,7 +3851,7 @@ export const PagesRequest = {
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.stalenessMaxMs = v
+          if ((v = r.uint64()) !== 0) m.stalenessMaxMs = v
           else m.stalenessMaxMs = 0
           continue
         }
@@ -4544,16 +3891,12 @@ export const PagesRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -4561,20 +3904,14 @@ export const PagesRequest = {
 export const GrantCreditRequest = {
   create: () => ({ requestId: 0, chunks: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.requestId != null &&
-      (typeof m.requestId === 'object' ? m.requestId.low || m.requestId.high : m.requestId !== 0)
-    )
-      w.uint32(8).uint64(m.requestId)
+    if (m.requestId != null && m.requestId !== 0) w.uint32(8).uint64(m.requestId)
     if (m.chunks != null && m.chunks !== 0) w.uint32(16).uint32(m.chunks)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -4587,17 +3924,13 @@ export const GrantCreditRequest = {
     }
     m = g || GrantCreditRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.requestId = v
+          if ((v = r.uint64()) !== 0) m.requestId = v
           else m.requestId = 0
           continue
         }
@@ -4609,16 +3942,12 @@ export const GrantCreditRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -4634,27 +3963,14 @@ export const BeginRequest = {
     isDefaultDuration: false,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
     if (m.readOnly != null && m.readOnly !== false) w.uint32(16).bool(m.readOnly)
     if (m.consistency != null && m.consistency !== 0) w.uint32(24).int32(m.consistency)
     if (m.minimum != null) LogPosition.encode(m.minimum, w.uint32(34).fork(), q + 1).ldelim()
-    if (
-      m.stalenessMaxMs != null &&
-      (typeof m.stalenessMaxMs === 'object'
-        ? m.stalenessMaxMs.low || m.stalenessMaxMs.high
-        : m.stalenessMaxMs !== 0)
-    )
-      w.uint32(40).uint64(m.stalenessMaxMs)
-    if (
-      m.durationMs != null &&
-      (typeof m.durationMs === 'object'
-        ? m.durationMs.low || m.durationMs.high
-        : m.durationMs !== 0)
-    )
-      w.uint32(48).uint64(m.durationMs)
+    if (m.stalenessMaxMs != null && m.stalenessMaxMs !== 0) w.uint32(40).uint64(m.stalenessMaxMs)
+    if (m.durationMs != null && m.durationMs !== 0) w.uint32(48).uint64(m.durationMs)
     if (m.isDefaultDuration != null && m.isDefaultDuration !== false)
       w.uint32(56).bool(m.isDefaultDuration)
     if (m.concurrent != null && m.concurrent !== false) w.uint32(64).bool(m.concurrent)
@@ -4667,11 +3983,10 @@ export const BeginRequest = {
         Attachment.encode(m.attach[i], w.uint32(162).fork(), q + 1).ldelim()
     }
     if (m.long != null && m.long !== false) w.uint32(1680).bool(m.long)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -4684,12 +3999,8 @@ export const BeginRequest = {
     }
     m = g || BeginRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -4718,13 +4029,13 @@ export const BeginRequest = {
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.stalenessMaxMs = v
+          if ((v = r.uint64()) !== 0) m.stalenessMaxMs = v
           else m.stalenessMaxMs = 0
           continue
         }
         case 6: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.durationMs = v
+          if ((v = r.uint64()) !== 0) m.durationMs = v
           else m.durationMs = 0
           continue
         }
@@ -4776,16 +4087,12 @@ export const BeginRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -4793,29 +4100,15 @@ export const BeginRequest = {
 export const PinnedSnapshot = {
   create: () => ({ store: 0, version: 0, index: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.store != null &&
-      (typeof m.store === 'object' ? m.store.low || m.store.high : m.store !== 0)
-    )
-      w.uint32(8).uint64(m.store)
-    if (
-      m.version != null &&
-      (typeof m.version === 'object' ? m.version.low || m.version.high : m.version !== 0)
-    )
-      w.uint32(16).uint64(m.version)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(24).uint64(m.index)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.store != null && m.store !== 0) w.uint32(8).uint64(m.store)
+    if (m.version != null && m.version !== 0) w.uint32(16).uint64(m.version)
+    if (m.index != null && m.index !== 0) w.uint32(24).uint64(m.index)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -4828,44 +4121,36 @@ export const PinnedSnapshot = {
     }
     m = g || PinnedSnapshot.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.store = v
+          if ((v = r.uint64()) !== 0) m.store = v
           else m.store = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.version = v
+          if ((v = r.uint64()) !== 0) m.version = v
           else m.version = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -4873,34 +4158,16 @@ export const PinnedSnapshot = {
 export const StepRequest = {
   create: () => ({ transaction: 0, statement: EMPTY_BYTES, upload: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.transaction != null &&
-      (typeof m.transaction === 'object'
-        ? m.transaction.low || m.transaction.high
-        : m.transaction !== 0)
-    )
-      w.uint32(8).uint64(m.transaction)
+    if (m.transaction != null && m.transaction !== 0) w.uint32(8).uint64(m.transaction)
     if (m.statement != null && m.statement.length) w.uint32(18).bytes(m.statement)
-    if (
-      m.upload != null &&
-      (typeof m.upload === 'object' ? m.upload.low || m.upload.high : m.upload !== 0)
-    )
-      w.uint32(24).uint64(m.upload)
-    if (
-      m.beginRequest != null &&
-      (typeof m.beginRequest === 'object'
-        ? m.beginRequest.low || m.beginRequest.high
-        : m.beginRequest !== 0)
-    )
-      w.uint32(32).uint64(m.beginRequest)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.upload != null && m.upload !== 0) w.uint32(24).uint64(m.upload)
+    if (m.beginRequest != null && m.beginRequest !== 0) w.uint32(32).uint64(m.beginRequest)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -4913,17 +4180,13 @@ export const StepRequest = {
     }
     m = g || StepRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.transaction = v
+          if ((v = r.uint64()) !== 0) m.transaction = v
           else m.transaction = 0
           continue
         }
@@ -4935,28 +4198,24 @@ export const StepRequest = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.upload = v
+          if ((v = r.uint64()) !== 0) m.upload = v
           else m.upload = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.beginRequest = v
+          if ((v = r.uint64()) !== 0) m.beginRequest = v
           else delete m.beginRequest
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -4964,23 +4223,15 @@ export const StepRequest = {
 export const CommitRequest = {
   create: () => ({ transaction: 0, request: RequestKey.create() }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.transaction != null &&
-      (typeof m.transaction === 'object'
-        ? m.transaction.low || m.transaction.high
-        : m.transaction !== 0)
-    )
-      w.uint32(8).uint64(m.transaction)
+    if (m.transaction != null && m.transaction !== 0) w.uint32(8).uint64(m.transaction)
     if (m.request != null) RequestKey.encode(m.request, w.uint32(18).fork(), q + 1).ldelim()
     if (m.grant != null) GrantCommit.encode(m.grant, w.uint32(26).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -4993,17 +4244,13 @@ export const CommitRequest = {
     }
     m = g || CommitRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.transaction = v
+          if ((v = r.uint64()) !== 0) m.transaction = v
           else m.transaction = 0
           continue
         }
@@ -5019,16 +4266,12 @@ export const CommitRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -5036,18 +4279,16 @@ export const CommitRequest = {
 export const GrantCommit = {
   create: () => ({ logs: EMPTY_BYTES, count: 0, predecessors: 0, keepsWriteLock: false }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.logs != null && m.logs.length) w.uint32(10).bytes(m.logs)
     if (m.count != null && m.count !== 0) w.uint32(16).uint32(m.count)
     if (m.predecessors != null && m.predecessors !== 0) w.uint32(24).uint32(m.predecessors)
     if (m.keepsWriteLock != null && m.keepsWriteLock !== false) w.uint32(32).bool(m.keepsWriteLock)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -5060,12 +4301,8 @@ export const GrantCommit = {
     }
     m = g || GrantCommit.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -5094,16 +4331,12 @@ export const GrantCommit = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -5111,23 +4344,15 @@ export const GrantCommit = {
 export const RollbackRequest = {
   create: () => ({ transaction: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.transaction != null &&
-      (typeof m.transaction === 'object'
-        ? m.transaction.low || m.transaction.high
-        : m.transaction !== 0)
-    )
-      w.uint32(8).uint64(m.transaction)
+    if (m.transaction != null && m.transaction !== 0) w.uint32(8).uint64(m.transaction)
     if (m.confirms != null && m.confirms !== false) w.uint32(16).bool(m.confirms)
     if (m.isMismatch != null && m.isMismatch !== false) w.uint32(24).bool(m.isMismatch)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -5140,17 +4365,13 @@ export const RollbackRequest = {
     }
     m = g || RollbackRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.transaction = v
+          if ((v = r.uint64()) !== 0) m.transaction = v
           else m.transaction = 0
           continue
         }
@@ -5168,16 +4389,12 @@ export const RollbackRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -5185,15 +4402,13 @@ export const RollbackRequest = {
 export const OutcomeRequest = {
   create: () => ({ request: RequestKey.create() }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.request != null) RequestKey.encode(m.request, w.uint32(10).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -5206,12 +4421,8 @@ export const OutcomeRequest = {
     }
     m = g || OutcomeRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -5221,16 +4432,12 @@ export const OutcomeRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -5238,19 +4445,13 @@ export const OutcomeRequest = {
 export const CancelRequest = {
   create: () => ({ requestId: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.requestId != null &&
-      (typeof m.requestId === 'object' ? m.requestId.low || m.requestId.high : m.requestId !== 0)
-    )
-      w.uint32(8).uint64(m.requestId)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.requestId != null && m.requestId !== 0) w.uint32(8).uint64(m.requestId)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -5263,32 +4464,24 @@ export const CancelRequest = {
     }
     m = g || CancelRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.requestId = v
+          if ((v = r.uint64()) !== 0) m.requestId = v
           else m.requestId = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -5296,17 +4489,15 @@ export const CancelRequest = {
 export const ListDatabasesRequest = {
   create: () => ({}),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.copies != null && m.copies !== '') w.uint32(10).string(m.copies)
     if (m.name != null && m.name !== '') w.uint32(18).string(m.name)
     if (m.identity != null && m.identity !== '') w.uint32(26).string(m.identity)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -5319,12 +4510,8 @@ export const ListDatabasesRequest = {
     }
     m = g || ListDatabasesRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -5347,16 +4534,12 @@ export const ListDatabasesRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -5364,15 +4547,13 @@ export const ListDatabasesRequest = {
 export const LocateRequest = {
   create: () => ({ database: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -5385,12 +4566,8 @@ export const LocateRequest = {
     }
     m = g || LocateRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -5401,16 +4578,12 @@ export const LocateRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -5418,17 +4591,15 @@ export const LocateRequest = {
 export const ExportAccessRequest = {
   create: () => ({ names: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.names != null && m.names.length) {
       for (var i = 0; i < m.names.length; ++i) w.uint32(10).string(m.names[i])
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -5441,12 +4612,8 @@ export const ExportAccessRequest = {
     }
     m = g || ExportAccessRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -5457,16 +4624,12 @@ export const ExportAccessRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -5474,7 +4637,6 @@ export const ExportAccessRequest = {
 export const AccessExport = {
   create: () => ({ position: undefined, principals: [], tokens: [], names: [], digests: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.position != null) LogPosition.encode(m.position, w.uint32(10).fork(), q + 1).ldelim()
@@ -5493,11 +4655,10 @@ export const AccessExport = {
       for (var i = 0; i < m.digests.length; ++i) w.uint32(42).string(m.digests[i])
     }
     if (m.mark != null) HistoryMark.encode(m.mark, w.uint32(50).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -5510,12 +4671,8 @@ export const AccessExport = {
     }
     m = g || AccessExport.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -5554,16 +4711,12 @@ export const AccessExport = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.position) throw Error('AccessExport.position is missing')
     return m
   },
@@ -5572,25 +4725,18 @@ export const AccessExport = {
 export const StatusRequest = {
   create: () => ({ withoutDatabases: false, waitForLeaderMs: 0, unreachableLeaderId: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.withoutDatabases != null && m.withoutDatabases !== false)
       w.uint32(8).bool(m.withoutDatabases)
     if (m.waitForLeaderMs != null && m.waitForLeaderMs !== 0) w.uint32(16).uint32(m.waitForLeaderMs)
-    if (
-      m.unreachableLeaderId != null &&
-      (typeof m.unreachableLeaderId === 'object'
-        ? m.unreachableLeaderId.low || m.unreachableLeaderId.high
-        : m.unreachableLeaderId !== 0)
-    )
+    if (m.unreachableLeaderId != null && m.unreachableLeaderId !== 0)
       w.uint32(24).uint64(m.unreachableLeaderId)
     if (m.followsMembers != null && m.followsMembers !== false) w.uint32(32).bool(m.followsMembers)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -5603,12 +4749,8 @@ export const StatusRequest = {
     }
     m = g || StatusRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -5625,8 +4767,7 @@ export const StatusRequest = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.unreachableLeaderId = v
+          if ((v = r.uint64()) !== 0) m.unreachableLeaderId = v
           else m.unreachableLeaderId = 0
           continue
         }
@@ -5638,16 +4779,12 @@ export const StatusRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -5655,15 +4792,13 @@ export const StatusRequest = {
 export const WaitForRequest = {
   create: () => ({ position: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.position != null) LogPosition.encode(m.position, w.uint32(10).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -5676,12 +4811,8 @@ export const WaitForRequest = {
     }
     m = g || WaitForRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -5691,16 +4822,12 @@ export const WaitForRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.position) throw Error('WaitForRequest.position is missing')
     return m
   },
@@ -5709,7 +4836,6 @@ export const WaitForRequest = {
 export const JoinRequest = {
   create: () => ({ storageId: '', addresses: [], name: '', staysLearner: false, entry: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.storageId != null && m.storageId !== '') w.uint32(10).string(m.storageId)
@@ -5721,11 +4847,10 @@ export const JoinRequest = {
     if (m.entry != null && m.entry !== '') w.uint32(42).string(m.entry)
     if (m.staysSpare != null && m.staysSpare !== false) w.uint32(560).bool(m.staysSpare)
     if (m.failureDomain != null && m.failureDomain !== '') w.uint32(570).string(m.failureDomain)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -5738,12 +4863,8 @@ export const JoinRequest = {
     }
     m = g || JoinRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -5790,16 +4911,12 @@ export const JoinRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -5807,17 +4924,15 @@ export const JoinRequest = {
 export const SetPolicyRequest = {
   create: () => ({ voters: undefined, standbys: undefined, replaceAfterMs: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.voters != null) w.uint32(8).uint32(m.voters)
     if (m.standbys != null) w.uint32(16).uint32(m.standbys)
     if (m.replaceAfterMs != null) w.uint32(24).uint64(m.replaceAfterMs)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -5830,12 +4945,8 @@ export const SetPolicyRequest = {
     }
     m = g || SetPolicyRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -5858,16 +4969,12 @@ export const SetPolicyRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -5875,21 +4982,15 @@ export const SetPolicyRequest = {
 export const ChangeRoleRequest = {
   create: () => ({ nodeId: 0, role: 0, force: false }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(8).uint64(m.nodeId)
     if (m.role != null && m.role !== 0) w.uint32(16).int32(m.role)
     if (m.force != null && m.force !== false) w.uint32(24).bool(m.force)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -5902,17 +5003,13 @@ export const ChangeRoleRequest = {
     }
     m = g || ChangeRoleRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
@@ -5930,16 +5027,12 @@ export const ChangeRoleRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -5947,20 +5040,14 @@ export const ChangeRoleRequest = {
 export const RemoveNodeRequest = {
   create: () => ({ nodeId: 0, force: false }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(8).uint64(m.nodeId)
     if (m.force != null && m.force !== false) w.uint32(16).bool(m.force)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -5973,17 +5060,13 @@ export const RemoveNodeRequest = {
     }
     m = g || RemoveNodeRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
@@ -5995,16 +5078,12 @@ export const RemoveNodeRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -6012,19 +5091,13 @@ export const RemoveNodeRequest = {
 export const TransferLeadershipRequest = {
   create: () => ({ nodeId: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(8).uint64(m.nodeId)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -6037,32 +5110,24 @@ export const TransferLeadershipRequest = {
     }
     m = g || TransferLeadershipRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -6070,19 +5135,13 @@ export const TransferLeadershipRequest = {
 export const HandOverVotesRequest = {
   create: () => ({ nodeId: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(8).uint64(m.nodeId)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -6095,32 +5154,24 @@ export const HandOverVotesRequest = {
     }
     m = g || HandOverVotesRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -6128,14 +5179,12 @@ export const HandOverVotesRequest = {
 export const BeginPurgeRequest = {
   create: () => ({}),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -6148,23 +5197,15 @@ export const BeginPurgeRequest = {
     }
     m = g || BeginPurgeRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       r.skipType(t & 7, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -6172,18 +5213,16 @@ export const BeginPurgeRequest = {
 export const PurgeRequest = {
   create: () => ({ position: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.position != null) LogPosition.encode(m.position, w.uint32(10).fork(), q + 1).ldelim()
     if (m.expire != null && m.expire.length) {
       w.uint32(18).uint64s(m.expire)
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -6196,12 +5235,8 @@ export const PurgeRequest = {
     }
     m = g || PurgeRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -6222,16 +5257,12 @@ export const PurgeRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.position) throw Error('PurgeRequest.position is missing')
     return m
   },
@@ -6240,19 +5271,13 @@ export const PurgeRequest = {
 export const PurgeNodeRequest = {
   create: () => ({ index: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(8).uint64(m.index)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.index != null && m.index !== 0) w.uint32(8).uint64(m.index)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -6265,32 +5290,24 @@ export const PurgeNodeRequest = {
     }
     m = g || PurgeNodeRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -6298,18 +5315,16 @@ export const PurgeNodeRequest = {
 export const PurgeReport = {
   create: () => ({ members: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.members != null && m.members.length) {
       for (var i = 0; i < m.members.length; ++i)
         MemberPurge.encode(m.members[i], w.uint32(10).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -6322,12 +5337,8 @@ export const PurgeReport = {
     }
     m = g || PurgeReport.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -6338,16 +5349,12 @@ export const PurgeReport = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -6355,24 +5362,18 @@ export const PurgeReport = {
 export const MemberPurge = {
   create: () => ({ nodeId: 0, name: '', state: '', reason: '', needsLog: false }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(8).uint64(m.nodeId)
     if (m.name != null && m.name !== '') w.uint32(18).string(m.name)
     if (m.state != null && m.state !== '') w.uint32(26).string(m.state)
     if (m.reason != null && m.reason !== '') w.uint32(34).string(m.reason)
     if (m.needsLog != null && m.needsLog !== false) w.uint32(40).bool(m.needsLog)
     if (m.hasDeparted != null && m.hasDeparted !== false) w.uint32(48).bool(m.hasDeparted)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -6385,17 +5386,13 @@ export const MemberPurge = {
     }
     m = g || MemberPurge.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
@@ -6431,16 +5428,12 @@ export const MemberPurge = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -6448,11 +5441,9 @@ export const MemberPurge = {
 export const ClientResponse = {
   create: () => ({ id: 0, body: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
-      w.uint32(8).uint64(m.id)
+    if (m.id != null && m.id !== 0) w.uint32(8).uint64(m.id)
     if (m.body.kind === 'failure') Failure.encode(m.body.value, w.uint32(82).fork(), q + 1).ldelim()
     if (m.body.kind === 'sessionOpened')
       SessionOpened.encode(m.body.value, w.uint32(90).fork(), q + 1).ldelim()
@@ -6494,11 +5485,10 @@ export const ClientResponse = {
       PurgeReport.encode(m.body.value, w.uint32(3202).fork(), q + 1).ldelim()
     if (m.body.kind === 'accessExport')
       AccessExport.encode(m.body.value, w.uint32(3362).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -6511,17 +5501,13 @@ export const ClientResponse = {
     }
     m = g || ClientResponse.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.id = v
+          if ((v = r.uint64()) !== 0) m.id = v
           else m.id = 0
           continue
         }
@@ -6803,16 +5789,12 @@ export const ClientResponse = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -6820,22 +5802,14 @@ export const ClientResponse = {
 export const TransactionEnded = {
   create: () => ({ transaction: 0, failure: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.transaction != null &&
-      (typeof m.transaction === 'object'
-        ? m.transaction.low || m.transaction.high
-        : m.transaction !== 0)
-    )
-      w.uint32(8).uint64(m.transaction)
+    if (m.transaction != null && m.transaction !== 0) w.uint32(8).uint64(m.transaction)
     if (m.failure != null) Failure.encode(m.failure, w.uint32(18).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -6848,17 +5822,13 @@ export const TransactionEnded = {
     }
     m = g || TransactionEnded.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.transaction = v
+          if ((v = r.uint64()) !== 0) m.transaction = v
           else m.transaction = 0
           continue
         }
@@ -6869,16 +5839,12 @@ export const TransactionEnded = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.failure) throw Error('TransactionEnded.failure is missing')
     return m
   },
@@ -6898,7 +5864,6 @@ export const Failure = {
     rowIndex: undefined,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.code != null && m.code !== '') w.uint32(10).string(m.code)
@@ -6907,11 +5872,7 @@ export const Failure = {
     if (m.retryable != null && m.retryable !== false) w.uint32(32).bool(m.retryable)
     if (m.sqliteCode != null && m.sqliteCode !== 0) w.uint32(40).uint32(m.sqliteCode)
     if (m.sqlOffset != null) w.uint32(48).uint32(m.sqlOffset)
-    if (
-      m.leaderId != null &&
-      (typeof m.leaderId === 'object' ? m.leaderId.low || m.leaderId.high : m.leaderId !== 0)
-    )
-      w.uint32(56).uint64(m.leaderId)
+    if (m.leaderId != null && m.leaderId !== 0) w.uint32(56).uint64(m.leaderId)
     if (m.leaderAddresses != null && m.leaderAddresses.length) {
       for (var i = 0; i < m.leaderAddresses.length; ++i) w.uint32(66).string(m.leaderAddresses[i])
     }
@@ -6919,11 +5880,10 @@ export const Failure = {
     if (m.rowIndex != null) w.uint32(80).uint32(m.rowIndex)
     if (m.cluster != null && m.cluster !== '') w.uint32(90).string(m.cluster)
     if (m.mayRejoin != null && m.mayRejoin !== false) w.uint32(96).bool(m.mayRejoin)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -6936,12 +5896,8 @@ export const Failure = {
     }
     m = g || Failure.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -6982,7 +5938,7 @@ export const Failure = {
         }
         case 7: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.leaderId = v
+          if ((v = r.uint64()) !== 0) m.leaderId = v
           else m.leaderId = 0
           continue
         }
@@ -7018,16 +5974,12 @@ export const Failure = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -7035,25 +5987,15 @@ export const Failure = {
 export const SessionOpened = {
   create: () => ({ session: 0, ttlMs: 0, position: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.session != null &&
-      (typeof m.session === 'object' ? m.session.low || m.session.high : m.session !== 0)
-    )
-      w.uint32(8).uint64(m.session)
-    if (
-      m.ttlMs != null &&
-      (typeof m.ttlMs === 'object' ? m.ttlMs.low || m.ttlMs.high : m.ttlMs !== 0)
-    )
-      w.uint32(16).uint64(m.ttlMs)
+    if (m.session != null && m.session !== 0) w.uint32(8).uint64(m.session)
+    if (m.ttlMs != null && m.ttlMs !== 0) w.uint32(16).uint64(m.ttlMs)
     if (m.position != null) LogPosition.encode(m.position, w.uint32(26).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -7066,23 +6008,19 @@ export const SessionOpened = {
     }
     m = g || SessionOpened.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.session = v
+          if ((v = r.uint64()) !== 0) m.session = v
           else m.session = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.ttlMs = v
+          if ((v = r.uint64()) !== 0) m.ttlMs = v
           else m.ttlMs = 0
           continue
         }
@@ -7093,16 +6031,12 @@ export const SessionOpened = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.position) throw Error('SessionOpened.position is missing')
     return m
   },
@@ -7111,15 +6045,13 @@ export const SessionOpened = {
 export const Done = {
   create: () => ({ position: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.position != null) LogPosition.encode(m.position, w.uint32(10).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -7132,12 +6064,8 @@ export const Done = {
     }
     m = g || Done.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -7148,16 +6076,12 @@ export const Done = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -7165,17 +6089,15 @@ export const Done = {
 export const WriteResult = {
   create: () => ({ position: undefined, result: EMPTY_BYTES, count: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.position != null) LogPosition.encode(m.position, w.uint32(10).fork(), q + 1).ldelim()
     if (m.result != null && m.result.length) w.uint32(18).bytes(m.result)
     if (m.count != null && m.count !== 0) w.uint32(24).uint32(m.count)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -7188,12 +6110,8 @@ export const WriteResult = {
     }
     m = g || WriteResult.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -7215,16 +6133,12 @@ export const WriteResult = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.position) throw Error('WriteResult.position is missing')
     return m
   },
@@ -7233,17 +6147,15 @@ export const WriteResult = {
 export const ResultList = {
   create: () => ({ results: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.results != null && m.results.length) {
       for (var i = 0; i < m.results.length; ++i) w.uint32(10).bytes(m.results[i])
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -7256,12 +6168,8 @@ export const ResultList = {
     }
     m = g || ResultList.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -7272,16 +6180,12 @@ export const ResultList = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -7289,7 +6193,6 @@ export const ResultList = {
 export const RecordedResult = {
   create: () => ({ outcome: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.outcome.kind === 'ok')
@@ -7299,11 +6202,10 @@ export const RecordedResult = {
     if (m.outcome.kind === 'notExecuted') w.uint32(24).bool(m.outcome.value)
     if (m.outcome.kind === 'resultNotKept') w.uint32(34).string(m.outcome.value)
     if (m.outcome.kind === 'numberReused') w.uint32(40).bool(m.outcome.value)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -7316,12 +6218,8 @@ export const RecordedResult = {
     }
     m = g || RecordedResult.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -7368,16 +6266,12 @@ export const RecordedResult = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -7385,7 +6279,6 @@ export const RecordedResult = {
 export const BatchResult = {
   create: () => ({ results: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.results != null && m.results.length) {
@@ -7393,11 +6286,10 @@ export const BatchResult = {
         StatementResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim()
     }
     if (m.hasChanged != null && m.hasChanged !== false) w.uint32(16).bool(m.hasChanged)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -7410,12 +6302,8 @@ export const BatchResult = {
     }
     m = g || BatchResult.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -7432,16 +6320,12 @@ export const BatchResult = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -7455,32 +6339,22 @@ export const StatementResult = {
     cells: EMPTY_BYTES,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.changes != null &&
-      (typeof m.changes === 'object' ? m.changes.low || m.changes.high : m.changes !== 0)
-    )
-      w.uint32(8).uint64(m.changes)
+    if (m.changes != null && m.changes !== 0) w.uint32(8).uint64(m.changes)
     if (m.lastInsertRowid != null && m.lastInsertRowid.length) w.uint32(18).bytes(m.lastInsertRowid)
     if (m.columns != null && m.columns.length) {
       for (var i = 0; i < m.columns.length; ++i) w.uint32(26).string(m.columns[i])
     }
-    if (
-      m.rowCount != null &&
-      (typeof m.rowCount === 'object' ? m.rowCount.low || m.rowCount.high : m.rowCount !== 0)
-    )
-      w.uint32(32).uint64(m.rowCount)
+    if (m.rowCount != null && m.rowCount !== 0) w.uint32(32).uint64(m.rowCount)
     if (m.cells != null && m.cells.length) w.uint32(42).bytes(m.cells)
     if (m.columnTypes != null && m.columnTypes.length) {
       for (var i = 0; i < m.columnTypes.length; ++i) w.uint32(50).string(m.columnTypes[i])
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -7493,17 +6367,13 @@ export const StatementResult = {
     }
     m = g || StatementResult.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.changes = v
+          if ((v = r.uint64()) !== 0) m.changes = v
           else m.changes = 0
           continue
         }
@@ -7521,7 +6391,7 @@ export const StatementResult = {
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.rowCount = v
+          if ((v = r.uint64()) !== 0) m.rowCount = v
           else m.rowCount = 0
           continue
         }
@@ -7539,16 +6409,12 @@ export const StatementResult = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -7564,34 +6430,24 @@ export const Rows = {
     unfinished: false,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.columns != null && m.columns.length) {
       for (var i = 0; i < m.columns.length; ++i) w.uint32(10).string(m.columns[i])
     }
-    if (
-      m.rowCount != null &&
-      (typeof m.rowCount === 'object' ? m.rowCount.low || m.rowCount.high : m.rowCount !== 0)
-    )
-      w.uint32(16).uint64(m.rowCount)
+    if (m.rowCount != null && m.rowCount !== 0) w.uint32(16).uint64(m.rowCount)
     if (m.cells != null && m.cells.length) w.uint32(26).bytes(m.cells)
     if (m.last != null && m.last !== false) w.uint32(32).bool(m.last)
     if (m.position != null) LogPosition.encode(m.position, w.uint32(42).fork(), q + 1).ldelim()
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(48).uint64(m.nodeId)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(48).uint64(m.nodeId)
     if (m.unfinished != null && m.unfinished !== false) w.uint32(56).bool(m.unfinished)
     if (m.columnTypes != null && m.columnTypes.length) {
       for (var i = 0; i < m.columnTypes.length; ++i) w.uint32(66).string(m.columnTypes[i])
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -7604,12 +6460,8 @@ export const Rows = {
     }
     m = g || Rows.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -7620,7 +6472,7 @@ export const Rows = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.rowCount = v
+          if ((v = r.uint64()) !== 0) m.rowCount = v
           else m.rowCount = 0
           continue
         }
@@ -7644,7 +6496,7 @@ export const Rows = {
         }
         case 6: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
@@ -7662,16 +6514,12 @@ export const Rows = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -7686,34 +6534,18 @@ export const ExportChunk = {
     nodeId: 0,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.offset != null &&
-      (typeof m.offset === 'object' ? m.offset.low || m.offset.high : m.offset !== 0)
-    )
-      w.uint32(8).uint64(m.offset)
+    if (m.offset != null && m.offset !== 0) w.uint32(8).uint64(m.offset)
     if (m.data != null && m.data.length) w.uint32(18).bytes(m.data)
     if (m.last != null && m.last !== false) w.uint32(24).bool(m.last)
-    if (
-      m.bytesTotal != null &&
-      (typeof m.bytesTotal === 'object'
-        ? m.bytesTotal.low || m.bytesTotal.high
-        : m.bytesTotal !== 0)
-    )
-      w.uint32(32).uint64(m.bytesTotal)
+    if (m.bytesTotal != null && m.bytesTotal !== 0) w.uint32(32).uint64(m.bytesTotal)
     if (m.position != null) LogPosition.encode(m.position, w.uint32(42).fork(), q + 1).ldelim()
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(48).uint64(m.nodeId)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(48).uint64(m.nodeId)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -7726,17 +6558,13 @@ export const ExportChunk = {
     }
     m = g || ExportChunk.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.offset = v
+          if ((v = r.uint64()) !== 0) m.offset = v
           else m.offset = 0
           continue
         }
@@ -7754,7 +6582,7 @@ export const ExportChunk = {
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.bytesTotal = v
+          if ((v = r.uint64()) !== 0) m.bytesTotal = v
           else m.bytesTotal = 0
           continue
         }
@@ -7766,22 +6594,18 @@ export const ExportChunk = {
         }
         case 6: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -7789,7 +6613,6 @@ export const ExportChunk = {
 export const CommitsChunk = {
   create: () => ({ records: [], position: undefined, isProgress: false, timeMs: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.records != null && m.records.length) {
@@ -7798,17 +6621,12 @@ export const CommitsChunk = {
     }
     if (m.position != null) LogPosition.encode(m.position, w.uint32(18).fork(), q + 1).ldelim()
     if (m.isProgress != null && m.isProgress !== false) w.uint32(24).bool(m.isProgress)
-    if (
-      m.timeMs != null &&
-      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
-    )
-      w.uint32(32).uint64(m.timeMs)
+    if (m.timeMs != null && m.timeMs !== 0) w.uint32(32).uint64(m.timeMs)
     if (m.termStart != null) TermStart.encode(m.termStart, w.uint32(42).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -7821,12 +6639,8 @@ export const CommitsChunk = {
     }
     m = g || CommitsChunk.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -7848,7 +6662,7 @@ export const CommitsChunk = {
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
+          if ((v = r.uint64()) !== 0) m.timeMs = v
           else m.timeMs = 0
           continue
         }
@@ -7859,16 +6673,12 @@ export const CommitsChunk = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.position) throw Error('CommitsChunk.position is missing')
     return m
   },
@@ -7884,7 +6694,6 @@ export const PagesChunk = {
     nodeId: 0,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.catalog != null && m.catalog.length) w.uint32(10).bytes(m.catalog)
@@ -7896,16 +6705,11 @@ export const PagesChunk = {
     }
     if (m.last != null && m.last !== false) w.uint32(32).bool(m.last)
     if (m.position != null) LogPosition.encode(m.position, w.uint32(42).fork(), q + 1).ldelim()
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(48).uint64(m.nodeId)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(48).uint64(m.nodeId)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -7918,12 +6722,8 @@ export const PagesChunk = {
     }
     m = g || PagesChunk.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -7957,22 +6757,18 @@ export const PagesChunk = {
         }
         case 6: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.position) throw Error('PagesChunk.position is missing')
     return m
   },
@@ -7981,28 +6777,16 @@ export const PagesChunk = {
 export const Begun = {
   create: () => ({ transaction: 0, position: undefined, nodeId: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.transaction != null &&
-      (typeof m.transaction === 'object'
-        ? m.transaction.low || m.transaction.high
-        : m.transaction !== 0)
-    )
-      w.uint32(8).uint64(m.transaction)
+    if (m.transaction != null && m.transaction !== 0) w.uint32(8).uint64(m.transaction)
     if (m.position != null) LogPosition.encode(m.position, w.uint32(18).fork(), q + 1).ldelim()
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(24).uint64(m.nodeId)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(24).uint64(m.nodeId)
     if (m.grant != null) GrantInfo.encode(m.grant, w.uint32(34).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -8015,17 +6799,13 @@ export const Begun = {
     }
     m = g || Begun.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.transaction = v
+          if ((v = r.uint64()) !== 0) m.transaction = v
           else m.transaction = 0
           continue
         }
@@ -8037,7 +6817,7 @@ export const Begun = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
@@ -8048,16 +6828,12 @@ export const Begun = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -8065,35 +6841,19 @@ export const Begun = {
 export const GrantInfo = {
   create: () => ({ database: 0, sequence: 0, durationMs: 0, timeMs: 0, release: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.database != null &&
-      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
-    )
-      w.uint32(8).uint64(m.database)
-    if (
-      m.sequence != null &&
-      (typeof m.sequence === 'object' ? m.sequence.low || m.sequence.high : m.sequence !== 0)
-    )
-      w.uint32(16).uint64(m.sequence)
-    if (
-      m.durationMs != null &&
-      (typeof m.durationMs === 'object'
-        ? m.durationMs.low || m.durationMs.high
-        : m.durationMs !== 0)
-    )
-      w.uint32(24).uint64(m.durationMs)
+    if (m.database != null && m.database !== 0) w.uint32(8).uint64(m.database)
+    if (m.sequence != null && m.sequence !== 0) w.uint32(16).uint64(m.sequence)
+    if (m.durationMs != null && m.durationMs !== 0) w.uint32(24).uint64(m.durationMs)
     if (m.timeMs != null && !Object.is(m.timeMs, 0)) w.uint32(33).double(m.timeMs)
     if (m.release != null && m.release !== '') w.uint32(42).string(m.release)
     if (m.cacheUpdate != null)
       CacheUpdate.encode(m.cacheUpdate, w.uint32(50).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -8106,29 +6866,25 @@ export const GrantInfo = {
     }
     m = g || GrantInfo.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
+          if ((v = r.uint64()) !== 0) m.database = v
           else m.database = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sequence = v
+          if ((v = r.uint64()) !== 0) m.sequence = v
           else m.sequence = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.durationMs = v
+          if ((v = r.uint64()) !== 0) m.durationMs = v
           else m.durationMs = 0
           continue
         }
@@ -8151,16 +6907,12 @@ export const GrantInfo = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -8168,7 +6920,6 @@ export const GrantInfo = {
 export const DatabaseList = {
   create: () => ({ databases: [], position: undefined, databasePagesMax: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.databases != null && m.databases.length) {
@@ -8176,31 +6927,19 @@ export const DatabaseList = {
         DatabaseState.encode(m.databases[i], w.uint32(10).fork(), q + 1).ldelim()
     }
     if (m.position != null) LogPosition.encode(m.position, w.uint32(18).fork(), q + 1).ldelim()
-    if (
-      m.databasePagesMax != null &&
-      (typeof m.databasePagesMax === 'object'
-        ? m.databasePagesMax.low || m.databasePagesMax.high
-        : m.databasePagesMax !== 0)
-    )
+    if (m.databasePagesMax != null && m.databasePagesMax !== 0)
       w.uint32(24).uint64(m.databasePagesMax)
     if (m.fleet != null) FleetState.encode(m.fleet, w.uint32(34).fork(), q + 1).ldelim()
     if (m.load != null) ClusterLoad.encode(m.load, w.uint32(42).fork(), q + 1).ldelim()
-    if (
-      m.clusterVersion != null &&
-      (typeof m.clusterVersion === 'object'
-        ? m.clusterVersion.low || m.clusterVersion.high
-        : m.clusterVersion !== 0)
-    )
-      w.uint32(48).uint64(m.clusterVersion)
+    if (m.clusterVersion != null && m.clusterVersion !== 0) w.uint32(48).uint64(m.clusterVersion)
     if (m.termStarts != null && m.termStarts.length) {
       for (var i = 0; i < m.termStarts.length; ++i)
         TermStart.encode(m.termStarts[i], w.uint32(58).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -8213,12 +6952,8 @@ export const DatabaseList = {
     }
     m = g || DatabaseList.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -8235,8 +6970,7 @@ export const DatabaseList = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.databasePagesMax = v
+          if ((v = r.uint64()) !== 0) m.databasePagesMax = v
           else m.databasePagesMax = 0
           continue
         }
@@ -8252,7 +6986,7 @@ export const DatabaseList = {
         }
         case 6: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.clusterVersion = v
+          if ((v = r.uint64()) !== 0) m.clusterVersion = v
           else delete m.clusterVersion
           continue
         }
@@ -8264,16 +6998,12 @@ export const DatabaseList = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -8281,24 +7011,18 @@ export const DatabaseList = {
 export const Joined = {
   create: () => ({ nodeId: 0, clusterId: EMPTY_BYTES, members: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(8).uint64(m.nodeId)
     if (m.clusterId != null && m.clusterId.length) w.uint32(18).bytes(m.clusterId)
     if (m.members != null && m.members.length) {
       for (var i = 0; i < m.members.length; ++i)
         Member.encode(m.members[i], w.uint32(26).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -8311,17 +7035,13 @@ export const Joined = {
     }
     m = g || Joined.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
@@ -8339,16 +7059,12 @@ export const Joined = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -8356,7 +7072,6 @@ export const Joined = {
 export const NodeDescription = {
   create: () => ({ phase: '', self: undefined, clusterId: '', founders: [], foundingVersion: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.phase != null && m.phase !== '') w.uint32(10).string(m.phase)
@@ -8378,11 +7093,10 @@ export const NodeDescription = {
       for (var i = 0; i < m.peers.length; ++i) w.uint32(826).string(m.peers[i])
     }
     if (m.runId != null && m.runId !== '') w.uint32(1122).string(m.runId)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -8395,12 +7109,8 @@ export const NodeDescription = {
     }
     m = g || NodeDescription.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -8463,16 +7173,12 @@ export const NodeDescription = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.self) throw Error('NodeDescription.self is missing')
     return m
   },
@@ -8481,23 +7187,16 @@ export const NodeDescription = {
 export const TimelineState = {
   create: () => ({ stage: '', hasLeader: false, term: 0, index: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.stage != null && m.stage !== '') w.uint32(10).string(m.stage)
     if (m.hasLeader != null && m.hasLeader !== false) w.uint32(16).bool(m.hasLeader)
-    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
-      w.uint32(24).uint64(m.term)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(32).uint64(m.index)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.term != null && m.term !== 0) w.uint32(24).uint64(m.term)
+    if (m.index != null && m.index !== 0) w.uint32(32).uint64(m.index)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -8510,12 +7209,8 @@ export const TimelineState = {
     }
     m = g || TimelineState.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -8532,28 +7227,24 @@ export const TimelineState = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          if ((v = r.uint64()) !== 0) m.term = v
           else m.term = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -8561,32 +7252,18 @@ export const TimelineState = {
 export const CaptureSettings = {
   create: () => ({ tables: [], keepMs: 0, keepBytes: 0, bytesMax: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.tables != null && m.tables.length) {
       for (var i = 0; i < m.tables.length; ++i) w.uint32(10).string(m.tables[i])
     }
-    if (
-      m.keepMs != null &&
-      (typeof m.keepMs === 'object' ? m.keepMs.low || m.keepMs.high : m.keepMs !== 0)
-    )
-      w.uint32(16).uint64(m.keepMs)
-    if (
-      m.keepBytes != null &&
-      (typeof m.keepBytes === 'object' ? m.keepBytes.low || m.keepBytes.high : m.keepBytes !== 0)
-    )
-      w.uint32(24).uint64(m.keepBytes)
-    if (
-      m.bytesMax != null &&
-      (typeof m.bytesMax === 'object' ? m.bytesMax.low || m.bytesMax.high : m.bytesMax !== 0)
-    )
-      w.uint32(32).uint64(m.bytesMax)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.keepMs != null && m.keepMs !== 0) w.uint32(16).uint64(m.keepMs)
+    if (m.keepBytes != null && m.keepBytes !== 0) w.uint32(24).uint64(m.keepBytes)
+    if (m.bytesMax != null && m.bytesMax !== 0) w.uint32(32).uint64(m.bytesMax)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -8599,12 +7276,8 @@ export const CaptureSettings = {
     }
     m = g || CaptureSettings.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -8615,34 +7288,30 @@ export const CaptureSettings = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.keepMs = v
+          if ((v = r.uint64()) !== 0) m.keepMs = v
           else m.keepMs = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.keepBytes = v
+          if ((v = r.uint64()) !== 0) m.keepBytes = v
           else m.keepBytes = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.bytesMax = v
+          if ((v = r.uint64()) !== 0) m.bytesMax = v
           else m.bytesMax = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -8650,16 +7319,14 @@ export const CaptureSettings = {
 export const ConfigureChangesRequest = {
   create: () => ({ database: '', settings: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
     if (m.settings != null) CaptureSettings.encode(m.settings, w.uint32(18).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -8672,12 +7339,8 @@ export const ConfigureChangesRequest = {
     }
     m = g || ConfigureChangesRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -8694,16 +7357,12 @@ export const ConfigureChangesRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -8711,28 +7370,17 @@ export const ConfigureChangesRequest = {
 export const TrimChangesRequest = {
   create: () => ({ database: '', history: 0, number: 0, tag: 0, keepsRow: false }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
-    if (
-      m.history != null &&
-      (typeof m.history === 'object' ? m.history.low || m.history.high : m.history !== 0)
-    )
-      w.uint32(16).uint64(m.history)
-    if (
-      m.number != null &&
-      (typeof m.number === 'object' ? m.number.low || m.number.high : m.number !== 0)
-    )
-      w.uint32(24).uint64(m.number)
-    if (m.tag != null && (typeof m.tag === 'object' ? m.tag.low || m.tag.high : m.tag !== 0))
-      w.uint32(32).uint64(m.tag)
+    if (m.history != null && m.history !== 0) w.uint32(16).uint64(m.history)
+    if (m.number != null && m.number !== 0) w.uint32(24).uint64(m.number)
+    if (m.tag != null && m.tag !== 0) w.uint32(32).uint64(m.tag)
     if (m.keepsRow != null && m.keepsRow !== false) w.uint32(40).bool(m.keepsRow)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -8745,12 +7393,8 @@ export const TrimChangesRequest = {
     }
     m = g || TrimChangesRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -8761,19 +7405,19 @@ export const TrimChangesRequest = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.history = v
+          if ((v = r.uint64()) !== 0) m.history = v
           else m.history = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.number = v
+          if ((v = r.uint64()) !== 0) m.number = v
           else m.number = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.tag = v
+          if ((v = r.uint64()) !== 0) m.tag = v
           else m.tag = 0
           continue
         }
@@ -8785,16 +7429,12 @@ export const TrimChangesRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -8802,18 +7442,16 @@ export const TrimChangesRequest = {
 export const StoreCursorRequest = {
   create: () => ({ database: '', name: '', expected: undefined, value: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
     if (m.name != null && m.name !== '') w.uint32(18).string(m.name)
     if (m.expected != null) w.uint32(26).string(m.expected)
     if (m.value != null) w.uint32(34).string(m.value)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -8826,12 +7464,8 @@ export const StoreCursorRequest = {
     }
     m = g || StoreCursorRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -8860,16 +7494,12 @@ export const StoreCursorRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -8877,36 +7507,15 @@ export const StoreCursorRequest = {
 export const Placement = {
   create: () => ({ state: '', identity: '', generation: 0, revision: 0, changedAtMs: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.state != null && m.state !== '') w.uint32(10).string(m.state)
     if (m.identity != null && m.identity !== '') w.uint32(18).string(m.identity)
-    if (
-      m.generation != null &&
-      (typeof m.generation === 'object'
-        ? m.generation.low || m.generation.high
-        : m.generation !== 0)
-    )
-      w.uint32(24).uint64(m.generation)
-    if (
-      m.revision != null &&
-      (typeof m.revision === 'object' ? m.revision.low || m.revision.high : m.revision !== 0)
-    )
-      w.uint32(32).uint64(m.revision)
-    if (
-      m.changedAtMs != null &&
-      (typeof m.changedAtMs === 'object'
-        ? m.changedAtMs.low || m.changedAtMs.high
-        : m.changedAtMs !== 0)
-    )
-      w.uint32(40).uint64(m.changedAtMs)
+    if (m.generation != null && m.generation !== 0) w.uint32(24).uint64(m.generation)
+    if (m.revision != null && m.revision !== 0) w.uint32(32).uint64(m.revision)
+    if (m.changedAtMs != null && m.changedAtMs !== 0) w.uint32(40).uint64(m.changedAtMs)
     if (m.peer != null && m.peer !== '') w.uint32(50).string(m.peer)
-    if (
-      m.fence != null &&
-      (typeof m.fence === 'object' ? m.fence.low || m.fence.high : m.fence !== 0)
-    )
-      w.uint32(56).uint64(m.fence)
+    if (m.fence != null && m.fence !== 0) w.uint32(56).uint64(m.fence)
     if (m.pinned != null && m.pinned !== false) w.uint32(64).bool(m.pinned)
     if (m.feedIdentity != null && m.feedIdentity !== '') w.uint32(74).string(m.feedIdentity)
     if (m.reason != null && m.reason !== '') w.uint32(82).string(m.reason)
@@ -8914,11 +7523,10 @@ export const Placement = {
     if (m.copyOf != null && m.copyOf !== '') w.uint32(98).string(m.copyOf)
     if (m.progress != null) CopyProgress.encode(m.progress, w.uint32(106).fork(), q + 1).ldelim()
     if (m.superseded != null && m.superseded !== false) w.uint32(112).bool(m.superseded)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -8931,12 +7539,8 @@ export const Placement = {
     }
     m = g || Placement.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -8953,19 +7557,19 @@ export const Placement = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.generation = v
+          if ((v = r.uint64()) !== 0) m.generation = v
           else m.generation = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.revision = v
+          if ((v = r.uint64()) !== 0) m.revision = v
           else m.revision = 0
           continue
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.changedAtMs = v
+          if ((v = r.uint64()) !== 0) m.changedAtMs = v
           else m.changedAtMs = 0
           continue
         }
@@ -8977,7 +7581,7 @@ export const Placement = {
         }
         case 7: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.fence = v
+          if ((v = r.uint64()) !== 0) m.fence = v
           else delete m.fence
           continue
         }
@@ -9024,16 +7628,12 @@ export const Placement = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -9041,35 +7641,17 @@ export const Placement = {
 export const CopyProgress = {
   create: () => ({ timeline: '', database: 0, index: 0, sequence: 0, pages: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.timeline != null && m.timeline !== '') w.uint32(10).string(m.timeline)
-    if (
-      m.database != null &&
-      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
-    )
-      w.uint32(16).uint64(m.database)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(24).uint64(m.index)
-    if (
-      m.sequence != null &&
-      (typeof m.sequence === 'object' ? m.sequence.low || m.sequence.high : m.sequence !== 0)
-    )
-      w.uint32(32).uint64(m.sequence)
-    if (
-      m.pages != null &&
-      (typeof m.pages === 'object' ? m.pages.low || m.pages.high : m.pages !== 0)
-    )
-      w.uint32(40).uint64(m.pages)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.database != null && m.database !== 0) w.uint32(16).uint64(m.database)
+    if (m.index != null && m.index !== 0) w.uint32(24).uint64(m.index)
+    if (m.sequence != null && m.sequence !== 0) w.uint32(32).uint64(m.sequence)
+    if (m.pages != null && m.pages !== 0) w.uint32(40).uint64(m.pages)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -9082,12 +7664,8 @@ export const CopyProgress = {
     }
     m = g || CopyProgress.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -9098,40 +7676,36 @@ export const CopyProgress = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
+          if ((v = r.uint64()) !== 0) m.database = v
           else m.database = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sequence = v
+          if ((v = r.uint64()) !== 0) m.sequence = v
           else m.sequence = 0
           continue
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pages = v
+          if ((v = r.uint64()) !== 0) m.pages = v
           else m.pages = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -9139,7 +7713,6 @@ export const CopyProgress = {
 export const FleetCluster = {
   create: () => ({ name: '', addresses: [], state: '', timeline: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
@@ -9148,17 +7721,12 @@ export const FleetCluster = {
     }
     if (m.state != null && m.state !== '') w.uint32(26).string(m.state)
     if (m.timeline != null && m.timeline !== '') w.uint32(34).string(m.timeline)
-    if (
-      m.admission != null &&
-      (typeof m.admission === 'object' ? m.admission.low || m.admission.high : m.admission !== 0)
-    )
-      w.uint32(40).uint64(m.admission)
+    if (m.admission != null && m.admission !== 0) w.uint32(40).uint64(m.admission)
     if (m.obstacle != null && m.obstacle !== '') w.uint32(50).string(m.obstacle)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -9171,12 +7739,8 @@ export const FleetCluster = {
     }
     m = g || FleetCluster.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -9205,7 +7769,7 @@ export const FleetCluster = {
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.admission = v
+          if ((v = r.uint64()) !== 0) m.admission = v
           else delete m.admission
           continue
         }
@@ -9217,16 +7781,12 @@ export const FleetCluster = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -9234,14 +7794,9 @@ export const FleetCluster = {
 export const FleetConfig = {
   create: () => ({ revision: 0, clusters: [], balance: '', globals: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.revision != null &&
-      (typeof m.revision === 'object' ? m.revision.low || m.revision.high : m.revision !== 0)
-    )
-      w.uint32(8).uint64(m.revision)
+    if (m.revision != null && m.revision !== 0) w.uint32(8).uint64(m.revision)
     if (m.clusters != null && m.clusters.length) {
       for (var i = 0; i < m.clusters.length; ++i)
         FleetCluster.encode(m.clusters[i], w.uint32(18).fork(), q + 1).ldelim()
@@ -9250,18 +7805,11 @@ export const FleetConfig = {
     if (m.globals != null && m.globals.length) {
       for (var i = 0; i < m.globals.length; ++i) w.uint32(34).string(m.globals[i])
     }
-    if (
-      m.foundedAtMs != null &&
-      (typeof m.foundedAtMs === 'object'
-        ? m.foundedAtMs.low || m.foundedAtMs.high
-        : m.foundedAtMs !== 0)
-    )
-      w.uint32(40).uint64(m.foundedAtMs)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.foundedAtMs != null && m.foundedAtMs !== 0) w.uint32(40).uint64(m.foundedAtMs)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -9274,17 +7822,13 @@ export const FleetConfig = {
     }
     m = g || FleetConfig.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.revision = v
+          if ((v = r.uint64()) !== 0) m.revision = v
           else m.revision = 0
           continue
         }
@@ -9308,22 +7852,18 @@ export const FleetConfig = {
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.foundedAtMs = v
+          if ((v = r.uint64()) !== 0) m.foundedAtMs = v
           else delete m.foundedAtMs
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -9339,43 +7879,24 @@ export const FleetState = {
     fencedAdmission: undefined,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.cluster != null && m.cluster !== '') w.uint32(10).string(m.cluster)
     if (m.config != null) FleetConfig.encode(m.config, w.uint32(18).fork(), q + 1).ldelim()
-    if (
-      m.accessRevision != null &&
-      (typeof m.accessRevision === 'object'
-        ? m.accessRevision.low || m.accessRevision.high
-        : m.accessRevision !== 0)
-    )
-      w.uint32(24).uint64(m.accessRevision)
-    if (
-      m.unconfirmedIndex != null &&
-      (typeof m.unconfirmedIndex === 'object'
-        ? m.unconfirmedIndex.low || m.unconfirmedIndex.high
-        : m.unconfirmedIndex !== 0)
-    )
+    if (m.accessRevision != null && m.accessRevision !== 0) w.uint32(24).uint64(m.accessRevision)
+    if (m.unconfirmedIndex != null && m.unconfirmedIndex !== 0)
       w.uint32(32).uint64(m.unconfirmedIndex)
-    if (
-      m.changedIndex != null &&
-      (typeof m.changedIndex === 'object'
-        ? m.changedIndex.low || m.changedIndex.high
-        : m.changedIndex !== 0)
-    )
-      w.uint32(40).uint64(m.changedIndex)
+    if (m.changedIndex != null && m.changedIndex !== 0) w.uint32(40).uint64(m.changedIndex)
     if (m.drops != null && m.drops.length) {
       for (var i = 0; i < m.drops.length; ++i) w.uint32(50).string(m.drops[i])
     }
     if (m.fencedAdmission != null) w.uint32(56).uint64(m.fencedAdmission)
     if (m.observations != null)
       Observations.encode(m.observations, w.uint32(66).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -9388,12 +7909,8 @@ export const FleetState = {
     }
     m = g || FleetState.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -9409,20 +7926,19 @@ export const FleetState = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.accessRevision = v
+          if ((v = r.uint64()) !== 0) m.accessRevision = v
           else m.accessRevision = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.unconfirmedIndex = v
+          if ((v = r.uint64()) !== 0) m.unconfirmedIndex = v
           else m.unconfirmedIndex = 0
           continue
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.changedIndex = v
+          if ((v = r.uint64()) !== 0) m.changedIndex = v
           else m.changedIndex = 0
           continue
         }
@@ -9445,16 +7961,12 @@ export const FleetState = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.config) throw Error('FleetState.config is missing')
     return m
   },
@@ -9463,7 +7975,6 @@ export const FleetState = {
 export const Observations = {
   create: () => ({ marks: [], missing: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.marks != null && m.marks.length) {
@@ -9473,11 +7984,10 @@ export const Observations = {
     if (m.missing != null && m.missing.length) {
       for (var i = 0; i < m.missing.length; ++i) w.uint32(18).string(m.missing[i])
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -9490,12 +8000,8 @@ export const Observations = {
     }
     m = g || Observations.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -9512,16 +8018,12 @@ export const Observations = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -9536,38 +8038,18 @@ export const HistoryMark = {
     termTimeMs: 0,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.cluster != null && m.cluster !== '') w.uint32(10).string(m.cluster)
     if (m.timeline != null && m.timeline !== '') w.uint32(18).string(m.timeline)
-    if (
-      m.admission != null &&
-      (typeof m.admission === 'object' ? m.admission.low || m.admission.high : m.admission !== 0)
-    )
-      w.uint32(24).uint64(m.admission)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(32).uint64(m.index)
-    if (
-      m.termIndex != null &&
-      (typeof m.termIndex === 'object' ? m.termIndex.low || m.termIndex.high : m.termIndex !== 0)
-    )
-      w.uint32(40).uint64(m.termIndex)
-    if (
-      m.termTimeMs != null &&
-      (typeof m.termTimeMs === 'object'
-        ? m.termTimeMs.low || m.termTimeMs.high
-        : m.termTimeMs !== 0)
-    )
-      w.uint32(48).uint64(m.termTimeMs)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.admission != null && m.admission !== 0) w.uint32(24).uint64(m.admission)
+    if (m.index != null && m.index !== 0) w.uint32(32).uint64(m.index)
+    if (m.termIndex != null && m.termIndex !== 0) w.uint32(40).uint64(m.termIndex)
+    if (m.termTimeMs != null && m.termTimeMs !== 0) w.uint32(48).uint64(m.termTimeMs)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -9580,12 +8062,8 @@ export const HistoryMark = {
     }
     m = g || HistoryMark.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -9602,40 +8080,36 @@ export const HistoryMark = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.admission = v
+          if ((v = r.uint64()) !== 0) m.admission = v
           else m.admission = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.termIndex = v
+          if ((v = r.uint64()) !== 0) m.termIndex = v
           else m.termIndex = 0
           continue
         }
         case 6: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.termTimeMs = v
+          if ((v = r.uint64()) !== 0) m.termTimeMs = v
           else m.termTimeMs = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -9643,7 +8117,6 @@ export const HistoryMark = {
 export const FleetChange = {
   create: () => ({ change: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.change.kind === 'createCopy')
@@ -9664,11 +8137,10 @@ export const FleetChange = {
       RecordDrop.encode(m.change.value, w.uint32(66).fork(), q + 1).ldelim()
     if (m.change.kind === 'leaveFleet')
       LeaveFleet.encode(m.change.value, w.uint32(74).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -9681,12 +8153,8 @@ export const FleetChange = {
     }
     m = g || FleetChange.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -9799,16 +8267,12 @@ export const FleetChange = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -9822,25 +8286,17 @@ export const CreateCopy = {
     pagesExpected: 0,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
     if (m.placement != null) Placement.encode(m.placement, w.uint32(18).fork(), q + 1).ldelim()
     if (m.source != null && m.source !== '') w.uint32(26).string(m.source)
     if (m.sourceRevision != null) w.uint32(32).uint64(m.sourceRevision)
-    if (
-      m.pagesExpected != null &&
-      (typeof m.pagesExpected === 'object'
-        ? m.pagesExpected.low || m.pagesExpected.high
-        : m.pagesExpected !== 0)
-    )
-      w.uint32(40).uint64(m.pagesExpected)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.pagesExpected != null && m.pagesExpected !== 0) w.uint32(40).uint64(m.pagesExpected)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -9853,12 +8309,8 @@ export const CreateCopy = {
     }
     m = g || CreateCopy.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -9886,22 +8338,18 @@ export const CreateCopy = {
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesExpected = v
+          if ((v = r.uint64()) !== 0) m.pagesExpected = v
           else m.pagesExpected = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.placement) throw Error('CreateCopy.placement is missing')
     return m
   },
@@ -9917,24 +8365,18 @@ export const ChangePlacement = {
     isUnconfirmed: false,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
-    if (
-      m.revision != null &&
-      (typeof m.revision === 'object' ? m.revision.low || m.revision.high : m.revision !== 0)
-    )
-      w.uint32(16).uint64(m.revision)
+    if (m.revision != null && m.revision !== 0) w.uint32(16).uint64(m.revision)
     if (m.placement != null) Placement.encode(m.placement, w.uint32(26).fork(), q + 1).ldelim()
     if (m.checksum != null && m.checksum !== '') w.uint32(34).string(m.checksum)
     if (m.pagesMax != null) w.uint32(40).uint64(m.pagesMax)
     if (m.isUnconfirmed != null && m.isUnconfirmed !== false) w.uint32(48).bool(m.isUnconfirmed)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -9947,12 +8389,8 @@ export const ChangePlacement = {
     }
     m = g || ChangePlacement.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -9963,7 +8401,7 @@ export const ChangePlacement = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.revision = v
+          if ((v = r.uint64()) !== 0) m.revision = v
           else m.revision = 0
           continue
         }
@@ -9993,16 +8431,12 @@ export const ChangePlacement = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -10010,7 +8444,6 @@ export const ChangePlacement = {
 export const ConfigureFleet = {
   create: () => ({ cluster: '', config: undefined, replaces: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.cluster != null && m.cluster !== '') w.uint32(10).string(m.cluster)
@@ -10019,16 +8452,11 @@ export const ConfigureFleet = {
     if (m.beginsUnconfirmed != null && m.beginsUnconfirmed !== false)
       w.uint32(32).bool(m.beginsUnconfirmed)
     if (m.confirms != null && m.confirms !== '') w.uint32(42).string(m.confirms)
-    if (
-      m.fences != null &&
-      (typeof m.fences === 'object' ? m.fences.low || m.fences.high : m.fences !== 0)
-    )
-      w.uint32(48).uint64(m.fences)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.fences != null && m.fences !== 0) w.uint32(48).uint64(m.fences)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -10041,12 +8469,8 @@ export const ConfigureFleet = {
     }
     m = g || ConfigureFleet.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -10080,22 +8504,18 @@ export const ConfigureFleet = {
         }
         case 6: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.fences = v
+          if ((v = r.uint64()) !== 0) m.fences = v
           else delete m.fences
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.config) throw Error('ConfigureFleet.config is missing')
     return m
   },
@@ -10104,22 +8524,14 @@ export const ConfigureFleet = {
 export const RecordDrop = {
   create: () => ({ identity: '', generation: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.identity != null && m.identity !== '') w.uint32(10).string(m.identity)
-    if (
-      m.generation != null &&
-      (typeof m.generation === 'object'
-        ? m.generation.low || m.generation.high
-        : m.generation !== 0)
-    )
-      w.uint32(16).uint64(m.generation)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.generation != null && m.generation !== 0) w.uint32(16).uint64(m.generation)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -10132,12 +8544,8 @@ export const RecordDrop = {
     }
     m = g || RecordDrop.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -10148,22 +8556,18 @@ export const RecordDrop = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.generation = v
+          if ((v = r.uint64()) !== 0) m.generation = v
           else m.generation = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -10171,14 +8575,12 @@ export const RecordDrop = {
 export const LeaveFleet = {
   create: () => ({}),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -10191,23 +8593,15 @@ export const LeaveFleet = {
     }
     m = g || LeaveFleet.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       r.skipType(t & 7, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -10215,15 +8609,10 @@ export const LeaveFleet = {
 export const PutPrincipals = {
   create: () => ({ timeline: '', revision: 0, names: [], principals: [], tokens: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.timeline != null && m.timeline !== '') w.uint32(10).string(m.timeline)
-    if (
-      m.revision != null &&
-      (typeof m.revision === 'object' ? m.revision.low || m.revision.high : m.revision !== 0)
-    )
-      w.uint32(16).uint64(m.revision)
+    if (m.revision != null && m.revision !== 0) w.uint32(16).uint64(m.revision)
     if (m.names != null && m.names.length) {
       for (var i = 0; i < m.names.length; ++i) w.uint32(26).string(m.names[i])
     }
@@ -10236,11 +8625,10 @@ export const PutPrincipals = {
         TokenState.encode(m.tokens[i], w.uint32(42).fork(), q + 1).ldelim()
     }
     if (m.mark != null) HistoryMark.encode(m.mark, w.uint32(50).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -10253,12 +8641,8 @@ export const PutPrincipals = {
     }
     m = g || PutPrincipals.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -10269,7 +8653,7 @@ export const PutPrincipals = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.revision = v
+          if ((v = r.uint64()) !== 0) m.revision = v
           else m.revision = 0
           continue
         }
@@ -10298,16 +8682,12 @@ export const PutPrincipals = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -10315,15 +8695,13 @@ export const PutPrincipals = {
 export const ForgetGrants = {
   create: () => ({ database: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -10336,12 +8714,8 @@ export const ForgetGrants = {
     }
     m = g || ForgetGrants.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -10352,16 +8726,12 @@ export const ForgetGrants = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -10369,22 +8739,16 @@ export const ForgetGrants = {
 export const PutCommitRequest = {
   create: () => ({ name: '', revision: 0, pages: EMPTY_BYTES, isChecked: false }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
-    if (
-      m.revision != null &&
-      (typeof m.revision === 'object' ? m.revision.low || m.revision.high : m.revision !== 0)
-    )
-      w.uint32(16).uint64(m.revision)
+    if (m.revision != null && m.revision !== 0) w.uint32(16).uint64(m.revision)
     if (m.pages != null && m.pages.length) w.uint32(26).bytes(m.pages)
     if (m.isChecked != null && m.isChecked !== false) w.uint32(32).bool(m.isChecked)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -10397,12 +8761,8 @@ export const PutCommitRequest = {
     }
     m = g || PutCommitRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -10413,7 +8773,7 @@ export const PutCommitRequest = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.revision = v
+          if ((v = r.uint64()) !== 0) m.revision = v
           else m.revision = 0
           continue
         }
@@ -10431,16 +8791,12 @@ export const PutCommitRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -10456,19 +8812,10 @@ export const ClusterLoad = {
     grantees: [],
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.databases != null &&
-      (typeof m.databases === 'object' ? m.databases.low || m.databases.high : m.databases !== 0)
-    )
-      w.uint32(8).uint64(m.databases)
-    if (
-      m.pages != null &&
-      (typeof m.pages === 'object' ? m.pages.low || m.pages.high : m.pages !== 0)
-    )
-      w.uint32(16).uint64(m.pages)
+    if (m.databases != null && m.databases !== 0) w.uint32(8).uint64(m.databases)
+    if (m.pages != null && m.pages !== 0) w.uint32(16).uint64(m.pages)
     if (m.roomPages != null) w.uint32(24).uint64(m.roomPages)
     if (m.busy != null && !Object.is(m.busy, 0)) w.uint32(33).double(m.busy)
     if (m.busyByDatabase != null && m.busyByDatabase.length) {
@@ -10478,16 +8825,11 @@ export const ClusterLoad = {
     if (m.grantees != null && m.grantees.length) {
       for (var i = 0; i < m.grantees.length; ++i) w.uint32(58).string(m.grantees[i])
     }
-    if (
-      m.commits != null &&
-      (typeof m.commits === 'object' ? m.commits.low || m.commits.high : m.commits !== 0)
-    )
-      w.uint32(64).uint64(m.commits)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.commits != null && m.commits !== 0) w.uint32(64).uint64(m.commits)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -10500,23 +8842,19 @@ export const ClusterLoad = {
     }
     m = g || ClusterLoad.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.databases = v
+          if ((v = r.uint64()) !== 0) m.databases = v
           else m.databases = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pages = v
+          if ((v = r.uint64()) !== 0) m.pages = v
           else m.pages = 0
           continue
         }
@@ -10557,22 +8895,18 @@ export const ClusterLoad = {
         }
         case 8: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.commits = v
+          if ((v = r.uint64()) !== 0) m.commits = v
           else delete m.commits
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -10580,17 +8914,15 @@ export const ClusterLoad = {
 export const Hello = {
   create: () => ({ version: 0, versionMin: 0, nonce: EMPTY_BYTES }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.version != null && m.version !== 0) w.uint32(8).uint32(m.version)
     if (m.versionMin != null && m.versionMin !== 0) w.uint32(16).uint32(m.versionMin)
     if (m.nonce != null && m.nonce.length) w.uint32(50).bytes(m.nonce)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -10603,12 +8935,8 @@ export const Hello = {
     }
     m = g || Hello.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -10631,16 +8959,12 @@ export const Hello = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -10648,7 +8972,6 @@ export const Hello = {
 export const Proof = {
   create: () => ({ mac: EMPTY_BYTES }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.mac != null && m.mac.length) w.uint32(10).bytes(m.mac)
@@ -10657,11 +8980,10 @@ export const Proof = {
       for (var i = 0; i < m.otherMacs.length; ++i) w.uint32(482).bytes(m.otherMacs[i])
     }
     if (m.forwardedFor != null && m.forwardedFor !== '') w.uint32(490).string(m.forwardedFor)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -10674,12 +8996,8 @@ export const Proof = {
     }
     m = g || Proof.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -10708,16 +9026,12 @@ export const Proof = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -10725,15 +9039,10 @@ export const Proof = {
 export const Identity = {
   create: () => ({ clusterId: EMPTY_BYTES, nodeId: 0, storageId: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.clusterId != null && m.clusterId.length) w.uint32(10).bytes(m.clusterId)
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(16).uint64(m.nodeId)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(16).uint64(m.nodeId)
     if (m.storageId != null && m.storageId !== '') w.uint32(26).string(m.storageId)
     if (m.timeline != null && m.timeline !== '') w.uint32(642).string(m.timeline)
     if (m.clusterVersionMax != null && m.clusterVersionMax !== 0)
@@ -10745,11 +9054,10 @@ export const Identity = {
     if (m.runId != null && m.runId !== '') w.uint32(818).string(m.runId)
     if (m.singleNodeLog != null)
       SingleNodeLog.encode(m.singleNodeLog, w.uint32(1202).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -10762,12 +9070,8 @@ export const Identity = {
     }
     m = g || Identity.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -10778,7 +9082,7 @@ export const Identity = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
@@ -10819,16 +9123,12 @@ export const Identity = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -10836,26 +9136,14 @@ export const Identity = {
 export const SingleNodeLog = {
   create: () => ({ startupIndex: 0, lastIndex: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.startupIndex != null &&
-      (typeof m.startupIndex === 'object'
-        ? m.startupIndex.low || m.startupIndex.high
-        : m.startupIndex !== 0)
-    )
-      w.uint32(8).uint64(m.startupIndex)
-    if (
-      m.lastIndex != null &&
-      (typeof m.lastIndex === 'object' ? m.lastIndex.low || m.lastIndex.high : m.lastIndex !== 0)
-    )
-      w.uint32(16).uint64(m.lastIndex)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.startupIndex != null && m.startupIndex !== 0) w.uint32(8).uint64(m.startupIndex)
+    if (m.lastIndex != null && m.lastIndex !== 0) w.uint32(16).uint64(m.lastIndex)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -10868,38 +9156,30 @@ export const SingleNodeLog = {
     }
     m = g || SingleNodeLog.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.startupIndex = v
+          if ((v = r.uint64()) !== 0) m.startupIndex = v
           else m.startupIndex = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lastIndex = v
+          if ((v = r.uint64()) !== 0) m.lastIndex = v
           else m.lastIndex = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -10907,29 +9187,16 @@ export const SingleNodeLog = {
 export const TimelineFork = {
   create: () => ({ term: 0, index: 0, commitIndex: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.timeline != null && m.timeline !== '') w.uint32(10).string(m.timeline)
-    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
-      w.uint32(16).uint64(m.term)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(24).uint64(m.index)
-    if (
-      m.commitIndex != null &&
-      (typeof m.commitIndex === 'object'
-        ? m.commitIndex.low || m.commitIndex.high
-        : m.commitIndex !== 0)
-    )
-      w.uint32(32).uint64(m.commitIndex)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.term != null && m.term !== 0) w.uint32(16).uint64(m.term)
+    if (m.index != null && m.index !== 0) w.uint32(24).uint64(m.index)
+    if (m.commitIndex != null && m.commitIndex !== 0) w.uint32(32).uint64(m.commitIndex)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -10942,12 +9209,8 @@ export const TimelineFork = {
     }
     m = g || TimelineFork.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -10958,34 +9221,30 @@ export const TimelineFork = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          if ((v = r.uint64()) !== 0) m.term = v
           else m.term = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.commitIndex = v
+          if ((v = r.uint64()) !== 0) m.commitIndex = v
           else m.commitIndex = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -10993,14 +9252,12 @@ export const TimelineFork = {
 export const Welcome = {
   create: () => ({}),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -11013,23 +9270,15 @@ export const Welcome = {
     }
     m = g || Welcome.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       r.skipType(t & 7, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -11037,22 +9286,16 @@ export const Welcome = {
 export const RelayRequest = {
   create: () => ({ nodeId: 0, clientPeer: '', clientAddress: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(8).uint64(m.nodeId)
     if (m.clientPeer != null && m.clientPeer !== '') w.uint32(18).string(m.clientPeer)
     if (m.socketKey != null && m.socketKey !== '') w.uint32(82).string(m.socketKey)
     if (m.clientAddress != null && m.clientAddress !== '') w.uint32(1042).string(m.clientAddress)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -11065,17 +9308,13 @@ export const RelayRequest = {
     }
     m = g || RelayRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
@@ -11099,16 +9338,12 @@ export const RelayRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -11116,18 +9351,16 @@ export const RelayRequest = {
 export const Refusal = {
   create: () => ({ code: '', message: '', hint: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.code != null && m.code !== '') w.uint32(10).string(m.code)
     if (m.message != null && m.message !== '') w.uint32(18).string(m.message)
     if (m.hint != null && m.hint !== '') w.uint32(26).string(m.hint)
     if (m.mayRejoin != null && m.mayRejoin !== false) w.uint32(32).bool(m.mayRejoin)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -11140,12 +9373,8 @@ export const Refusal = {
     }
     m = g || Refusal.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -11174,16 +9403,12 @@ export const Refusal = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -11191,7 +9416,6 @@ export const Refusal = {
 export const HandshakeFrame = {
   create: () => ({ body: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.body.kind === 'hello') Hello.encode(m.body.value, w.uint32(10).fork(), q + 1).ldelim()
@@ -11202,11 +9426,10 @@ export const HandshakeFrame = {
     if (m.body.kind === 'welcome') Welcome.encode(m.body.value, w.uint32(42).fork(), q + 1).ldelim()
     if (m.body.kind === 'relay')
       RelayRequest.encode(m.body.value, w.uint32(50).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -11219,12 +9442,8 @@ export const HandshakeFrame = {
     }
     m = g || HandshakeFrame.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -11301,16 +9520,12 @@ export const HandshakeFrame = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -11318,23 +9533,17 @@ export const HandshakeFrame = {
 export const KeyHistory = {
   create: () => ({ nodeId: 0, rotations: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(8).uint64(m.nodeId)
     if (m.rotations != null && m.rotations.length) {
       for (var i = 0; i < m.rotations.length; ++i)
         KeyRotationRecord.encode(m.rotations[i], w.uint32(18).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -11347,17 +9556,13 @@ export const KeyHistory = {
     }
     m = g || KeyHistory.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
@@ -11369,16 +9574,12 @@ export const KeyHistory = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -11386,17 +9587,15 @@ export const KeyHistory = {
 export const KeyRotationRecord = {
   create: () => ({ from: '', to: '', signature: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.from != null && m.from !== '') w.uint32(10).string(m.from)
     if (m.to != null && m.to !== '') w.uint32(18).string(m.to)
     if (m.signature != null && m.signature !== '') w.uint32(26).string(m.signature)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -11409,12 +9608,8 @@ export const KeyRotationRecord = {
     }
     m = g || KeyRotationRecord.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -11437,16 +9632,12 @@ export const KeyRotationRecord = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -11454,18 +9645,16 @@ export const KeyRotationRecord = {
 export const JoinGrant = {
   create: () => ({ secrets: [], failure: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.secrets != null && m.secrets.length) {
       for (var i = 0; i < m.secrets.length; ++i) w.uint32(10).bytes(m.secrets[i])
     }
     if (m.failure != null) Failure.encode(m.failure, w.uint32(18).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -11478,12 +9667,8 @@ export const JoinGrant = {
     }
     m = g || JoinGrant.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -11500,16 +9685,12 @@ export const JoinGrant = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -11517,14 +9698,12 @@ export const JoinGrant = {
 export const MetricsRequest = {
   create: () => ({}),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -11537,23 +9716,15 @@ export const MetricsRequest = {
     }
     m = g || MetricsRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       r.skipType(t & 7, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -11561,7 +9732,6 @@ export const MetricsRequest = {
 export const NodeMetrics = {
   create: () => ({ metrics: [], slowStatements: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.metrics != null && m.metrics.length) {
@@ -11572,11 +9742,10 @@ export const NodeMetrics = {
       for (var i = 0; i < m.slowStatements.length; ++i)
         SlowStatement.encode(m.slowStatements[i], w.uint32(18).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -11589,12 +9758,8 @@ export const NodeMetrics = {
     }
     m = g || NodeMetrics.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -11611,16 +9776,12 @@ export const NodeMetrics = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -11628,7 +9789,6 @@ export const NodeMetrics = {
 export const Metric = {
   create: () => ({ name: '', type: '', help: '', bounds: [], samples: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
@@ -11641,11 +9801,10 @@ export const Metric = {
       for (var i = 0; i < m.samples.length; ++i)
         MetricSample.encode(m.samples[i], w.uint32(42).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -11658,12 +9817,8 @@ export const Metric = {
     }
     m = g || Metric.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -11703,16 +9858,12 @@ export const Metric = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -11720,7 +9871,6 @@ export const Metric = {
 export const MetricSample = {
   create: () => ({ labels: [], value: 0, buckets: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.labels != null && m.labels.length) {
@@ -11731,11 +9881,10 @@ export const MetricSample = {
     if (m.buckets != null && m.buckets.length) {
       w.uint32(26).uint64s(m.buckets)
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -11748,12 +9897,8 @@ export const MetricSample = {
     }
     m = g || MetricSample.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -11781,16 +9926,12 @@ export const MetricSample = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -11798,16 +9939,14 @@ export const MetricSample = {
 export const MetricLabel = {
   create: () => ({ name: '', value: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
     if (m.value != null && m.value !== '') w.uint32(18).string(m.value)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -11820,12 +9959,8 @@ export const MetricLabel = {
     }
     m = g || MetricLabel.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -11842,16 +9977,12 @@ export const MetricLabel = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -11859,7 +9990,6 @@ export const MetricLabel = {
 export const SlowStatement = {
   create: () => ({ database: '', sql: '', plan: [], count: 0, totalMs: 0, maxMs: 0, lastAtMs: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
@@ -11867,31 +9997,14 @@ export const SlowStatement = {
     if (m.plan != null && m.plan.length) {
       for (var i = 0; i < m.plan.length; ++i) w.uint32(26).string(m.plan[i])
     }
-    if (
-      m.count != null &&
-      (typeof m.count === 'object' ? m.count.low || m.count.high : m.count !== 0)
-    )
-      w.uint32(32).uint64(m.count)
-    if (
-      m.totalMs != null &&
-      (typeof m.totalMs === 'object' ? m.totalMs.low || m.totalMs.high : m.totalMs !== 0)
-    )
-      w.uint32(40).uint64(m.totalMs)
-    if (
-      m.maxMs != null &&
-      (typeof m.maxMs === 'object' ? m.maxMs.low || m.maxMs.high : m.maxMs !== 0)
-    )
-      w.uint32(48).uint64(m.maxMs)
-    if (
-      m.lastAtMs != null &&
-      (typeof m.lastAtMs === 'object' ? m.lastAtMs.low || m.lastAtMs.high : m.lastAtMs !== 0)
-    )
-      w.uint32(56).uint64(m.lastAtMs)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.count != null && m.count !== 0) w.uint32(32).uint64(m.count)
+    if (m.totalMs != null && m.totalMs !== 0) w.uint32(40).uint64(m.totalMs)
+    if (m.maxMs != null && m.maxMs !== 0) w.uint32(48).uint64(m.maxMs)
+    if (m.lastAtMs != null && m.lastAtMs !== 0) w.uint32(56).uint64(m.lastAtMs)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -11904,12 +10017,8 @@ export const SlowStatement = {
     }
     m = g || SlowStatement.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -11932,40 +10041,36 @@ export const SlowStatement = {
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.count = v
+          if ((v = r.uint64()) !== 0) m.count = v
           else m.count = 0
           continue
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.totalMs = v
+          if ((v = r.uint64()) !== 0) m.totalMs = v
           else m.totalMs = 0
           continue
         }
         case 6: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.maxMs = v
+          if ((v = r.uint64()) !== 0) m.maxMs = v
           else m.maxMs = 0
           continue
         }
         case 7: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lastAtMs = v
+          if ((v = r.uint64()) !== 0) m.lastAtMs = v
           else m.lastAtMs = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -11973,26 +10078,19 @@ export const SlowStatement = {
 export const CacheState = {
   create: () => ({ checksum: undefined, hits: 0, misses: 0, paths: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.checksum != null) w.uint32(10).string(m.checksum)
-    if (m.hits != null && (typeof m.hits === 'object' ? m.hits.low || m.hits.high : m.hits !== 0))
-      w.uint32(16).uint64(m.hits)
-    if (
-      m.misses != null &&
-      (typeof m.misses === 'object' ? m.misses.low || m.misses.high : m.misses !== 0)
-    )
-      w.uint32(24).uint64(m.misses)
+    if (m.hits != null && m.hits !== 0) w.uint32(16).uint64(m.hits)
+    if (m.misses != null && m.misses !== 0) w.uint32(24).uint64(m.misses)
     if (m.paths != null && m.paths.length) {
       for (var i = 0; i < m.paths.length; ++i)
         PathCount.encode(m.paths[i], w.uint32(34).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -12005,12 +10103,8 @@ export const CacheState = {
     }
     m = g || CacheState.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -12021,13 +10115,13 @@ export const CacheState = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.hits = v
+          if ((v = r.uint64()) !== 0) m.hits = v
           else m.hits = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.misses = v
+          if ((v = r.uint64()) !== 0) m.misses = v
           else m.misses = 0
           continue
         }
@@ -12039,16 +10133,12 @@ export const CacheState = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -12056,16 +10146,14 @@ export const CacheState = {
 export const PathCount = {
   create: () => ({ path: '', count: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.path != null && m.path !== '') w.uint32(10).string(m.path)
     if (m.count != null && m.count !== 0) w.uint32(16).uint32(m.count)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -12078,12 +10166,8 @@ export const PathCount = {
     }
     m = g || PathCount.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -12100,16 +10184,12 @@ export const PathCount = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -12124,7 +10204,6 @@ export const CacheUpdate = {
     overriddenFunctions: [],
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.from != null && m.from !== '') w.uint32(10).string(m.from)
@@ -12138,11 +10217,10 @@ export const CacheUpdate = {
       for (var i = 0; i < m.overriddenFunctions.length; ++i)
         w.uint32(50).string(m.overriddenFunctions[i])
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -12155,12 +10233,8 @@ export const CacheUpdate = {
     }
     m = g || CacheUpdate.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -12206,16 +10280,12 @@ export const CacheUpdate = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -12223,7 +10293,6 @@ export const CacheUpdate = {
 export const FetchPagesRequest = {
   create: () => ({ database: '', checksum: '', missed: 0, prefetched: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
@@ -12232,11 +10301,10 @@ export const FetchPagesRequest = {
     if (m.prefetched != null && m.prefetched.length) {
       w.uint32(34).uint32s(m.prefetched)
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -12249,12 +10317,8 @@ export const FetchPagesRequest = {
     }
     m = g || FetchPagesRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -12288,16 +10352,12 @@ export const FetchPagesRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -12305,7 +10365,6 @@ export const FetchPagesRequest = {
 export const FetchedPages = {
   create: () => ({ checksum: '', pageNumbers: [], data: EMPTY_BYTES }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.checksum != null && m.checksum !== '') w.uint32(10).string(m.checksum)
@@ -12313,11 +10372,10 @@ export const FetchedPages = {
       w.uint32(18).uint32s(m.pageNumbers)
     }
     if (m.data != null && m.data.length) w.uint32(26).bytes(m.data)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -12330,12 +10388,8 @@ export const FetchedPages = {
     }
     m = g || FetchedPages.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -12363,16 +10417,12 @@ export const FetchedPages = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -12392,49 +10442,25 @@ export const CommitRecord = {
     tables: undefined,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.kind != null && m.kind !== '') w.uint32(10).string(m.kind)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(16).uint64(m.index)
-    if (
-      m.timeMs != null &&
-      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
-    )
-      w.uint32(24).uint64(m.timeMs)
-    if (
-      m.databaseId != null &&
-      (typeof m.databaseId === 'object'
-        ? m.databaseId.low || m.databaseId.high
-        : m.databaseId !== 0)
-    )
-      w.uint32(32).uint64(m.databaseId)
-    if (
-      m.sequence != null &&
-      (typeof m.sequence === 'object' ? m.sequence.low || m.sequence.high : m.sequence !== 0)
-    )
-      w.uint32(40).uint64(m.sequence)
+    if (m.index != null && m.index !== 0) w.uint32(16).uint64(m.index)
+    if (m.timeMs != null && m.timeMs !== 0) w.uint32(24).uint64(m.timeMs)
+    if (m.databaseId != null && m.databaseId !== 0) w.uint32(32).uint64(m.databaseId)
+    if (m.sequence != null && m.sequence !== 0) w.uint32(40).uint64(m.sequence)
     if (m.name != null && m.name !== '') w.uint32(50).string(m.name)
     if (m.data != null && m.data.length) w.uint32(58).bytes(m.data)
     if (m.database != null) DatabaseState.encode(m.database, w.uint32(66).fork(), q + 1).ldelim()
-    if (
-      m.draftOf != null &&
-      (typeof m.draftOf === 'object' ? m.draftOf.low || m.draftOf.high : m.draftOf !== 0)
-    )
-      w.uint32(72).uint64(m.draftOf)
+    if (m.draftOf != null && m.draftOf !== 0) w.uint32(72).uint64(m.draftOf)
     if (m.others != null && m.others.length) {
       w.uint32(82).uint64s(m.others)
     }
     if (m.tables != null) w.uint32(90).string(m.tables)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -12447,12 +10473,8 @@ export const CommitRecord = {
     }
     m = g || CommitRecord.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -12463,25 +10485,25 @@ export const CommitRecord = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
+          if ((v = r.uint64()) !== 0) m.timeMs = v
           else m.timeMs = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.databaseId = v
+          if ((v = r.uint64()) !== 0) m.databaseId = v
           else m.databaseId = 0
           continue
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sequence = v
+          if ((v = r.uint64()) !== 0) m.sequence = v
           else m.sequence = 0
           continue
         }
@@ -12505,7 +10527,7 @@ export const CommitRecord = {
         }
         case 9: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.draftOf = v
+          if ((v = r.uint64()) !== 0) m.draftOf = v
           else m.draftOf = 0
           continue
         }
@@ -12528,16 +10550,12 @@ export const CommitRecord = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -12552,14 +10570,9 @@ export const PageRun = {
     last: false,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.database != null &&
-      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
-    )
-      w.uint32(8).uint64(m.database)
+    if (m.database != null && m.database !== 0) w.uint32(8).uint64(m.database)
     if (m.pageNumbers != null && m.pageNumbers.length) {
       w.uint32(18).uint32s(m.pageNumbers)
     }
@@ -12569,11 +10582,10 @@ export const PageRun = {
       w.uint32(42).uint32s(m.holes)
     }
     if (m.last != null && m.last !== false) w.uint32(48).bool(m.last)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -12586,17 +10598,13 @@ export const PageRun = {
     }
     m = g || PageRun.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
+          if ((v = r.uint64()) !== 0) m.database = v
           else m.database = 0
           continue
         }
@@ -12642,16 +10650,12 @@ export const PageRun = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -12659,18 +10663,13 @@ export const PageRun = {
 export const RaftFrame = {
   create: () => ({ messages: [], lease: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.messages != null && m.messages.length) {
       for (var i = 0; i < m.messages.length; ++i)
         RaftMessage.encode(m.messages[i], w.uint32(18).fork(), q + 1).ldelim()
     }
-    if (
-      m.stalledMs != null &&
-      (typeof m.stalledMs === 'object' ? m.stalledMs.low || m.stalledMs.high : m.stalledMs !== 0)
-    )
-      w.uint32(880).uint64(m.stalledMs)
+    if (m.stalledMs != null && m.stalledMs !== 0) w.uint32(880).uint64(m.stalledMs)
     if (m.awaitsCommits != null && m.awaitsCommits !== false) w.uint32(888).bool(m.awaitsCommits)
     if (m.leaseGuardMs != null && m.leaseGuardMs !== 0) w.uint32(896).uint32(m.leaseGuardMs)
     if (m.lease != null) LeaseMessage.encode(m.lease, w.uint32(906).fork(), q + 1).ldelim()
@@ -12683,11 +10682,10 @@ export const RaftFrame = {
     if (m.history != null) CommittedHistory.encode(m.history, w.uint32(1042).fork(), q + 1).ldelim()
     if (m.divergence != null)
       DivergenceNotice.encode(m.divergence, w.uint32(1050).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -12700,12 +10698,8 @@ export const RaftFrame = {
     }
     m = g || RaftFrame.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 2: {
@@ -12716,7 +10710,7 @@ export const RaftFrame = {
         }
         case 110: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.stalledMs = v
+          if ((v = r.uint64()) !== 0) m.stalledMs = v
           else delete m.stalledMs
           continue
         }
@@ -12768,16 +10762,12 @@ export const RaftFrame = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -12785,23 +10775,17 @@ export const RaftFrame = {
 export const CommittedHistory = {
   create: () => ({ index: 0, termStarts: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(8).uint64(m.index)
+    if (m.index != null && m.index !== 0) w.uint32(8).uint64(m.index)
     if (m.termStarts != null && m.termStarts.length) {
       for (var i = 0; i < m.termStarts.length; ++i)
         TermStart.encode(m.termStarts[i], w.uint32(18).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -12814,17 +10798,13 @@ export const CommittedHistory = {
     }
     m = g || CommittedHistory.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
@@ -12836,16 +10816,12 @@ export const CommittedHistory = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -12853,15 +10829,13 @@ export const CommittedHistory = {
 export const DivergenceNotice = {
   create: () => ({ ledVoters: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.ledVoters != null && m.ledVoters !== 0) w.uint32(8).uint32(m.ledVoters)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -12874,12 +10848,8 @@ export const DivergenceNotice = {
     }
     m = g || DivergenceNotice.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -12890,16 +10860,12 @@ export const DivergenceNotice = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -12907,24 +10873,14 @@ export const DivergenceNotice = {
 export const TermStart = {
   create: () => ({ index: 0, timeMs: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(8).uint64(m.index)
-    if (
-      m.timeMs != null &&
-      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
-    )
-      w.uint32(16).uint64(m.timeMs)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.index != null && m.index !== 0) w.uint32(8).uint64(m.index)
+    if (m.timeMs != null && m.timeMs !== 0) w.uint32(16).uint64(m.timeMs)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -12937,38 +10893,30 @@ export const TermStart = {
     }
     m = g || TermStart.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
+          if ((v = r.uint64()) !== 0) m.timeMs = v
           else m.timeMs = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -12976,7 +10924,6 @@ export const TermStart = {
 export const LeaseMessage = {
   create: () => ({ body: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.body.kind === 'request')
@@ -12987,11 +10934,10 @@ export const LeaseMessage = {
       LeaseRecall.encode(m.body.value, w.uint32(26).fork(), q + 1).ldelim()
     if (m.body.kind === 'release')
       LeaseRelease.encode(m.body.value, w.uint32(34).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -13004,12 +10950,8 @@ export const LeaseMessage = {
     }
     m = g || LeaseMessage.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -13062,16 +11004,12 @@ export const LeaseMessage = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -13079,21 +11017,14 @@ export const LeaseMessage = {
 export const LeaseRequest = {
   create: () => ({ term: 0, request: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
-      w.uint32(8).uint64(m.term)
-    if (
-      m.request != null &&
-      (typeof m.request === 'object' ? m.request.low || m.request.high : m.request !== 0)
-    )
-      w.uint32(16).uint64(m.request)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.term != null && m.term !== 0) w.uint32(8).uint64(m.term)
+    if (m.request != null && m.request !== 0) w.uint32(16).uint64(m.request)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -13106,38 +11037,30 @@ export const LeaseRequest = {
     }
     m = g || LeaseRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          if ((v = r.uint64()) !== 0) m.term = v
           else m.term = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.request = v
+          if ((v = r.uint64()) !== 0) m.request = v
           else m.request = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -13145,24 +11068,14 @@ export const LeaseRequest = {
 export const LeaseGrant = {
   create: () => ({ request: 0, index: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.request != null &&
-      (typeof m.request === 'object' ? m.request.low || m.request.high : m.request !== 0)
-    )
-      w.uint32(8).uint64(m.request)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(16).uint64(m.index)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.request != null && m.request !== 0) w.uint32(8).uint64(m.request)
+    if (m.index != null && m.index !== 0) w.uint32(16).uint64(m.index)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -13175,38 +11088,30 @@ export const LeaseGrant = {
     }
     m = g || LeaseGrant.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.request = v
+          if ((v = r.uint64()) !== 0) m.request = v
           else m.request = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -13214,14 +11119,12 @@ export const LeaseGrant = {
 export const LeaseRecall = {
   create: () => ({}),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -13234,23 +11137,15 @@ export const LeaseRecall = {
     }
     m = g || LeaseRecall.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       r.skipType(t & 7, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -13258,28 +11153,14 @@ export const LeaseRecall = {
 export const LeaseRelease = {
   create: () => ({ firstRequest: 0, lastRequest: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.firstRequest != null &&
-      (typeof m.firstRequest === 'object'
-        ? m.firstRequest.low || m.firstRequest.high
-        : m.firstRequest !== 0)
-    )
-      w.uint32(8).uint64(m.firstRequest)
-    if (
-      m.lastRequest != null &&
-      (typeof m.lastRequest === 'object'
-        ? m.lastRequest.low || m.lastRequest.high
-        : m.lastRequest !== 0)
-    )
-      w.uint32(16).uint64(m.lastRequest)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.firstRequest != null && m.firstRequest !== 0) w.uint32(8).uint64(m.firstRequest)
+    if (m.lastRequest != null && m.lastRequest !== 0) w.uint32(16).uint64(m.lastRequest)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -13292,38 +11173,30 @@ export const LeaseRelease = {
     }
     m = g || LeaseRelease.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.firstRequest = v
+          if ((v = r.uint64()) !== 0) m.firstRequest = v
           else m.firstRequest = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lastRequest = v
+          if ((v = r.uint64()) !== 0) m.lastRequest = v
           else m.lastRequest = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -13346,59 +11219,32 @@ export const RaftMessage = {
     marks: [],
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.type != null && m.type !== 0) w.uint32(8).uint32(m.type)
-    if (m.from != null && (typeof m.from === 'object' ? m.from.low || m.from.high : m.from !== 0))
-      w.uint32(16).uint64(m.from)
-    if (m.to != null && (typeof m.to === 'object' ? m.to.low || m.to.high : m.to !== 0))
-      w.uint32(24).uint64(m.to)
-    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
-      w.uint32(32).uint64(m.term)
-    if (
-      m.logTerm != null &&
-      (typeof m.logTerm === 'object' ? m.logTerm.low || m.logTerm.high : m.logTerm !== 0)
-    )
-      w.uint32(40).uint64(m.logTerm)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(48).uint64(m.index)
+    if (m.from != null && m.from !== 0) w.uint32(16).uint64(m.from)
+    if (m.to != null && m.to !== 0) w.uint32(24).uint64(m.to)
+    if (m.term != null && m.term !== 0) w.uint32(32).uint64(m.term)
+    if (m.logTerm != null && m.logTerm !== 0) w.uint32(40).uint64(m.logTerm)
+    if (m.index != null && m.index !== 0) w.uint32(48).uint64(m.index)
     if (m.entries != null && m.entries.length) {
       for (var i = 0; i < m.entries.length; ++i)
         RaftEntry.encode(m.entries[i], w.uint32(58).fork(), q + 1).ldelim()
     }
-    if (
-      m.commit != null &&
-      (typeof m.commit === 'object' ? m.commit.low || m.commit.high : m.commit !== 0)
-    )
-      w.uint32(64).uint64(m.commit)
+    if (m.commit != null && m.commit !== 0) w.uint32(64).uint64(m.commit)
     if (m.reject != null && m.reject !== false) w.uint32(72).bool(m.reject)
-    if (
-      m.rejectHint != null &&
-      (typeof m.rejectHint === 'object'
-        ? m.rejectHint.low || m.rejectHint.high
-        : m.rejectHint !== 0)
-    )
-      w.uint32(80).uint64(m.rejectHint)
-    if (
-      m.context != null &&
-      (typeof m.context === 'object' ? m.context.low || m.context.high : m.context !== 0)
-    )
-      w.uint32(88).uint64(m.context)
+    if (m.rejectHint != null && m.rejectHint !== 0) w.uint32(80).uint64(m.rejectHint)
+    if (m.context != null && m.context !== 0) w.uint32(88).uint64(m.context)
     if (m.snapshot != null) SnapshotMetadata.encode(m.snapshot, w.uint32(98).fork(), q + 1).ldelim()
     if (m.trust != null && m.trust !== 0) w.uint32(112).uint32(m.trust)
     if (m.marks != null && m.marks.length) {
       for (var i = 0; i < m.marks.length; ++i)
         HighWaterMark.encode(m.marks[i], w.uint32(122).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -13411,12 +11257,8 @@ export const RaftMessage = {
     }
     m = g || RaftMessage.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -13427,31 +11269,31 @@ export const RaftMessage = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.from = v
+          if ((v = r.uint64()) !== 0) m.from = v
           else m.from = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.to = v
+          if ((v = r.uint64()) !== 0) m.to = v
           else m.to = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          if ((v = r.uint64()) !== 0) m.term = v
           else m.term = 0
           continue
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.logTerm = v
+          if ((v = r.uint64()) !== 0) m.logTerm = v
           else m.logTerm = 0
           continue
         }
         case 6: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
@@ -13463,7 +11305,7 @@ export const RaftMessage = {
         }
         case 8: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.commit = v
+          if ((v = r.uint64()) !== 0) m.commit = v
           else m.commit = 0
           continue
         }
@@ -13475,13 +11317,13 @@ export const RaftMessage = {
         }
         case 10: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.rejectHint = v
+          if ((v = r.uint64()) !== 0) m.rejectHint = v
           else m.rejectHint = 0
           continue
         }
         case 11: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.context = v
+          if ((v = r.uint64()) !== 0) m.context = v
           else m.context = 0
           continue
         }
@@ -13505,16 +11347,12 @@ export const RaftMessage = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -13522,23 +11360,15 @@ export const RaftMessage = {
 export const HighWaterMark = {
   create: () => ({ id: 0, index: 0, term: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
-      w.uint32(8).uint64(m.id)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(16).uint64(m.index)
-    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
-      w.uint32(24).uint64(m.term)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.id != null && m.id !== 0) w.uint32(8).uint64(m.id)
+    if (m.index != null && m.index !== 0) w.uint32(16).uint64(m.index)
+    if (m.term != null && m.term !== 0) w.uint32(24).uint64(m.term)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -13551,44 +11381,36 @@ export const HighWaterMark = {
     }
     m = g || HighWaterMark.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.id = v
+          if ((v = r.uint64()) !== 0) m.id = v
           else m.id = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          if ((v = r.uint64()) !== 0) m.term = v
           else m.term = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -13596,18 +11418,15 @@ export const HighWaterMark = {
 export const RaftEntry = {
   create: () => ({ term: 0, type: 0, data: EMPTY_BYTES }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
-      w.uint32(8).uint64(m.term)
+    if (m.term != null && m.term !== 0) w.uint32(8).uint64(m.term)
     if (m.type != null && m.type !== 0) w.uint32(16).uint32(m.type)
     if (m.data != null && m.data.length) w.uint32(26).bytes(m.data)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -13620,17 +11439,13 @@ export const RaftEntry = {
     }
     m = g || RaftEntry.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          if ((v = r.uint64()) !== 0) m.term = v
           else m.term = 0
           continue
         }
@@ -13648,16 +11463,12 @@ export const RaftEntry = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -13665,22 +11476,15 @@ export const RaftEntry = {
 export const SnapshotMetadata = {
   create: () => ({ index: 0, term: 0, confState: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(8).uint64(m.index)
-    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
-      w.uint32(16).uint64(m.term)
+    if (m.index != null && m.index !== 0) w.uint32(8).uint64(m.index)
+    if (m.term != null && m.term !== 0) w.uint32(16).uint64(m.term)
     if (m.confState != null) ConfState.encode(m.confState, w.uint32(26).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -13693,23 +11497,19 @@ export const SnapshotMetadata = {
     }
     m = g || SnapshotMetadata.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          if ((v = r.uint64()) !== 0) m.term = v
           else m.term = 0
           continue
         }
@@ -13720,16 +11520,12 @@ export const SnapshotMetadata = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.confState) throw Error('SnapshotMetadata.confState is missing')
     return m
   },
@@ -13744,7 +11540,6 @@ export const ConfState = {
     autoLeave: false,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.voters != null && m.voters.length) {
@@ -13760,11 +11555,10 @@ export const ConfState = {
       w.uint32(34).uint64s(m.learnersNext)
     }
     if (m.autoLeave != null && m.autoLeave !== false) w.uint32(40).bool(m.autoLeave)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -13777,12 +11571,8 @@ export const ConfState = {
     }
     m = g || ConfState.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -13837,16 +11627,12 @@ export const ConfState = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -13854,18 +11640,16 @@ export const ConfState = {
 export const ControlFrame = {
   create: () => ({ body: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.body.kind === 'ping') Probe.encode(m.body.value, w.uint32(10).fork(), q + 1).ldelim()
     if (m.body.kind === 'pong') Probe.encode(m.body.value, w.uint32(18).fork(), q + 1).ldelim()
     if (m.body.kind === 'confirmed')
       ConfirmedAddresses.encode(m.body.value, w.uint32(26).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -13878,12 +11662,8 @@ export const ControlFrame = {
     }
     m = g || ControlFrame.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -13924,16 +11704,12 @@ export const ControlFrame = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -13941,14 +11717,12 @@ export const ControlFrame = {
 export const Probe = {
   create: () => ({}),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -13961,23 +11735,15 @@ export const Probe = {
     }
     m = g || Probe.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       r.skipType(t & 7, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -13985,17 +11751,15 @@ export const Probe = {
 export const ConfirmedAddresses = {
   create: () => ({ addresses: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.addresses != null && m.addresses.length) {
       for (var i = 0; i < m.addresses.length; ++i) w.uint32(10).string(m.addresses[i])
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -14008,12 +11772,8 @@ export const ConfirmedAddresses = {
     }
     m = g || ConfirmedAddresses.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -14024,16 +11784,12 @@ export const ConfirmedAddresses = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -14041,7 +11797,6 @@ export const ConfirmedAddresses = {
 export const SnapshotFrame = {
   create: () => ({ body: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.body.kind === 'offer')
@@ -14055,11 +11810,10 @@ export const SnapshotFrame = {
     if (m.body.kind === 'end') SnapshotEnd.encode(m.body.value, w.uint32(42).fork(), q + 1).ldelim()
     if (m.body.kind === 'response')
       SnapshotResponse.encode(m.body.value, w.uint32(50).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -14072,12 +11826,8 @@ export const SnapshotFrame = {
     }
     m = g || SnapshotFrame.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -14154,16 +11904,12 @@ export const SnapshotFrame = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -14171,18 +11917,14 @@ export const SnapshotFrame = {
 export const SnapshotOffer = {
   create: () => ({ term: 0, from: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
-      w.uint32(16).uint64(m.term)
-    if (m.from != null && (typeof m.from === 'object' ? m.from.low || m.from.high : m.from !== 0))
-      w.uint32(24).uint64(m.from)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.term != null && m.term !== 0) w.uint32(16).uint64(m.term)
+    if (m.from != null && m.from !== 0) w.uint32(24).uint64(m.from)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -14195,38 +11937,30 @@ export const SnapshotOffer = {
     }
     m = g || SnapshotOffer.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          if ((v = r.uint64()) !== 0) m.term = v
           else m.term = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.from = v
+          if ((v = r.uint64()) !== 0) m.from = v
           else m.from = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -14243,27 +11977,15 @@ export const SnapshotRequest = {
     resumed: 0,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.from != null && (typeof m.from === 'object' ? m.from.low || m.from.high : m.from !== 0))
-      w.uint32(16).uint64(m.from)
+    if (m.from != null && m.from !== 0) w.uint32(16).uint64(m.from)
     if (m.ranges != null && m.ranges.length) {
       for (var i = 0; i < m.ranges.length; ++i)
         SnapshotRange.encode(m.ranges[i], w.uint32(26).fork(), q + 1).ldelim()
     }
-    if (
-      m.restIndex != null &&
-      (typeof m.restIndex === 'object' ? m.restIndex.low || m.restIndex.high : m.restIndex !== 0)
-    )
-      w.uint32(32).uint64(m.restIndex)
-    if (
-      m.newestIndex != null &&
-      (typeof m.newestIndex === 'object'
-        ? m.newestIndex.low || m.newestIndex.high
-        : m.newestIndex !== 0)
-    )
-      w.uint32(40).uint64(m.newestIndex)
+    if (m.restIndex != null && m.restIndex !== 0) w.uint32(32).uint64(m.restIndex)
+    if (m.newestIndex != null && m.newestIndex !== 0) w.uint32(40).uint64(m.newestIndex)
     if (m.codecs != null && m.codecs.length) {
       w.uint32(50).uint32s(m.codecs)
     }
@@ -14273,11 +11995,10 @@ export const SnapshotRequest = {
     }
     if (m.sharesRanges != null && m.sharesRanges !== false) w.uint32(64).bool(m.sharesRanges)
     if (m.resumed != null && m.resumed !== 0) w.uint32(72).uint32(m.resumed)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -14290,17 +12011,13 @@ export const SnapshotRequest = {
     }
     m = g || SnapshotRequest.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.from = v
+          if ((v = r.uint64()) !== 0) m.from = v
           else m.from = 0
           continue
         }
@@ -14312,13 +12029,13 @@ export const SnapshotRequest = {
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.restIndex = v
+          if ((v = r.uint64()) !== 0) m.restIndex = v
           else m.restIndex = 0
           continue
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.newestIndex = v
+          if ((v = r.uint64()) !== 0) m.newestIndex = v
           else m.newestIndex = 0
           continue
         }
@@ -14353,16 +12070,12 @@ export const SnapshotRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -14370,25 +12083,15 @@ export const SnapshotRequest = {
 export const SnapshotRange = {
   create: () => ({ database: 0, pgno: 0, index: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.database != null &&
-      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
-    )
-      w.uint32(8).uint64(m.database)
+    if (m.database != null && m.database !== 0) w.uint32(8).uint64(m.database)
     if (m.pgno != null && m.pgno !== 0) w.uint32(16).uint32(m.pgno)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(24).uint64(m.index)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.index != null && m.index !== 0) w.uint32(24).uint64(m.index)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -14401,17 +12104,13 @@ export const SnapshotRange = {
     }
     m = g || SnapshotRange.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
+          if ((v = r.uint64()) !== 0) m.database = v
           else m.database = 0
           continue
         }
@@ -14423,22 +12122,18 @@ export const SnapshotRange = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -14446,22 +12141,16 @@ export const SnapshotRange = {
 export const CorruptPages = {
   create: () => ({ database: 0, pageNumbers: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.database != null &&
-      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
-    )
-      w.uint32(8).uint64(m.database)
+    if (m.database != null && m.database !== 0) w.uint32(8).uint64(m.database)
     if (m.pageNumbers != null && m.pageNumbers.length) {
       w.uint32(18).uint32s(m.pageNumbers)
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -14474,17 +12163,13 @@ export const CorruptPages = {
     }
     m = g || CorruptPages.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
+          if ((v = r.uint64()) !== 0) m.database = v
           else m.database = 0
           continue
         }
@@ -14501,16 +12186,12 @@ export const CorruptPages = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -14518,23 +12199,15 @@ export const CorruptPages = {
 export const SnapshotBegin = {
   create: () => ({ metadata: undefined, state: EMPTY_BYTES, pagesTotal: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.metadata != null) SnapshotMetadata.encode(m.metadata, w.uint32(10).fork(), q + 1).ldelim()
     if (m.state != null && m.state.length) w.uint32(18).bytes(m.state)
-    if (
-      m.pagesTotal != null &&
-      (typeof m.pagesTotal === 'object'
-        ? m.pagesTotal.low || m.pagesTotal.high
-        : m.pagesTotal !== 0)
-    )
-      w.uint32(24).uint64(m.pagesTotal)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.pagesTotal != null && m.pagesTotal !== 0) w.uint32(24).uint64(m.pagesTotal)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -14547,12 +12220,8 @@ export const SnapshotBegin = {
     }
     m = g || SnapshotBegin.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -14568,22 +12237,18 @@ export const SnapshotBegin = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesTotal = v
+          if ((v = r.uint64()) !== 0) m.pagesTotal = v
           else m.pagesTotal = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.metadata) throw Error('SnapshotBegin.metadata is missing')
     return m
   },
@@ -14603,14 +12268,9 @@ export const SnapshotPages = {
     shared: [],
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.database != null &&
-      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
-    )
-      w.uint32(8).uint64(m.database)
+    if (m.database != null && m.database !== 0) w.uint32(8).uint64(m.database)
     if (m.throughPgno != null && m.throughPgno !== 0) w.uint32(16).uint32(m.throughPgno)
     if (m.pageNumbers != null && m.pageNumbers.length) {
       w.uint32(26).uint32s(m.pageNumbers)
@@ -14629,11 +12289,10 @@ export const SnapshotPages = {
       for (var i = 0; i < m.shared.length; ++i)
         SharedRange.encode(m.shared[i], w.uint32(82).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -14646,17 +12305,13 @@ export const SnapshotPages = {
     }
     m = g || SnapshotPages.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
+          if ((v = r.uint64()) !== 0) m.database = v
           else m.database = 0
           continue
         }
@@ -14731,16 +12386,12 @@ export const SnapshotPages = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -14748,21 +12399,15 @@ export const SnapshotPages = {
 export const SharedRange = {
   create: () => ({ pgno: 0, throughPgno: 0, source: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.pgno != null && m.pgno !== 0) w.uint32(8).uint32(m.pgno)
     if (m.throughPgno != null && m.throughPgno !== 0) w.uint32(16).uint32(m.throughPgno)
-    if (
-      m.source != null &&
-      (typeof m.source === 'object' ? m.source.low || m.source.high : m.source !== 0)
-    )
-      w.uint32(24).uint64(m.source)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.source != null && m.source !== 0) w.uint32(24).uint64(m.source)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -14775,12 +12420,8 @@ export const SharedRange = {
     }
     m = g || SharedRange.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -14797,22 +12438,18 @@ export const SharedRange = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.source = v
+          if ((v = r.uint64()) !== 0) m.source = v
           else m.source = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -14820,19 +12457,13 @@ export const SharedRange = {
 export const SnapshotEnd = {
   create: () => ({ pagesSent: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.pagesSent != null &&
-      (typeof m.pagesSent === 'object' ? m.pagesSent.low || m.pagesSent.high : m.pagesSent !== 0)
-    )
-      w.uint32(8).uint64(m.pagesSent)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.pagesSent != null && m.pagesSent !== 0) w.uint32(8).uint64(m.pagesSent)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -14845,32 +12476,24 @@ export const SnapshotEnd = {
     }
     m = g || SnapshotEnd.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesSent = v
+          if ((v = r.uint64()) !== 0) m.pagesSent = v
           else m.pagesSent = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -14878,23 +12501,15 @@ export const SnapshotEnd = {
 export const SnapshotResponse = {
   create: () => ({ accepted: false, reason: '', newestIndex: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.accepted != null && m.accepted !== false) w.uint32(8).bool(m.accepted)
     if (m.reason != null && m.reason !== '') w.uint32(18).string(m.reason)
-    if (
-      m.newestIndex != null &&
-      (typeof m.newestIndex === 'object'
-        ? m.newestIndex.low || m.newestIndex.high
-        : m.newestIndex !== 0)
-    )
-      w.uint32(24).uint64(m.newestIndex)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.newestIndex != null && m.newestIndex !== 0) w.uint32(24).uint64(m.newestIndex)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -14907,12 +12522,8 @@ export const SnapshotResponse = {
     }
     m = g || SnapshotResponse.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -14929,22 +12540,18 @@ export const SnapshotResponse = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.newestIndex = v
+          if ((v = r.uint64()) !== 0) m.newestIndex = v
           else m.newestIndex = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -14952,16 +12559,9 @@ export const SnapshotResponse = {
 export const EntryPayload = {
   create: () => ({ logClockMs: 0, body: undefined }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.logClockMs != null &&
-      (typeof m.logClockMs === 'object'
-        ? m.logClockMs.low || m.logClockMs.high
-        : m.logClockMs !== 0)
-    )
-      w.uint32(8).uint64(m.logClockMs)
+    if (m.logClockMs != null && m.logClockMs !== 0) w.uint32(8).uint64(m.logClockMs)
     if (m.body.kind === 'commit') Commit.encode(m.body.value, w.uint32(18).fork(), q + 1).ldelim()
     if (m.body.kind === 'openSession')
       OpenSession.encode(m.body.value, w.uint32(26).fork(), q + 1).ldelim()
@@ -14983,11 +12583,7 @@ export const EntryPayload = {
       SetSizeLimit.encode(m.body.value, w.uint32(90).fork(), q + 1).ldelim()
     if (m.body.kind === 'groupCommit')
       GroupCommit.encode(m.body.value, w.uint32(98).fork(), q + 1).ldelim()
-    if (
-      m.timeMs != null &&
-      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
-    )
-      w.uint32(104).uint64(m.timeMs)
+    if (m.timeMs != null && m.timeMs !== 0) w.uint32(104).uint64(m.timeMs)
     if (m.body.kind === 'changeAccess')
       ChangeAccess.encode(m.body.value, w.uint32(402).fork(), q + 1).ldelim()
     if (m.body.kind === 'raiseClusterVersion')
@@ -15002,11 +12598,10 @@ export const EntryPayload = {
       EraseResults.encode(m.body.value, w.uint32(3202).fork(), q + 1).ldelim()
     if (m.body.kind === 'changeFleet')
       ChangeFleet.encode(m.body.value, w.uint32(3362).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -15019,23 +12614,19 @@ export const EntryPayload = {
     }
     m = g || EntryPayload.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.logClockMs = v
+          if ((v = r.uint64()) !== 0) m.logClockMs = v
           else m.logClockMs = 0
           continue
         }
         case 13: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
+          if ((v = r.uint64()) !== 0) m.timeMs = v
           else delete m.timeMs
           continue
         }
@@ -15257,16 +12848,12 @@ export const EntryPayload = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -15274,36 +12861,18 @@ export const EntryPayload = {
 export const RequestKey = {
   create: () => ({ session: 0, sequenceNumber: 0, lowWatermark: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.session != null &&
-      (typeof m.session === 'object' ? m.session.low || m.session.high : m.session !== 0)
-    )
-      w.uint32(8).uint64(m.session)
-    if (
-      m.sequenceNumber != null &&
-      (typeof m.sequenceNumber === 'object'
-        ? m.sequenceNumber.low || m.sequenceNumber.high
-        : m.sequenceNumber !== 0)
-    )
-      w.uint32(16).uint64(m.sequenceNumber)
-    if (
-      m.lowWatermark != null &&
-      (typeof m.lowWatermark === 'object'
-        ? m.lowWatermark.low || m.lowWatermark.high
-        : m.lowWatermark !== 0)
-    )
-      w.uint32(24).uint64(m.lowWatermark)
+    if (m.session != null && m.session !== 0) w.uint32(8).uint64(m.session)
+    if (m.sequenceNumber != null && m.sequenceNumber !== 0) w.uint32(16).uint64(m.sequenceNumber)
+    if (m.lowWatermark != null && m.lowWatermark !== 0) w.uint32(24).uint64(m.lowWatermark)
     if (m.fingerprints != null && m.fingerprints.length) {
       w.uint32(34).uint32s(m.fingerprints)
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -15316,29 +12885,25 @@ export const RequestKey = {
     }
     m = g || RequestKey.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.session = v
+          if ((v = r.uint64()) !== 0) m.session = v
           else m.session = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sequenceNumber = v
+          if ((v = r.uint64()) !== 0) m.sequenceNumber = v
           else m.sequenceNumber = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lowWatermark = v
+          if ((v = r.uint64()) !== 0) m.lowWatermark = v
           else m.lowWatermark = 0
           continue
         }
@@ -15355,16 +12920,12 @@ export const RequestKey = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -15383,39 +12944,22 @@ export const Commit = {
     tables: undefined,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.database != null &&
-      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
-    )
-      w.uint32(8).uint64(m.database)
-    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
-      w.uint32(16).uint64(m.term)
+    if (m.database != null && m.database !== 0) w.uint32(8).uint64(m.database)
+    if (m.term != null && m.term !== 0) w.uint32(16).uint64(m.term)
     if (m.request != null) RequestKey.encode(m.request, w.uint32(26).fork(), q + 1).ldelim()
     if (m.result != null && m.result.length) w.uint32(34).bytes(m.result)
-    if (
-      m.baseSequence != null &&
-      (typeof m.baseSequence === 'object'
-        ? m.baseSequence.low || m.baseSequence.high
-        : m.baseSequence !== 0)
-    )
-      w.uint32(40).uint64(m.baseSequence)
+    if (m.baseSequence != null && m.baseSequence !== 0) w.uint32(40).uint64(m.baseSequence)
     if (m.pages != null && m.pages.length) w.uint32(50).bytes(m.pages)
     if (m.fragments != null && m.fragments !== 0) w.uint32(56).uint32(m.fragments)
-    if (
-      m.commitId != null &&
-      (typeof m.commitId === 'object' ? m.commitId.low || m.commitId.high : m.commitId !== 0)
-    )
-      w.uint32(64).uint64(m.commitId)
+    if (m.commitId != null && m.commitId !== 0) w.uint32(64).uint64(m.commitId)
     if (m.count != null && m.count !== 0) w.uint32(72).uint32(m.count)
     if (m.tables != null) w.uint32(82).string(m.tables)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -15428,23 +12972,19 @@ export const Commit = {
     }
     m = g || Commit.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
+          if ((v = r.uint64()) !== 0) m.database = v
           else m.database = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          if ((v = r.uint64()) !== 0) m.term = v
           else m.term = 0
           continue
         }
@@ -15461,7 +13001,7 @@ export const Commit = {
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.baseSequence = v
+          if ((v = r.uint64()) !== 0) m.baseSequence = v
           else m.baseSequence = 0
           continue
         }
@@ -15479,7 +13019,7 @@ export const Commit = {
         }
         case 8: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.commitId = v
+          if ((v = r.uint64()) !== 0) m.commitId = v
           else m.commitId = 0
           continue
         }
@@ -15497,16 +13037,12 @@ export const Commit = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -15514,7 +13050,6 @@ export const Commit = {
 export const GroupCommit = {
   create: () => ({ commit: Commit.create(), others: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.commit != null) Commit.encode(m.commit, w.uint32(10).fork(), q + 1).ldelim()
@@ -15522,11 +13057,10 @@ export const GroupCommit = {
       for (var i = 0; i < m.others.length; ++i)
         RequestOutcome.encode(m.others[i], w.uint32(18).fork(), q + 1).ldelim()
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -15539,12 +13073,8 @@ export const GroupCommit = {
     }
     m = g || GroupCommit.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -15560,16 +13090,12 @@ export const GroupCommit = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -15577,17 +13103,15 @@ export const GroupCommit = {
 export const RequestOutcome = {
   create: () => ({ request: RequestKey.create(), result: EMPTY_BYTES, count: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.request != null) RequestKey.encode(m.request, w.uint32(10).fork(), q + 1).ldelim()
     if (m.result != null && m.result.length) w.uint32(18).bytes(m.result)
     if (m.count != null && m.count !== 0) w.uint32(24).uint32(m.count)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -15600,12 +13124,8 @@ export const RequestOutcome = {
     }
     m = g || RequestOutcome.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -15627,16 +13147,12 @@ export const RequestOutcome = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -15644,28 +13160,17 @@ export const RequestOutcome = {
 export const Fragment = {
   create: () => ({ database: 0, term: 0, commitId: 0, ordinal: 0, pages: EMPTY_BYTES }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.database != null &&
-      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
-    )
-      w.uint32(8).uint64(m.database)
-    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
-      w.uint32(16).uint64(m.term)
-    if (
-      m.commitId != null &&
-      (typeof m.commitId === 'object' ? m.commitId.low || m.commitId.high : m.commitId !== 0)
-    )
-      w.uint32(24).uint64(m.commitId)
+    if (m.database != null && m.database !== 0) w.uint32(8).uint64(m.database)
+    if (m.term != null && m.term !== 0) w.uint32(16).uint64(m.term)
+    if (m.commitId != null && m.commitId !== 0) w.uint32(24).uint64(m.commitId)
     if (m.ordinal != null && m.ordinal !== 0) w.uint32(32).uint32(m.ordinal)
     if (m.pages != null && m.pages.length) w.uint32(42).bytes(m.pages)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -15678,29 +13183,25 @@ export const Fragment = {
     }
     m = g || Fragment.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
+          if ((v = r.uint64()) !== 0) m.database = v
           else m.database = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          if ((v = r.uint64()) !== 0) m.term = v
           else m.term = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.commitId = v
+          if ((v = r.uint64()) !== 0) m.commitId = v
           else m.commitId = 0
           continue
         }
@@ -15718,16 +13219,12 @@ export const Fragment = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -15735,28 +13232,16 @@ export const Fragment = {
 export const BeginDraft = {
   create: () => ({ target: 0, baseSequence: 0, page1: EMPTY_BYTES, checksum: EMPTY_BYTES }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.target != null &&
-      (typeof m.target === 'object' ? m.target.low || m.target.high : m.target !== 0)
-    )
-      w.uint32(8).uint64(m.target)
-    if (
-      m.baseSequence != null &&
-      (typeof m.baseSequence === 'object'
-        ? m.baseSequence.low || m.baseSequence.high
-        : m.baseSequence !== 0)
-    )
-      w.uint32(16).uint64(m.baseSequence)
+    if (m.target != null && m.target !== 0) w.uint32(8).uint64(m.target)
+    if (m.baseSequence != null && m.baseSequence !== 0) w.uint32(16).uint64(m.baseSequence)
     if (m.page1 != null && m.page1.length) w.uint32(26).bytes(m.page1)
     if (m.checksum != null && m.checksum.length) w.uint32(34).bytes(m.checksum)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -15769,23 +13254,19 @@ export const BeginDraft = {
     }
     m = g || BeginDraft.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.target = v
+          if ((v = r.uint64()) !== 0) m.target = v
           else m.target = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.baseSequence = v
+          if ((v = r.uint64()) !== 0) m.baseSequence = v
           else m.baseSequence = 0
           continue
         }
@@ -15803,16 +13284,12 @@ export const BeginDraft = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -15826,29 +13303,17 @@ export const AdoptDraft = {
     checksum: EMPTY_BYTES,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.draft != null &&
-      (typeof m.draft === 'object' ? m.draft.low || m.draft.high : m.draft !== 0)
-    )
-      w.uint32(8).uint64(m.draft)
+    if (m.draft != null && m.draft !== 0) w.uint32(8).uint64(m.draft)
     if (m.request != null) RequestKey.encode(m.request, w.uint32(18).fork(), q + 1).ldelim()
     if (m.result != null && m.result.length) w.uint32(26).bytes(m.result)
-    if (
-      m.baseSequence != null &&
-      (typeof m.baseSequence === 'object'
-        ? m.baseSequence.low || m.baseSequence.high
-        : m.baseSequence !== 0)
-    )
-      w.uint32(32).uint64(m.baseSequence)
+    if (m.baseSequence != null && m.baseSequence !== 0) w.uint32(32).uint64(m.baseSequence)
     if (m.checksum != null && m.checksum.length) w.uint32(42).bytes(m.checksum)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -15861,17 +13326,13 @@ export const AdoptDraft = {
     }
     m = g || AdoptDraft.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.draft = v
+          if ((v = r.uint64()) !== 0) m.draft = v
           else m.draft = 0
           continue
         }
@@ -15888,7 +13349,7 @@ export const AdoptDraft = {
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.baseSequence = v
+          if ((v = r.uint64()) !== 0) m.baseSequence = v
           else m.baseSequence = 0
           continue
         }
@@ -15900,16 +13361,12 @@ export const AdoptDraft = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -15917,19 +13374,13 @@ export const AdoptDraft = {
 export const DropDraft = {
   create: () => ({ draft: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.draft != null &&
-      (typeof m.draft === 'object' ? m.draft.low || m.draft.high : m.draft !== 0)
-    )
-      w.uint32(8).uint64(m.draft)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.draft != null && m.draft !== 0) w.uint32(8).uint64(m.draft)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -15942,32 +13393,24 @@ export const DropDraft = {
     }
     m = g || DropDraft.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.draft = v
+          if ((v = r.uint64()) !== 0) m.draft = v
           else m.draft = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -15975,15 +13418,13 @@ export const DropDraft = {
 export const RaiseClusterVersion = {
   create: () => ({ version: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.version != null && m.version !== 0) w.uint32(8).uint32(m.version)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -15996,12 +13437,8 @@ export const RaiseClusterVersion = {
     }
     m = g || RaiseClusterVersion.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -16012,16 +13449,12 @@ export const RaiseClusterVersion = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -16029,14 +13462,12 @@ export const RaiseClusterVersion = {
 export const EraseResults = {
   create: () => ({}),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -16049,23 +13480,15 @@ export const EraseResults = {
     }
     m = g || EraseResults.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       r.skipType(t & 7, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -16073,28 +13496,17 @@ export const EraseResults = {
 export const OpenSession = {
   create: () => ({ ttlMs: 0, peer: '', replacesUnused: false }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.ttlMs != null &&
-      (typeof m.ttlMs === 'object' ? m.ttlMs.low || m.ttlMs.high : m.ttlMs !== 0)
-    )
-      w.uint32(8).uint64(m.ttlMs)
+    if (m.ttlMs != null && m.ttlMs !== 0) w.uint32(8).uint64(m.ttlMs)
     if (m.peer != null && m.peer !== '') w.uint32(18).string(m.peer)
     if (m.replacesUnused != null && m.replacesUnused !== false) w.uint32(24).bool(m.replacesUnused)
-    if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
-      w.uint32(32).uint64(m.id)
-    if (
-      m.owner != null &&
-      (typeof m.owner === 'object' ? m.owner.low || m.owner.high : m.owner !== 0)
-    )
-      w.uint32(400).uint64(m.owner)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.id != null && m.id !== 0) w.uint32(32).uint64(m.id)
+    if (m.owner != null && m.owner !== 0) w.uint32(400).uint64(m.owner)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -16107,17 +13519,13 @@ export const OpenSession = {
     }
     m = g || OpenSession.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.ttlMs = v
+          if ((v = r.uint64()) !== 0) m.ttlMs = v
           else m.ttlMs = 0
           continue
         }
@@ -16135,28 +13543,24 @@ export const OpenSession = {
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.id = v
+          if ((v = r.uint64()) !== 0) m.id = v
           else delete m.id
           continue
         }
         case 50: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.owner = v
+          if ((v = r.uint64()) !== 0) m.owner = v
           else delete m.owner
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -16164,7 +13568,6 @@ export const OpenSession = {
 export const KeepSessions = {
   create: () => ({ sessions: [], lowWatermarks: [] }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.sessions != null && m.sessions.length) {
@@ -16173,11 +13576,10 @@ export const KeepSessions = {
     if (m.lowWatermarks != null && m.lowWatermarks.length) {
       w.uint32(18).uint64s(m.lowWatermarks)
     }
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m
@@ -16190,12 +13592,8 @@ export const KeepSessions = {
     }
     m = g || KeepSessions.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -16222,16 +13620,12 @@ export const KeepSessions = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -16239,19 +13633,13 @@ export const KeepSessions = {
 export const CloseSession = {
   create: () => ({ session: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.session != null &&
-      (typeof m.session === 'object' ? m.session.low || m.session.high : m.session !== 0)
-    )
-      w.uint32(8).uint64(m.session)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.session != null && m.session !== 0) w.uint32(8).uint64(m.session)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -16264,32 +13652,24 @@ export const CloseSession = {
     }
     m = g || CloseSession.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.session = v
+          if ((v = r.uint64()) !== 0) m.session = v
           else m.session = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -16297,15 +13677,13 @@ export const CloseSession = {
 export const NotExecuted = {
   create: () => ({ request: RequestKey.create() }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.request != null) RequestKey.encode(m.request, w.uint32(10).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -16318,12 +13696,8 @@ export const NotExecuted = {
     }
     m = g || NotExecuted.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -16333,16 +13707,12 @@ export const NotExecuted = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -16356,7 +13726,6 @@ export const CreateDatabase = {
     ifNotExists: false,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
@@ -16365,11 +13734,10 @@ export const CreateDatabase = {
     if (m.ifNotExists != null && m.ifNotExists !== false) w.uint32(32).bool(m.ifNotExists)
     if (m.checksum != null && m.checksum.length) w.uint32(42).bytes(m.checksum)
     if (m.provisional != null && m.provisional !== false) w.uint32(48).bool(m.provisional)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -16382,12 +13750,8 @@ export const CreateDatabase = {
     }
     m = g || CreateDatabase.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -16427,16 +13791,12 @@ export const CreateDatabase = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -16444,17 +13804,15 @@ export const CreateDatabase = {
 export const DropDatabase = {
   create: () => ({ name: '', request: RequestKey.create(), ifExists: false }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
     if (m.request != null) RequestKey.encode(m.request, w.uint32(18).fork(), q + 1).ldelim()
     if (m.ifExists != null && m.ifExists !== false) w.uint32(24).bool(m.ifExists)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -16467,12 +13825,8 @@ export const DropDatabase = {
     }
     m = g || DropDatabase.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -16494,16 +13848,12 @@ export const DropDatabase = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -16511,18 +13861,16 @@ export const DropDatabase = {
 export const CopyDatabase = {
   create: () => ({ source: '', name: '', request: RequestKey.create(), ifNotExists: false }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.source != null && m.source !== '') w.uint32(10).string(m.source)
     if (m.name != null && m.name !== '') w.uint32(18).string(m.name)
     if (m.request != null) RequestKey.encode(m.request, w.uint32(26).fork(), q + 1).ldelim()
     if (m.ifNotExists != null && m.ifNotExists !== false) w.uint32(32).bool(m.ifNotExists)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -16535,12 +13883,8 @@ export const CopyDatabase = {
     }
     m = g || CopyDatabase.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -16568,16 +13912,12 @@ export const CopyDatabase = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -16585,21 +13925,15 @@ export const CopyDatabase = {
 export const SetSizeLimit = {
   create: () => ({ database: '', pagesMax: 0, request: RequestKey.create() }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
-    if (
-      m.pagesMax != null &&
-      (typeof m.pagesMax === 'object' ? m.pagesMax.low || m.pagesMax.high : m.pagesMax !== 0)
-    )
-      w.uint32(16).uint64(m.pagesMax)
+    if (m.pagesMax != null && m.pagesMax !== 0) w.uint32(16).uint64(m.pagesMax)
     if (m.request != null) RequestKey.encode(m.request, w.uint32(26).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -16612,12 +13946,8 @@ export const SetSizeLimit = {
     }
     m = g || SetSizeLimit.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -16628,7 +13958,7 @@ export const SetSizeLimit = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesMax = v
+          if ((v = r.uint64()) !== 0) m.pagesMax = v
           else m.pagesMax = 0
           continue
         }
@@ -16639,16 +13969,12 @@ export const SetSizeLimit = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -16656,16 +13982,14 @@ export const SetSizeLimit = {
 export const ChangeAccess = {
   create: () => ({ change: undefined, request: RequestKey.create() }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.change != null) AccessChange.encode(m.change, w.uint32(10).fork(), q + 1).ldelim()
     if (m.request != null) RequestKey.encode(m.request, w.uint32(18).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -16678,12 +14002,8 @@ export const ChangeAccess = {
     }
     m = g || ChangeAccess.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -16698,16 +14018,12 @@ export const ChangeAccess = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.change) throw Error('ChangeAccess.change is missing')
     return m
   },
@@ -16721,18 +14037,16 @@ export const ChangeFleet = {
     checksum: EMPTY_BYTES,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.change != null) FleetChange.encode(m.change, w.uint32(10).fork(), q + 1).ldelim()
     if (m.request != null) RequestKey.encode(m.request, w.uint32(18).fork(), q + 1).ldelim()
     if (m.page1 != null && m.page1.length) w.uint32(26).bytes(m.page1)
     if (m.checksum != null && m.checksum.length) w.uint32(34).bytes(m.checksum)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -16745,12 +14059,8 @@ export const ChangeFleet = {
     }
     m = g || ChangeFleet.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -16777,16 +14087,12 @@ export const ChangeFleet = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.change) throw Error('ChangeFleet.change is missing')
     return m
   },
@@ -16804,14 +14110,9 @@ export const Member = {
     provisional: false,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(8).uint64(m.nodeId)
     if (m.peerId != null && m.peerId !== '') w.uint32(18).string(m.peerId)
     if (m.storageId != null && m.storageId !== '') w.uint32(26).string(m.storageId)
     if (m.addresses != null && m.addresses.length) {
@@ -16824,18 +14125,11 @@ export const Member = {
     if (m.staysSpare != null && m.staysSpare !== false) w.uint32(560).bool(m.staysSpare)
     if (m.failureDomain != null && m.failureDomain !== '') w.uint32(570).string(m.failureDomain)
     if (m.spare != null && m.spare !== false) w.uint32(576).bool(m.spare)
-    if (
-      m.awaySinceMs != null &&
-      (typeof m.awaySinceMs === 'object'
-        ? m.awaySinceMs.low || m.awaySinceMs.high
-        : m.awaySinceMs !== 0)
-    )
-      w.uint32(592).uint64(m.awaySinceMs)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.awaySinceMs != null && m.awaySinceMs !== 0) w.uint32(592).uint64(m.awaySinceMs)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -16848,17 +14142,13 @@ export const Member = {
     }
     m = g || Member.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
@@ -16924,22 +14214,18 @@ export const Member = {
         }
         case 74: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.awaySinceMs = v
+          if ((v = r.uint64()) !== 0) m.awaySinceMs = v
           else delete m.awaySinceMs
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -16947,7 +14233,6 @@ export const Member = {
 export const MemberChange = {
   create: () => ({ member: undefined, voterTarget: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.member != null) Member.encode(m.member, w.uint32(10).fork(), q + 1).ldelim()
@@ -16959,16 +14244,11 @@ export const MemberChange = {
         RoleChange.encode(m.roleChanges[i], w.uint32(570).fork(), q + 1).ldelim()
     }
     if (m.mayRejoin != null && m.mayRejoin !== false) w.uint32(576).bool(m.mayRejoin)
-    if (
-      m.staysOut != null &&
-      (typeof m.staysOut === 'object' ? m.staysOut.low || m.staysOut.high : m.staysOut !== 0)
-    )
-      w.uint32(584).uint64(m.staysOut)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.staysOut != null && m.staysOut !== 0) w.uint32(584).uint64(m.staysOut)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -16981,12 +14261,8 @@ export const MemberChange = {
     }
     m = g || MemberChange.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -17019,22 +14295,18 @@ export const MemberChange = {
         }
         case 73: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.staysOut = v
+          if ((v = r.uint64()) !== 0) m.staysOut = v
           else delete m.staysOut
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.member) throw Error('MemberChange.member is missing')
     return m
   },
@@ -17052,47 +14324,22 @@ export const DatabaseState = {
     pagesMax: 0,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
-      w.uint32(8).uint64(m.id)
+    if (m.id != null && m.id !== 0) w.uint32(8).uint64(m.id)
     if (m.name != null && m.name !== '') w.uint32(18).string(m.name)
-    if (
-      m.sequence != null &&
-      (typeof m.sequence === 'object' ? m.sequence.low || m.sequence.high : m.sequence !== 0)
-    )
-      w.uint32(24).uint64(m.sequence)
+    if (m.sequence != null && m.sequence !== 0) w.uint32(24).uint64(m.sequence)
     if (m.checksum != null && m.checksum.length) w.uint32(34).bytes(m.checksum)
-    if (
-      m.pageCount != null &&
-      (typeof m.pageCount === 'object' ? m.pageCount.low || m.pageCount.high : m.pageCount !== 0)
-    )
-      w.uint32(40).uint64(m.pageCount)
-    if (
-      m.createdIndex != null &&
-      (typeof m.createdIndex === 'object'
-        ? m.createdIndex.low || m.createdIndex.high
-        : m.createdIndex !== 0)
-    )
-      w.uint32(48).uint64(m.createdIndex)
-    if (
-      m.family != null &&
-      (typeof m.family === 'object' ? m.family.low || m.family.high : m.family !== 0)
-    )
-      w.uint32(56).uint64(m.family)
-    if (
-      m.pagesMax != null &&
-      (typeof m.pagesMax === 'object' ? m.pagesMax.low || m.pagesMax.high : m.pagesMax !== 0)
-    )
-      w.uint32(64).uint64(m.pagesMax)
+    if (m.pageCount != null && m.pageCount !== 0) w.uint32(40).uint64(m.pageCount)
+    if (m.createdIndex != null && m.createdIndex !== 0) w.uint32(48).uint64(m.createdIndex)
+    if (m.family != null && m.family !== 0) w.uint32(56).uint64(m.family)
+    if (m.pagesMax != null && m.pagesMax !== 0) w.uint32(64).uint64(m.pagesMax)
     if (m.provisional != null && m.provisional !== false) w.uint32(72).bool(m.provisional)
     if (m.placement != null) Placement.encode(m.placement, w.uint32(82).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -17105,17 +14352,13 @@ export const DatabaseState = {
     }
     m = g || DatabaseState.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.id = v
+          if ((v = r.uint64()) !== 0) m.id = v
           else m.id = 0
           continue
         }
@@ -17127,7 +14370,7 @@ export const DatabaseState = {
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sequence = v
+          if ((v = r.uint64()) !== 0) m.sequence = v
           else m.sequence = 0
           continue
         }
@@ -17139,25 +14382,25 @@ export const DatabaseState = {
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pageCount = v
+          if ((v = r.uint64()) !== 0) m.pageCount = v
           else m.pageCount = 0
           continue
         }
         case 6: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.createdIndex = v
+          if ((v = r.uint64()) !== 0) m.createdIndex = v
           else m.createdIndex = 0
           continue
         }
         case 7: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.family = v
+          if ((v = r.uint64()) !== 0) m.family = v
           else m.family = 0
           continue
         }
         case 8: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesMax = v
+          if ((v = r.uint64()) !== 0) m.pagesMax = v
           else m.pagesMax = 0
           continue
         }
@@ -17174,16 +14417,12 @@ export const DatabaseState = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -17191,20 +14430,14 @@ export const DatabaseState = {
 export const DraftState = {
   create: () => ({ content: undefined, target: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.content != null) DatabaseState.encode(m.content, w.uint32(10).fork(), q + 1).ldelim()
-    if (
-      m.target != null &&
-      (typeof m.target === 'object' ? m.target.low || m.target.high : m.target !== 0)
-    )
-      w.uint32(16).uint64(m.target)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.target != null && m.target !== 0) w.uint32(16).uint64(m.target)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -17217,12 +14450,8 @@ export const DraftState = {
     }
     m = g || DraftState.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -17232,22 +14461,18 @@ export const DraftState = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.target = v
+          if ((v = r.uint64()) !== 0) m.target = v
           else m.target = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     if (!m.content) throw Error('DraftState.content is missing')
     return m
   },
@@ -17256,33 +14481,15 @@ export const DraftState = {
 export const Adoption = {
   create: () => ({ database: 0, beginIndex: 0, adoptIndex: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.database != null &&
-      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
-    )
-      w.uint32(8).uint64(m.database)
-    if (
-      m.beginIndex != null &&
-      (typeof m.beginIndex === 'object'
-        ? m.beginIndex.low || m.beginIndex.high
-        : m.beginIndex !== 0)
-    )
-      w.uint32(16).uint64(m.beginIndex)
-    if (
-      m.adoptIndex != null &&
-      (typeof m.adoptIndex === 'object'
-        ? m.adoptIndex.low || m.adoptIndex.high
-        : m.adoptIndex !== 0)
-    )
-      w.uint32(24).uint64(m.adoptIndex)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.database != null && m.database !== 0) w.uint32(8).uint64(m.database)
+    if (m.beginIndex != null && m.beginIndex !== 0) w.uint32(16).uint64(m.beginIndex)
+    if (m.adoptIndex != null && m.adoptIndex !== 0) w.uint32(24).uint64(m.adoptIndex)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -17295,44 +14502,36 @@ export const Adoption = {
     }
     m = g || Adoption.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
+          if ((v = r.uint64()) !== 0) m.database = v
           else m.database = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.beginIndex = v
+          if ((v = r.uint64()) !== 0) m.beginIndex = v
           else m.beginIndex = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.adoptIndex = v
+          if ((v = r.uint64()) !== 0) m.adoptIndex = v
           else m.adoptIndex = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -17340,45 +14539,22 @@ export const Adoption = {
 export const SessionState = {
   create: () => ({ id: 0, ttlMs: 0, lastActiveMs: 0, lowWatermark: 0, records: [], peer: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
-      w.uint32(8).uint64(m.id)
-    if (
-      m.ttlMs != null &&
-      (typeof m.ttlMs === 'object' ? m.ttlMs.low || m.ttlMs.high : m.ttlMs !== 0)
-    )
-      w.uint32(16).uint64(m.ttlMs)
-    if (
-      m.lastActiveMs != null &&
-      (typeof m.lastActiveMs === 'object'
-        ? m.lastActiveMs.low || m.lastActiveMs.high
-        : m.lastActiveMs !== 0)
-    )
-      w.uint32(24).uint64(m.lastActiveMs)
-    if (
-      m.lowWatermark != null &&
-      (typeof m.lowWatermark === 'object'
-        ? m.lowWatermark.low || m.lowWatermark.high
-        : m.lowWatermark !== 0)
-    )
-      w.uint32(32).uint64(m.lowWatermark)
+    if (m.id != null && m.id !== 0) w.uint32(8).uint64(m.id)
+    if (m.ttlMs != null && m.ttlMs !== 0) w.uint32(16).uint64(m.ttlMs)
+    if (m.lastActiveMs != null && m.lastActiveMs !== 0) w.uint32(24).uint64(m.lastActiveMs)
+    if (m.lowWatermark != null && m.lowWatermark !== 0) w.uint32(32).uint64(m.lowWatermark)
     if (m.records != null && m.records.length) {
       for (var i = 0; i < m.records.length; ++i)
         SessionRecord.encode(m.records[i], w.uint32(42).fork(), q + 1).ldelim()
     }
     if (m.peer != null && m.peer !== '') w.uint32(50).string(m.peer)
-    if (
-      m.owner != null &&
-      (typeof m.owner === 'object' ? m.owner.low || m.owner.high : m.owner !== 0)
-    )
-      w.uint32(400).uint64(m.owner)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.owner != null && m.owner !== 0) w.uint32(400).uint64(m.owner)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -17391,35 +14567,31 @@ export const SessionState = {
     }
     m = g || SessionState.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.id = v
+          if ((v = r.uint64()) !== 0) m.id = v
           else m.id = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.ttlMs = v
+          if ((v = r.uint64()) !== 0) m.ttlMs = v
           else m.ttlMs = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lastActiveMs = v
+          if ((v = r.uint64()) !== 0) m.lastActiveMs = v
           else m.lastActiveMs = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lowWatermark = v
+          if ((v = r.uint64()) !== 0) m.lowWatermark = v
           else m.lowWatermark = 0
           continue
         }
@@ -17437,22 +14609,18 @@ export const SessionState = {
         }
         case 50: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.owner = v
+          if ((v = r.uint64()) !== 0) m.owner = v
           else delete m.owner
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -17460,28 +14628,16 @@ export const SessionState = {
 export const SessionRecord = {
   create: () => ({ sequenceNumber: 0, index: 0, result: EMPTY_BYTES }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.sequenceNumber != null &&
-      (typeof m.sequenceNumber === 'object'
-        ? m.sequenceNumber.low || m.sequenceNumber.high
-        : m.sequenceNumber !== 0)
-    )
-      w.uint32(8).uint64(m.sequenceNumber)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(16).uint64(m.index)
+    if (m.sequenceNumber != null && m.sequenceNumber !== 0) w.uint32(8).uint64(m.sequenceNumber)
+    if (m.index != null && m.index !== 0) w.uint32(16).uint64(m.index)
     if (m.result != null && m.result.length) w.uint32(26).bytes(m.result)
     if (m.fingerprint != null && m.fingerprint !== 0) w.uint32(32).uint32(m.fingerprint)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -17494,23 +14650,19 @@ export const SessionRecord = {
     }
     m = g || SessionRecord.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sequenceNumber = v
+          if ((v = r.uint64()) !== 0) m.sequenceNumber = v
           else m.sequenceNumber = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
@@ -17528,16 +14680,12 @@ export const SessionRecord = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -17563,32 +14711,13 @@ export const ReplicatedState = {
     voterTarget: 0,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.format != null && m.format !== 0) w.uint32(8).uint32(m.format)
-    if (
-      m.appliedIndex != null &&
-      (typeof m.appliedIndex === 'object'
-        ? m.appliedIndex.low || m.appliedIndex.high
-        : m.appliedIndex !== 0)
-    )
-      w.uint32(16).uint64(m.appliedIndex)
-    if (
-      m.appliedTerm != null &&
-      (typeof m.appliedTerm === 'object'
-        ? m.appliedTerm.low || m.appliedTerm.high
-        : m.appliedTerm !== 0)
-    )
-      w.uint32(24).uint64(m.appliedTerm)
+    if (m.appliedIndex != null && m.appliedIndex !== 0) w.uint32(16).uint64(m.appliedIndex)
+    if (m.appliedTerm != null && m.appliedTerm !== 0) w.uint32(24).uint64(m.appliedTerm)
     if (m.confState != null) ConfState.encode(m.confState, w.uint32(34).fork(), q + 1).ldelim()
-    if (
-      m.logClockMs != null &&
-      (typeof m.logClockMs === 'object'
-        ? m.logClockMs.low || m.logClockMs.high
-        : m.logClockMs !== 0)
-    )
-      w.uint32(40).uint64(m.logClockMs)
+    if (m.logClockMs != null && m.logClockMs !== 0) w.uint32(40).uint64(m.logClockMs)
     if (m.databases != null && m.databases.length) {
       for (var i = 0; i < m.databases.length; ++i)
         DatabaseState.encode(m.databases[i], w.uint32(50).fork(), q + 1).ldelim()
@@ -17601,31 +14730,14 @@ export const ReplicatedState = {
       for (var i = 0; i < m.members.length; ++i)
         Member.encode(m.members[i], w.uint32(66).fork(), q + 1).ldelim()
     }
-    if (
-      m.nextDatabaseId != null &&
-      (typeof m.nextDatabaseId === 'object'
-        ? m.nextDatabaseId.low || m.nextDatabaseId.high
-        : m.nextDatabaseId !== 0)
-    )
-      w.uint32(72).uint64(m.nextDatabaseId)
-    if (
-      m.nextNodeId != null &&
-      (typeof m.nextNodeId === 'object'
-        ? m.nextNodeId.low || m.nextNodeId.high
-        : m.nextNodeId !== 0)
-    )
-      w.uint32(80).uint64(m.nextNodeId)
+    if (m.nextDatabaseId != null && m.nextDatabaseId !== 0) w.uint32(72).uint64(m.nextDatabaseId)
+    if (m.nextNodeId != null && m.nextNodeId !== 0) w.uint32(80).uint64(m.nextNodeId)
     if (m.removedNodes != null && m.removedNodes.length) {
       w.uint32(90).uint64s(m.removedNodes)
     }
     if (m.clusterId != null && m.clusterId.length) w.uint32(98).bytes(m.clusterId)
     if (m.timelineId != null && m.timelineId.length) w.uint32(106).bytes(m.timelineId)
-    if (
-      m.databasePagesMax != null &&
-      (typeof m.databasePagesMax === 'object'
-        ? m.databasePagesMax.low || m.databasePagesMax.high
-        : m.databasePagesMax !== 0)
-    )
+    if (m.databasePagesMax != null && m.databasePagesMax !== 0)
       w.uint32(112).uint64(m.databasePagesMax)
     if (m.voterTarget != null && m.voterTarget !== 0) w.uint32(160).uint32(m.voterTarget)
     if (m.principals != null && m.principals.length) {
@@ -17653,21 +14765,16 @@ export const ReplicatedState = {
       for (var i = 0; i < m.adoptions.length; ++i)
         Adoption.encode(m.adoptions[i], w.uint32(1770).fork(), q + 1).ldelim()
     }
-    if (
-      m.timeMs != null &&
-      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
-    )
-      w.uint32(2720).uint64(m.timeMs)
+    if (m.timeMs != null && m.timeMs !== 0) w.uint32(2720).uint64(m.timeMs)
     if (m.termStarts != null && m.termStarts.length) {
       for (var i = 0; i < m.termStarts.length; ++i)
         TermStart.encode(m.termStarts[i], w.uint32(2730).fork(), q + 1).ldelim()
     }
     if (m.fleet != null) FleetState.encode(m.fleet, w.uint32(3362).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -17680,12 +14787,8 @@ export const ReplicatedState = {
     }
     m = g || ReplicatedState.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -17696,13 +14799,13 @@ export const ReplicatedState = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.appliedIndex = v
+          if ((v = r.uint64()) !== 0) m.appliedIndex = v
           else m.appliedIndex = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.appliedTerm = v
+          if ((v = r.uint64()) !== 0) m.appliedTerm = v
           else m.appliedTerm = 0
           continue
         }
@@ -17714,7 +14817,7 @@ export const ReplicatedState = {
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.logClockMs = v
+          if ((v = r.uint64()) !== 0) m.logClockMs = v
           else m.logClockMs = 0
           continue
         }
@@ -17750,13 +14853,13 @@ export const ReplicatedState = {
         }
         case 9: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nextDatabaseId = v
+          if ((v = r.uint64()) !== 0) m.nextDatabaseId = v
           else m.nextDatabaseId = 0
           continue
         }
         case 10: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nextNodeId = v
+          if ((v = r.uint64()) !== 0) m.nextNodeId = v
           else m.nextNodeId = 0
           continue
         }
@@ -17785,8 +14888,7 @@ export const ReplicatedState = {
         }
         case 14: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.databasePagesMax = v
+          if ((v = r.uint64()) !== 0) m.databasePagesMax = v
           else m.databasePagesMax = 0
           continue
         }
@@ -17832,7 +14934,7 @@ export const ReplicatedState = {
         }
         case 340: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
+          if ((v = r.uint64()) !== 0) m.timeMs = v
           else delete m.timeMs
           continue
         }
@@ -17849,16 +14951,12 @@ export const ReplicatedState = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -17866,22 +14964,14 @@ export const ReplicatedState = {
 export const RoleSettings = {
   create: () => ({ standbys: 0, replaceAfterMs: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.standbys != null && m.standbys !== 0) w.uint32(8).uint32(m.standbys)
-    if (
-      m.replaceAfterMs != null &&
-      (typeof m.replaceAfterMs === 'object'
-        ? m.replaceAfterMs.low || m.replaceAfterMs.high
-        : m.replaceAfterMs !== 0)
-    )
-      w.uint32(16).uint64(m.replaceAfterMs)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.replaceAfterMs != null && m.replaceAfterMs !== 0) w.uint32(16).uint64(m.replaceAfterMs)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -17894,12 +14984,8 @@ export const RoleSettings = {
     }
     m = g || RoleSettings.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -17910,22 +14996,18 @@ export const RoleSettings = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.replaceAfterMs = v
+          if ((v = r.uint64()) !== 0) m.replaceAfterMs = v
           else m.replaceAfterMs = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -17933,29 +15015,18 @@ export const RoleSettings = {
 export const RoleChange = {
   create: () => ({ nodeId: 0, from: '', to: '', reason: '', atMs: 0, index: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(8).uint64(m.nodeId)
     if (m.from != null && m.from !== '') w.uint32(18).string(m.from)
     if (m.to != null && m.to !== '') w.uint32(26).string(m.to)
     if (m.reason != null && m.reason !== '') w.uint32(34).string(m.reason)
-    if (m.atMs != null && (typeof m.atMs === 'object' ? m.atMs.low || m.atMs.high : m.atMs !== 0))
-      w.uint32(40).uint64(m.atMs)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(48).uint64(m.index)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.atMs != null && m.atMs !== 0) w.uint32(40).uint64(m.atMs)
+    if (m.index != null && m.index !== 0) w.uint32(48).uint64(m.index)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -17968,17 +15039,13 @@ export const RoleChange = {
     }
     m = g || RoleChange.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
@@ -18002,28 +15069,24 @@ export const RoleChange = {
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.atMs = v
+          if ((v = r.uint64()) !== 0) m.atMs = v
           else m.atMs = 0
           continue
         }
         case 6: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -18063,51 +15126,19 @@ export const NodeStatus = {
     fleet: undefined,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(8).uint64(m.nodeId)
     if (m.peerId != null && m.peerId !== '') w.uint32(18).string(m.peerId)
     if (m.clusterId != null && m.clusterId.length) w.uint32(26).bytes(m.clusterId)
     if (m.timelineId != null && m.timelineId.length) w.uint32(34).bytes(m.timelineId)
     if (m.role != null && m.role !== '') w.uint32(42).string(m.role)
-    if (
-      m.leaderId != null &&
-      (typeof m.leaderId === 'object' ? m.leaderId.low || m.leaderId.high : m.leaderId !== 0)
-    )
-      w.uint32(48).uint64(m.leaderId)
-    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
-      w.uint32(56).uint64(m.term)
-    if (
-      m.commitIndex != null &&
-      (typeof m.commitIndex === 'object'
-        ? m.commitIndex.low || m.commitIndex.high
-        : m.commitIndex !== 0)
-    )
-      w.uint32(64).uint64(m.commitIndex)
-    if (
-      m.appliedIndex != null &&
-      (typeof m.appliedIndex === 'object'
-        ? m.appliedIndex.low || m.appliedIndex.high
-        : m.appliedIndex !== 0)
-    )
-      w.uint32(72).uint64(m.appliedIndex)
-    if (
-      m.firstIndex != null &&
-      (typeof m.firstIndex === 'object'
-        ? m.firstIndex.low || m.firstIndex.high
-        : m.firstIndex !== 0)
-    )
-      w.uint32(80).uint64(m.firstIndex)
-    if (
-      m.lastIndex != null &&
-      (typeof m.lastIndex === 'object' ? m.lastIndex.low || m.lastIndex.high : m.lastIndex !== 0)
-    )
-      w.uint32(88).uint64(m.lastIndex)
+    if (m.leaderId != null && m.leaderId !== 0) w.uint32(48).uint64(m.leaderId)
+    if (m.term != null && m.term !== 0) w.uint32(56).uint64(m.term)
+    if (m.commitIndex != null && m.commitIndex !== 0) w.uint32(64).uint64(m.commitIndex)
+    if (m.appliedIndex != null && m.appliedIndex !== 0) w.uint32(72).uint64(m.appliedIndex)
+    if (m.firstIndex != null && m.firstIndex !== 0) w.uint32(80).uint64(m.firstIndex)
+    if (m.lastIndex != null && m.lastIndex !== 0) w.uint32(88).uint64(m.lastIndex)
     if (m.confState != null) ConfState.encode(m.confState, w.uint32(98).fork(), q + 1).ldelim()
     if (m.members != null && m.members.length) {
       for (var i = 0; i < m.members.length; ++i)
@@ -18121,33 +15152,15 @@ export const NodeStatus = {
       for (var i = 0; i < m.peers.length; ++i)
         PeerStatus.encode(m.peers[i], w.uint32(122).fork(), q + 1).ldelim()
     }
-    if (
-      m.sessions != null &&
-      (typeof m.sessions === 'object' ? m.sessions.low || m.sessions.high : m.sessions !== 0)
-    )
-      w.uint32(128).uint64(m.sessions)
-    if (
-      m.uptimeMs != null &&
-      (typeof m.uptimeMs === 'object' ? m.uptimeMs.low || m.uptimeMs.high : m.uptimeMs !== 0)
-    )
-      w.uint32(136).uint64(m.uptimeMs)
+    if (m.sessions != null && m.sessions !== 0) w.uint32(128).uint64(m.sessions)
+    if (m.uptimeMs != null && m.uptimeMs !== 0) w.uint32(136).uint64(m.uptimeMs)
     if (m.version != null && m.version !== '') w.uint32(146).string(m.version)
-    if (
-      m.checkpointIndex != null &&
-      (typeof m.checkpointIndex === 'object'
-        ? m.checkpointIndex.low || m.checkpointIndex.high
-        : m.checkpointIndex !== 0)
-    )
+    if (m.checkpointIndex != null && m.checkpointIndex !== 0)
       w.uint32(152).uint64(m.checkpointIndex)
     if (m.failure != null && m.failure !== '') w.uint32(162).string(m.failure)
     if (m.receiving != null)
       SnapshotProgress.encode(m.receiving, w.uint32(170).fork(), q + 1).ldelim()
-    if (
-      m.databasePagesMax != null &&
-      (typeof m.databasePagesMax === 'object'
-        ? m.databasePagesMax.low || m.databasePagesMax.high
-        : m.databasePagesMax !== 0)
-    )
+    if (m.databasePagesMax != null && m.databasePagesMax !== 0)
       w.uint32(176).uint64(m.databasePagesMax)
     if (m.storage != null) StorageStatus.encode(m.storage, w.uint32(242).fork(), q + 1).ldelim()
     if (m.memory != null) MemoryStatus.encode(m.memory, w.uint32(250).fork(), q + 1).ldelim()
@@ -18205,11 +15218,10 @@ export const NodeStatus = {
       ArchiveCheck.encode(m.archiveCheck, w.uint32(2730).fork(), q + 1).ldelim()
     if (m.caller != null) PrincipalState.encode(m.caller, w.uint32(2802).fork(), q + 1).ldelim()
     if (m.fleet != null) FleetState.encode(m.fleet, w.uint32(3362).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -18222,17 +15234,13 @@ export const NodeStatus = {
     }
     m = g || NodeStatus.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
@@ -18268,37 +15276,37 @@ export const NodeStatus = {
         }
         case 6: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.leaderId = v
+          if ((v = r.uint64()) !== 0) m.leaderId = v
           else m.leaderId = 0
           continue
         }
         case 7: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          if ((v = r.uint64()) !== 0) m.term = v
           else m.term = 0
           continue
         }
         case 8: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.commitIndex = v
+          if ((v = r.uint64()) !== 0) m.commitIndex = v
           else m.commitIndex = 0
           continue
         }
         case 9: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.appliedIndex = v
+          if ((v = r.uint64()) !== 0) m.appliedIndex = v
           else m.appliedIndex = 0
           continue
         }
         case 10: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.firstIndex = v
+          if ((v = r.uint64()) !== 0) m.firstIndex = v
           else m.firstIndex = 0
           continue
         }
         case 11: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lastIndex = v
+          if ((v = r.uint64()) !== 0) m.lastIndex = v
           else m.lastIndex = 0
           continue
         }
@@ -18327,13 +15335,13 @@ export const NodeStatus = {
         }
         case 16: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sessions = v
+          if ((v = r.uint64()) !== 0) m.sessions = v
           else m.sessions = 0
           continue
         }
         case 17: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.uptimeMs = v
+          if ((v = r.uint64()) !== 0) m.uptimeMs = v
           else m.uptimeMs = 0
           continue
         }
@@ -18350,8 +15358,7 @@ export const NodeStatus = {
         }
         case 19: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.checkpointIndex = v
+          if ((v = r.uint64()) !== 0) m.checkpointIndex = v
           else m.checkpointIndex = 0
           continue
         }
@@ -18392,8 +15399,7 @@ export const NodeStatus = {
         }
         case 22: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.databasePagesMax = v
+          if ((v = r.uint64()) !== 0) m.databasePagesMax = v
           else m.databasePagesMax = 0
           continue
         }
@@ -18518,16 +15524,12 @@ export const NodeStatus = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -18535,18 +15537,16 @@ export const NodeStatus = {
 export const SlowCalls = {
   create: () => ({ call: '', calls: 0, slowCalls: 0, reason: '' }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.call != null && m.call !== '') w.uint32(10).string(m.call)
     if (m.calls != null && m.calls !== 0) w.uint32(16).uint32(m.calls)
     if (m.slowCalls != null && m.slowCalls !== 0) w.uint32(24).uint32(m.slowCalls)
     if (m.reason != null && m.reason !== '') w.uint32(34).string(m.reason)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -18559,12 +15559,8 @@ export const SlowCalls = {
     }
     m = g || SlowCalls.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -18593,16 +15589,12 @@ export const SlowCalls = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -18624,85 +15616,25 @@ export const MemoryStatus = {
     evictions: 0,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.wasmBytes != null &&
-      (typeof m.wasmBytes === 'object' ? m.wasmBytes.low || m.wasmBytes.high : m.wasmBytes !== 0)
-    )
-      w.uint32(8).uint64(m.wasmBytes)
-    if (
-      m.wasmLimitBytes != null &&
-      (typeof m.wasmLimitBytes === 'object'
-        ? m.wasmLimitBytes.low || m.wasmLimitBytes.high
-        : m.wasmLimitBytes !== 0)
-    )
-      w.uint32(16).uint64(m.wasmLimitBytes)
-    if (
-      m.pageBytes != null &&
-      (typeof m.pageBytes === 'object' ? m.pageBytes.low || m.pageBytes.high : m.pageBytes !== 0)
-    )
-      w.uint32(24).uint64(m.pageBytes)
-    if (
-      m.freePageBytes != null &&
-      (typeof m.freePageBytes === 'object'
-        ? m.freePageBytes.low || m.freePageBytes.high
-        : m.freePageBytes !== 0)
-    )
-      w.uint32(32).uint64(m.freePageBytes)
-    if (
-      m.pinnedBytes != null &&
-      (typeof m.pinnedBytes === 'object'
-        ? m.pinnedBytes.low || m.pinnedBytes.high
-        : m.pinnedBytes !== 0)
-    )
-      w.uint32(40).uint64(m.pinnedBytes)
-    if (
-      m.otherBytes != null &&
-      (typeof m.otherBytes === 'object'
-        ? m.otherBytes.low || m.otherBytes.high
-        : m.otherBytes !== 0)
-    )
-      w.uint32(48).uint64(m.otherBytes)
-    if (
-      m.growthBytes != null &&
-      (typeof m.growthBytes === 'object'
-        ? m.growthBytes.low || m.growthBytes.high
-        : m.growthBytes !== 0)
-    )
-      w.uint32(56).uint64(m.growthBytes)
+    if (m.wasmBytes != null && m.wasmBytes !== 0) w.uint32(8).uint64(m.wasmBytes)
+    if (m.wasmLimitBytes != null && m.wasmLimitBytes !== 0) w.uint32(16).uint64(m.wasmLimitBytes)
+    if (m.pageBytes != null && m.pageBytes !== 0) w.uint32(24).uint64(m.pageBytes)
+    if (m.freePageBytes != null && m.freePageBytes !== 0) w.uint32(32).uint64(m.freePageBytes)
+    if (m.pinnedBytes != null && m.pinnedBytes !== 0) w.uint32(40).uint64(m.pinnedBytes)
+    if (m.otherBytes != null && m.otherBytes !== 0) w.uint32(48).uint64(m.otherBytes)
+    if (m.growthBytes != null && m.growthBytes !== 0) w.uint32(56).uint64(m.growthBytes)
     if (m.residentBytes != null) w.uint32(64).uint64(m.residentBytes)
     if (m.heapBytes != null) w.uint32(72).uint64(m.heapBytes)
-    if (
-      m.pageLimitBytes != null &&
-      (typeof m.pageLimitBytes === 'object'
-        ? m.pageLimitBytes.low || m.pageLimitBytes.high
-        : m.pageLimitBytes !== 0)
-    )
-      w.uint32(80).uint64(m.pageLimitBytes)
-    if (
-      m.dirtyBytes != null &&
-      (typeof m.dirtyBytes === 'object'
-        ? m.dirtyBytes.low || m.dirtyBytes.high
-        : m.dirtyBytes !== 0)
-    )
-      w.uint32(88).uint64(m.dirtyBytes)
-    if (
-      m.misses != null &&
-      (typeof m.misses === 'object' ? m.misses.low || m.misses.high : m.misses !== 0)
-    )
-      w.uint32(96).uint64(m.misses)
-    if (
-      m.evictions != null &&
-      (typeof m.evictions === 'object' ? m.evictions.low || m.evictions.high : m.evictions !== 0)
-    )
-      w.uint32(104).uint64(m.evictions)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.pageLimitBytes != null && m.pageLimitBytes !== 0) w.uint32(80).uint64(m.pageLimitBytes)
+    if (m.dirtyBytes != null && m.dirtyBytes !== 0) w.uint32(88).uint64(m.dirtyBytes)
+    if (m.misses != null && m.misses !== 0) w.uint32(96).uint64(m.misses)
+    if (m.evictions != null && m.evictions !== 0) w.uint32(104).uint64(m.evictions)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -18715,53 +15647,49 @@ export const MemoryStatus = {
     }
     m = g || MemoryStatus.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.wasmBytes = v
+          if ((v = r.uint64()) !== 0) m.wasmBytes = v
           else m.wasmBytes = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.wasmLimitBytes = v
+          if ((v = r.uint64()) !== 0) m.wasmLimitBytes = v
           else m.wasmLimitBytes = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pageBytes = v
+          if ((v = r.uint64()) !== 0) m.pageBytes = v
           else m.pageBytes = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.freePageBytes = v
+          if ((v = r.uint64()) !== 0) m.freePageBytes = v
           else m.freePageBytes = 0
           continue
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pinnedBytes = v
+          if ((v = r.uint64()) !== 0) m.pinnedBytes = v
           else m.pinnedBytes = 0
           continue
         }
         case 6: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.otherBytes = v
+          if ((v = r.uint64()) !== 0) m.otherBytes = v
           else m.otherBytes = 0
           continue
         }
         case 7: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.growthBytes = v
+          if ((v = r.uint64()) !== 0) m.growthBytes = v
           else m.growthBytes = 0
           continue
         }
@@ -18779,40 +15707,36 @@ export const MemoryStatus = {
         }
         case 10: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pageLimitBytes = v
+          if ((v = r.uint64()) !== 0) m.pageLimitBytes = v
           else m.pageLimitBytes = 0
           continue
         }
         case 11: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.dirtyBytes = v
+          if ((v = r.uint64()) !== 0) m.dirtyBytes = v
           else m.dirtyBytes = 0
           continue
         }
         case 12: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.misses = v
+          if ((v = r.uint64()) !== 0) m.misses = v
           else m.misses = 0
           continue
         }
         case 13: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.evictions = v
+          if ((v = r.uint64()) !== 0) m.evictions = v
           else m.evictions = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -18827,42 +15751,20 @@ export const IntegrityStatus = {
     lastRepair: undefined,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.outOfService != null && m.outOfService !== '') w.uint32(10).string(m.outOfService)
-    if (
-      m.mismatches != null &&
-      (typeof m.mismatches === 'object'
-        ? m.mismatches.low || m.mismatches.high
-        : m.mismatches !== 0)
-    )
-      w.uint32(16).uint64(m.mismatches)
-    if (
-      m.repairs != null &&
-      (typeof m.repairs === 'object' ? m.repairs.low || m.repairs.high : m.repairs !== 0)
-    )
-      w.uint32(24).uint64(m.repairs)
-    if (
-      m.memoryPagesScrubbed != null &&
-      (typeof m.memoryPagesScrubbed === 'object'
-        ? m.memoryPagesScrubbed.low || m.memoryPagesScrubbed.high
-        : m.memoryPagesScrubbed !== 0)
-    )
+    if (m.mismatches != null && m.mismatches !== 0) w.uint32(16).uint64(m.mismatches)
+    if (m.repairs != null && m.repairs !== 0) w.uint32(24).uint64(m.repairs)
+    if (m.memoryPagesScrubbed != null && m.memoryPagesScrubbed !== 0)
       w.uint32(32).uint64(m.memoryPagesScrubbed)
-    if (
-      m.diskPagesScrubbed != null &&
-      (typeof m.diskPagesScrubbed === 'object'
-        ? m.diskPagesScrubbed.low || m.diskPagesScrubbed.high
-        : m.diskPagesScrubbed !== 0)
-    )
+    if (m.diskPagesScrubbed != null && m.diskPagesScrubbed !== 0)
       w.uint32(40).uint64(m.diskPagesScrubbed)
     if (m.lastRepair != null) LastRepair.encode(m.lastRepair, w.uint32(50).fork(), q + 1).ldelim()
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -18875,12 +15777,8 @@ export const IntegrityStatus = {
     }
     m = g || IntegrityStatus.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -18891,27 +15789,25 @@ export const IntegrityStatus = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.mismatches = v
+          if ((v = r.uint64()) !== 0) m.mismatches = v
           else m.mismatches = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.repairs = v
+          if ((v = r.uint64()) !== 0) m.repairs = v
           else m.repairs = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.memoryPagesScrubbed = v
+          if ((v = r.uint64()) !== 0) m.memoryPagesScrubbed = v
           else m.memoryPagesScrubbed = 0
           continue
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.diskPagesScrubbed = v
+          if ((v = r.uint64()) !== 0) m.diskPagesScrubbed = v
           else m.diskPagesScrubbed = 0
           continue
         }
@@ -18923,16 +15819,12 @@ export const IntegrityStatus = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -18940,27 +15832,16 @@ export const IntegrityStatus = {
 export const LastRepair = {
   create: () => ({ from: '', nodeId: 0, atMs: 0, tookMs: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.from != null && m.from !== '') w.uint32(10).string(m.from)
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(16).uint64(m.nodeId)
-    if (m.atMs != null && (typeof m.atMs === 'object' ? m.atMs.low || m.atMs.high : m.atMs !== 0))
-      w.uint32(24).uint64(m.atMs)
-    if (
-      m.tookMs != null &&
-      (typeof m.tookMs === 'object' ? m.tookMs.low || m.tookMs.high : m.tookMs !== 0)
-    )
-      w.uint32(32).uint64(m.tookMs)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(16).uint64(m.nodeId)
+    if (m.atMs != null && m.atMs !== 0) w.uint32(24).uint64(m.atMs)
+    if (m.tookMs != null && m.tookMs !== 0) w.uint32(32).uint64(m.tookMs)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -18973,12 +15854,8 @@ export const LastRepair = {
     }
     m = g || LastRepair.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -18989,34 +15866,30 @@ export const LastRepair = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.atMs = v
+          if ((v = r.uint64()) !== 0) m.atMs = v
           else m.atMs = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.tookMs = v
+          if ((v = r.uint64()) !== 0) m.tookMs = v
           else m.tookMs = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -19033,59 +15906,24 @@ export const StorageStatus = {
     diskReserveBytes: 0,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.checkpoints != null &&
-      (typeof m.checkpoints === 'object'
-        ? m.checkpoints.low || m.checkpoints.high
-        : m.checkpoints !== 0)
-    )
-      w.uint32(8).uint64(m.checkpoints)
-    if (
-      m.checkpointPages != null &&
-      (typeof m.checkpointPages === 'object'
-        ? m.checkpointPages.low || m.checkpointPages.high
-        : m.checkpointPages !== 0)
-    )
-      w.uint32(16).uint64(m.checkpointPages)
-    if (
-      m.checkpointBytes != null &&
-      (typeof m.checkpointBytes === 'object'
-        ? m.checkpointBytes.low || m.checkpointBytes.high
-        : m.checkpointBytes !== 0)
-    )
-      w.uint32(24).uint64(m.checkpointBytes)
-    if (
-      m.lastCheckpointMs != null &&
-      (typeof m.lastCheckpointMs === 'object'
-        ? m.lastCheckpointMs.low || m.lastCheckpointMs.high
-        : m.lastCheckpointMs !== 0)
-    )
+    if (m.checkpoints != null && m.checkpoints !== 0) w.uint32(8).uint64(m.checkpoints)
+    if (m.checkpointPages != null && m.checkpointPages !== 0) w.uint32(16).uint64(m.checkpointPages)
+    if (m.checkpointBytes != null && m.checkpointBytes !== 0) w.uint32(24).uint64(m.checkpointBytes)
+    if (m.lastCheckpointMs != null && m.lastCheckpointMs !== 0)
       w.uint32(32).uint64(m.lastCheckpointMs)
     if (m.checkpointRunning != null && m.checkpointRunning !== false)
       w.uint32(40).bool(m.checkpointRunning)
-    if (
-      m.logBytesSinceCheckpoint != null &&
-      (typeof m.logBytesSinceCheckpoint === 'object'
-        ? m.logBytesSinceCheckpoint.low || m.logBytesSinceCheckpoint.high
-        : m.logBytesSinceCheckpoint !== 0)
-    )
+    if (m.logBytesSinceCheckpoint != null && m.logBytesSinceCheckpoint !== 0)
       w.uint32(48).uint64(m.logBytesSinceCheckpoint)
     if (m.diskFreeBytes != null) w.uint32(56).uint64(m.diskFreeBytes)
-    if (
-      m.diskReserveBytes != null &&
-      (typeof m.diskReserveBytes === 'object'
-        ? m.diskReserveBytes.low || m.diskReserveBytes.high
-        : m.diskReserveBytes !== 0)
-    )
+    if (m.diskReserveBytes != null && m.diskReserveBytes !== 0)
       w.uint32(64).uint64(m.diskReserveBytes)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -19098,38 +15936,31 @@ export const StorageStatus = {
     }
     m = g || StorageStatus.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.checkpoints = v
+          if ((v = r.uint64()) !== 0) m.checkpoints = v
           else m.checkpoints = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.checkpointPages = v
+          if ((v = r.uint64()) !== 0) m.checkpointPages = v
           else m.checkpointPages = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.checkpointBytes = v
+          if ((v = r.uint64()) !== 0) m.checkpointBytes = v
           else m.checkpointBytes = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.lastCheckpointMs = v
+          if ((v = r.uint64()) !== 0) m.lastCheckpointMs = v
           else m.lastCheckpointMs = 0
           continue
         }
@@ -19141,8 +15972,7 @@ export const StorageStatus = {
         }
         case 6: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.logBytesSinceCheckpoint = v
+          if ((v = r.uint64()) !== 0) m.logBytesSinceCheckpoint = v
           else m.logBytesSinceCheckpoint = 0
           continue
         }
@@ -19154,23 +15984,18 @@ export const StorageStatus = {
         }
         case 8: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
-            m.diskReserveBytes = v
+          if ((v = r.uint64()) !== 0) m.diskReserveBytes = v
           else m.diskReserveBytes = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -19178,42 +16003,18 @@ export const StorageStatus = {
 export const SnapshotProgress = {
   create: () => ({ nodeId: 0, pagesDone: 0, pagesTotal: 0, bytes: 0, elapsedMs: 0, resumed: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
-    if (
-      m.pagesDone != null &&
-      (typeof m.pagesDone === 'object' ? m.pagesDone.low || m.pagesDone.high : m.pagesDone !== 0)
-    )
-      w.uint32(16).uint64(m.pagesDone)
-    if (
-      m.pagesTotal != null &&
-      (typeof m.pagesTotal === 'object'
-        ? m.pagesTotal.low || m.pagesTotal.high
-        : m.pagesTotal !== 0)
-    )
-      w.uint32(24).uint64(m.pagesTotal)
-    if (
-      m.bytes != null &&
-      (typeof m.bytes === 'object' ? m.bytes.low || m.bytes.high : m.bytes !== 0)
-    )
-      w.uint32(32).uint64(m.bytes)
-    if (
-      m.elapsedMs != null &&
-      (typeof m.elapsedMs === 'object' ? m.elapsedMs.low || m.elapsedMs.high : m.elapsedMs !== 0)
-    )
-      w.uint32(40).uint64(m.elapsedMs)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(8).uint64(m.nodeId)
+    if (m.pagesDone != null && m.pagesDone !== 0) w.uint32(16).uint64(m.pagesDone)
+    if (m.pagesTotal != null && m.pagesTotal !== 0) w.uint32(24).uint64(m.pagesTotal)
+    if (m.bytes != null && m.bytes !== 0) w.uint32(32).uint64(m.bytes)
+    if (m.elapsedMs != null && m.elapsedMs !== 0) w.uint32(40).uint64(m.elapsedMs)
     if (m.resumed != null && m.resumed !== 0) w.uint32(48).uint32(m.resumed)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -19226,41 +16027,37 @@ export const SnapshotProgress = {
     }
     m = g || SnapshotProgress.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesDone = v
+          if ((v = r.uint64()) !== 0) m.pagesDone = v
           else m.pagesDone = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesTotal = v
+          if ((v = r.uint64()) !== 0) m.pagesTotal = v
           else m.pagesTotal = 0
           continue
         }
         case 4: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.bytes = v
+          if ((v = r.uint64()) !== 0) m.bytes = v
           else m.bytes = 0
           continue
         }
         case 5: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.elapsedMs = v
+          if ((v = r.uint64()) !== 0) m.elapsedMs = v
           else m.elapsedMs = 0
           continue
         }
@@ -19272,16 +16069,12 @@ export const SnapshotProgress = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -19289,19 +16082,15 @@ export const SnapshotProgress = {
 export const LimitUsage = {
   create: () => ({ name: '', used: 0, max: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
-    if (m.used != null && (typeof m.used === 'object' ? m.used.low || m.used.high : m.used !== 0))
-      w.uint32(16).uint64(m.used)
-    if (m.max != null && (typeof m.max === 'object' ? m.max.low || m.max.high : m.max !== 0))
-      w.uint32(24).uint64(m.max)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.used != null && m.used !== 0) w.uint32(16).uint64(m.used)
+    if (m.max != null && m.max !== 0) w.uint32(24).uint64(m.max)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -19314,12 +16103,8 @@ export const LimitUsage = {
     }
     m = g || LimitUsage.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -19330,28 +16115,24 @@ export const LimitUsage = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.used = v
+          if ((v = r.uint64()) !== 0) m.used = v
           else m.used = 0
           continue
         }
         case 3: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.max = v
+          if ((v = r.uint64()) !== 0) m.max = v
           else m.max = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -19359,17 +16140,15 @@ export const LimitUsage = {
 export const ClusterVersions = {
   create: () => ({ current: 0, supported: 0, accepted: 0 }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.current != null && m.current !== 0) w.uint32(8).uint32(m.current)
     if (m.supported != null && m.supported !== 0) w.uint32(16).uint32(m.supported)
     if (m.accepted != null && m.accepted !== 0) w.uint32(24).uint32(m.accepted)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -19382,12 +16161,8 @@ export const ClusterVersions = {
     }
     m = g || ClusterVersions.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
@@ -19410,16 +16185,12 @@ export const ClusterVersions = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }
@@ -19434,32 +16205,18 @@ export const PeerStatus = {
     sentBytes: 0,
   }),
   encode: function (m, w, q) {
-    if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.nodeId != null &&
-      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
-    )
-      w.uint32(8).uint64(m.nodeId)
-    if (
-      m.match != null &&
-      (typeof m.match === 'object' ? m.match.low || m.match.high : m.match !== 0)
-    )
-      w.uint32(16).uint64(m.match)
+    if (m.nodeId != null && m.nodeId !== 0) w.uint32(8).uint64(m.nodeId)
+    if (m.match != null && m.match !== 0) w.uint32(16).uint64(m.match)
     if (m.state != null && m.state !== '') w.uint32(26).string(m.state)
     if (m.connected != null && m.connected !== false) w.uint32(32).bool(m.connected)
     if (m.snapshot != null) SnapshotProgress.encode(m.snapshot, w.uint32(58).fork(), q + 1).ldelim()
-    if (
-      m.sentBytes != null &&
-      (typeof m.sentBytes === 'object' ? m.sentBytes.low || m.sentBytes.high : m.sentBytes !== 0)
-    )
-      w.uint32(64).uint64(m.sentBytes)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    if (m.sentBytes != null && m.sentBytes !== 0) w.uint32(64).uint64(m.sentBytes)
+
     return w
   },
   decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
     var c, m, v
@@ -19472,23 +16229,19 @@ export const PeerStatus = {
     }
     m = g || PeerStatus.create()
     while (r.pos < c) {
-      var s = r.pos
       var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
+
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          if ((v = r.uint64()) !== 0) m.nodeId = v
           else m.nodeId = 0
           continue
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.match = v
+          if ((v = r.uint64()) !== 0) m.match = v
           else m.match = 0
           continue
         }
@@ -19512,22 +16265,18 @@ export const PeerStatus = {
         }
         case 8: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sentBytes = v
+          if ((v = r.uint64()) !== 0) m.sentBytes = v
           else m.sentBytes = 0
           continue
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')
       r.len = l
     }
-    if (z !== undefined) throw Error('missing end group')
+
     return m
   },
 }

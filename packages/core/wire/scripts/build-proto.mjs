@@ -26,7 +26,7 @@ const SCALARS = {
 
 const CODECS_HEAD = `import protobuf from 'protobufjs/minimal.js'
 
-const { Reader, Writer, util } = protobuf
+const { Reader, util } = protobuf
 const EMPTY_BYTES = new Uint8Array(0)`
 
 const TYPES_HEAD = `export interface MessageCodec<Message> {
@@ -40,6 +40,19 @@ const TYPES_HEAD = `export interface MessageCodec<Message> {
 export type OneOf<Values> = {
   [Kind in keyof Values]: { readonly kind: Kind; readonly value: Values[Kind] }
 }[keyof Values]`
+
+/**
+ * Generated code that can never run here. Callers always pass a reader or writer, the reader
+ * discards unknown fields, and no message has groups. Every thread would have to parse this code.
+ */
+const UNUSED_IN_ENCODERS = [/if\(!w\)\s*w=Writer.create\(\)/, /if\(m\.\$unknowns[^]*?\[i\]\)/]
+const UNUSED_IN_DECODERS = [
+  /if\(!\(r instanceof Reader\)\)\s*r=Reader.create\(r\)/,
+  /var s=r.pos/,
+  /if\(!r.discardUnknown\)\{[^}]*\}/,
+  /if\(t===z\)\{[^}]*\}/,
+  /if\(z!==undefined\)\s*throw.*/,
+]
 
 const isMessage = (field) => field.resolvedType instanceof protobuf.Type
 const isOptional = (field) => field.getOption('proto3_optional')
@@ -91,6 +104,9 @@ function defaultValue(field) {
 function encoder(type) {
   // A plain object inherits no fields, so this check would only cost time.
   let code = replace(sourceOf(protobuf.encoder, type), /&&Object\.hasOwnProperty\.call\(.*?\)/g, '')
+  for (const unused of UNUSED_IN_ENCODERS) code = replace(code, unused, '')
+  // 64-bit integers are numbers, never Long objects.
+  code = code.replaceAll(/typeof m\.\w+==="object"\?[^:]*\.high:/g, '')
   for (const { name, partOf } of type.fieldsArray.filter(isAlternative)) {
     code = replace(code, `m.${name}!=null`, `m.${partOf.name}.kind==="${name}"`)
     code = replace(code, new RegExp(`m\\.${name}\\b`), `m.${partOf.name}.value`)
@@ -100,6 +116,8 @@ function encoder(type) {
 
 function decoder(type) {
   let code = replace(sourceOf(protobuf.decoder, type), 'new C', `${type.name}.create()`)
+  for (const unused of UNUSED_IN_DECODERS) code = replace(code, unused, '')
+  code = code.replaceAll('typeof(v=r.uint64())==="object"?v.low||v.high:v', '(v=r.uint64())')
   for (const field of type.fieldsArray) {
     const { name, partOf } = field
     const oneof = `m.${partOf?.name}`

@@ -143,3 +143,4 @@ export {
   type LogHistory,
 } from './messages/log-history.ts'
 export { LEASE_CONSTRAINT, LEASE_DEFINITION, LEASE_TABLE } from './sql/lease-table.ts'
+export { PRODUCT_VERSION } from './product-version.ts'

@@ -4,16 +4,13 @@
 import '@quorumlite/runtime'
 
 export type { GatewayArchive } from './archive-types.ts'
-export type { TlsOptions } from './server/tls-certificate.ts'
 export { createGateway, type Gateway } from './gateway.ts'
-export type { GatewayLimits, GatewayLogger, GatewayOptions, GatewaySettings } from './options.ts'
-export {
-  type GatewayServer,
-  type ListenOptions,
-  type ServeGatewayOptions,
-  serveGateway,
-} from './serve-gateway.ts'
-
-// The package quorumlite uses the following exports internally, and does not offer them to users.
-export { limitsOf, SETTINGS_RULES } from './options.ts'
-export { LISTEN_RULES } from './serve-gateway.ts'
+export type {
+  GatewayLimits,
+  GatewayLogger,
+  GatewayOptions,
+  GatewaySettings,
+  ListenOptions,
+  TlsOptions,
+} from './options.ts'
+export { type GatewayServer, type ServeGatewayOptions, serveGateway } from './serve-gateway.ts'

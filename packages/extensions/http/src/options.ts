@@ -1,4 +1,4 @@
-import { ADDRESS_RULE, type Dialer } from '@quorumlite/transport'
+import { ADDRESS_RULE, type Dialer, KEY_SOURCE_RULE } from '@quorumlite/transport'
 import { DATABASE_NAME_RULE, type OptionRule, type OptionRules, rule } from '@quorumlite/wire'
 import type { GatewayArchive } from './archive-types.ts'
 
@@ -174,4 +174,49 @@ export const GATEWAY_RULES: OptionRules<GatewayOptions> = {
 export function limitsOf({ limits = {} }: GatewaySettings): GatewayLimits {
   const given = Object.entries(limits).filter(([, value]) => value !== undefined)
   return { ...DEFAULT_LIMITS, ...Object.fromEntries(given) }
+}
+
+/**
+ * The certificate and private key for HTTPS, in PEM format. Pass each as a string, as bytes, or as
+ * `{ file }`. Files are reloaded every second, so you can renew a certificate without a restart.
+ */
+export interface TlsOptions {
+  /** The server certificate, followed by any intermediate certificates. */
+  readonly cert: string | Uint8Array | { readonly file: string }
+  readonly key: string | Uint8Array | { readonly file: string }
+}
+
+export interface ListenOptions {
+  /**
+   * The address to listen on: `host:port`, or `:port` for all interfaces. With port 0 the system
+   * chooses a port.
+   */
+  readonly listen: string
+  /**
+   * The certificate and key for HTTPS. Because requests contain tokens, this is required unless you
+   * listen on a loopback address or set `insecure`.
+   */
+  readonly tls?: TlsOptions | undefined
+  /**
+   * Allows plain HTTP on any address, for example behind a TLS-terminating proxy. Default: false.
+   */
+  readonly insecure?: boolean | undefined
+}
+
+const TLS_RULE: OptionRule = rule.object<TlsOptions>({
+  cert: rule.required(KEY_SOURCE_RULE),
+  key: rule.required(KEY_SOURCE_RULE),
+})
+
+export const LISTEN_ADDRESS: RegExp = /^(?:\[([\da-f:.]+)\]|([\w.-]*)):(\d{1,5})$/i
+
+export const LISTEN_RULES: OptionRules<ListenOptions> = {
+  listen: rule.required(
+    rule.where(
+      'host:port or :port',
+      (it) => typeof it === 'string' && Number(LISTEN_ADDRESS.exec(it)?.[3]) <= 65_535,
+    ),
+  ),
+  tls: TLS_RULE,
+  insecure: rule.boolean,
 }

@@ -4,35 +4,19 @@ import { createServer, type Server } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
 import { type AddressInfo, type Socket, Server as TcpServer } from 'node:net'
 import { onAbort, systemClock } from '@quorumlite/runtime'
-import {
-  checkOptions,
-  OptionError,
-  type OptionRules,
-  QuorumliteError,
-  rule,
-} from '@quorumlite/wire'
-import { Certificate, TLS_RULE, type TlsOptions } from './server/tls-certificate.ts'
+import { checkOptions, OptionError, QuorumliteError, rule } from '@quorumlite/wire'
+import { Certificate } from './server/tls-certificate.ts'
 import { type Answer, Connection } from './server/connection.ts'
 import { createDrainedGateway, type DrainedGateway } from './gateway.ts'
-import { GATEWAY_RULES, type GatewayOptions, limitsOf } from './options.ts'
+import {
+  GATEWAY_RULES,
+  type GatewayOptions,
+  limitsOf,
+  LISTEN_ADDRESS,
+  LISTEN_RULES,
+  type ListenOptions,
+} from './options.ts'
 import { HEAD_BYTES_MAX, PacedSocket } from './server/paced-socket.ts'
-
-export interface ListenOptions {
-  /**
-   * The address to listen on: `host:port`, or `:port` for all interfaces. With port 0 the system
-   * chooses a port.
-   */
-  readonly listen: string
-  /**
-   * The certificate and key for HTTPS. Because requests contain tokens, this is required unless you
-   * listen on a loopback address or set `insecure`.
-   */
-  readonly tls?: TlsOptions | undefined
-  /**
-   * Allows plain HTTP on any address, for example behind a TLS-terminating proxy. Default: false.
-   */
-  readonly insecure?: boolean | undefined
-}
 
 export interface ServeGatewayOptions extends GatewayOptions, ListenOptions {}
 
@@ -51,7 +35,6 @@ export interface GatewayServer extends AsyncDisposable {
   close(options?: { readonly drainMs?: number }): Promise<void>
 }
 
-const ADDRESS = /^(?:\[([\da-f:.]+)\]|([\w.-]*)):(\d{1,5})$/i
 const HEADERS_TIMEOUT_MS = 10_000
 /**
  * An idle connection stays open this long. Common load balancers close theirs after 60 s, and they
@@ -72,17 +55,6 @@ const TLS_CONNECTION_BYTES = 32 * 1024
 /** The kernel queues this many new connections while the thread is busy. Node's default is 511. */
 const BACKLOG = 4096
 
-export const LISTEN_RULES: OptionRules<ListenOptions> = {
-  listen: rule.required(
-    rule.where(
-      'host:port or :port',
-      (it) => typeof it === 'string' && Number(ADDRESS.exec(it)?.[3]) <= 65_535,
-    ),
-  ),
-  tls: TLS_RULE,
-  insecure: rule.boolean,
-}
-
 /**
  * Starts a gateway with a built-in HTTP or HTTPS server.
  *
@@ -96,7 +68,7 @@ export const LISTEN_RULES: OptionRules<ListenOptions> = {
 export async function serveGateway(options: ServeGatewayOptions): Promise<GatewayServer> {
   checkOptions(options, rule.object<ServeGatewayOptions>({ ...GATEWAY_RULES, ...LISTEN_RULES }))
   const { listen, tls, insecure = false, ...gatewayOptions } = options
-  const [, ip6, name, port] = ADDRESS.exec(listen)!
+  const [, ip6, name, port] = LISTEN_ADDRESS.exec(listen)!
   const failed = (cause: Error): never => {
     const message = `could not listen for HTTP on ${listen}: ${cause.message}`
     throw new QuorumliteError('LISTEN_FAILED', message, { cause })

@@ -27,9 +27,14 @@ import {
   QuorumliteError,
   throwIfAborted,
 } from '@quorumlite/wire'
-import { type LocalNode, withLocalClient } from '../services/in-process-transport.ts'
-import { type ServiceContext, type ServiceStop, stopOf } from '../services/service.ts'
-import { ROLE_CHECK_MS, whileLeading } from '../services/while-leading.ts'
+import { withLocalClient } from '../services/in-process-transport.ts'
+import {
+  type ServiceContext,
+  type ServiceNode,
+  type ServiceStop,
+  stopOf,
+} from '../services/service.ts'
+import { whileLeading } from '../services/while-leading.ts'
 import { type NodeArchiveOptions, storeOptionsOf } from '../options/archive-options.ts'
 import { describeFailure } from './describe-failure.ts'
 import { runReportingArchiver, sendReport } from './reporting-archiver.ts'
@@ -40,11 +45,12 @@ export interface ArchiverTask {
 }
 
 interface LeaderArchiverOptions extends ArchiverTask {
-  readonly node: LocalNode
+  readonly node: ServiceNode
   readonly signal: AbortSignal
   readonly emit: (event: NodeEvent) => void
 }
 
+const CONFIRMATION_CHECK_MS = 150
 const RETRY_MS = 5_000
 const CHECK_BACKOFF = { firstMs: 250, maxMs: RETRY_MS }
 const QUIET_FAILURES = 5
@@ -148,7 +154,7 @@ async function awaitConfirmation(
 ): Promise<boolean> {
   for (let fleet = fleetStateOf(client); fleet ? fleet.unconfirmedIndex > 0 : archive.member;) {
     if (signal.aborted) return false
-    await sleep(systemClock, ROLE_CHECK_MS, signal)
+    await sleep(systemClock, CONFIRMATION_CHECK_MS, signal)
     fleet = (await briefStatus(client, node.info.nodeId))?.fleet ?? fleet
   }
   return true
@@ -211,7 +217,7 @@ async function archiveWhileLeading(
       if (isLast || (error as QuorumliteError).code !== 'ARCHIVE_INCOMPLETE') throw error
     }
   }
-  await whileLeading(isLeading, signal, archiveDuring)
+  await whileLeading(node, isLeading, signal, archiveDuring)
   // A follower also runs an archiver once when it stops, because the leader may be stopping as well.
   if (!isLast) await archiveDuring(signal)
   return end

@@ -11,7 +11,8 @@ import type {
 } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
 import { keepRunning, runService } from '../services/run-service.ts'
-import { secretOf, type ServiceStop } from '../services/service.ts'
+import { secretOf } from '../options/secret-option.ts'
+import type { ServiceStop } from '../services/service.ts'
 import type { NodeArchiveOptions } from '../options/archive-options.ts'
 import { ARCHIVER_SERVICE } from './archiver-service.ts'
 import { BootstrapCheck, type StartOptions } from './bootstrap-check.ts'
@@ -24,6 +25,8 @@ const CLOSE_TIMEOUT_MS = 10_000
  * client.
  */
 const EXIT_MS = 5_000
+/** The archiver allocates mostly buffers, so a larger young generation would only take memory. */
+const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 3 }
 
 interface Attached {
   readonly node: NodeWithMonitoring
@@ -68,7 +71,12 @@ export class NodeArchiver {
       signal,
       report: (event: NodeEvent) => node.emit(event),
     }
-    const options = { ...context, isInline: !node.acceptConnections, exitMs: EXIT_MS }
+    const options = {
+      ...context,
+      isInline: !node.acceptConnections,
+      exitMs: EXIT_MS,
+      resourceLimits: RESOURCE_LIMITS,
+    }
     const onFailure = (cause: Error): void => {
       const message = `the archiver failed and is restarting: ${cause.message}`
       node.emit({ kind: 'archiveFailed', message })

@@ -11,7 +11,8 @@ import type { OpenOptions } from '../open-types.ts'
 import type { HttpOptions } from '../options/http-options.ts'
 import { withLocalClient } from '../services/in-process-transport.ts'
 import { keepRunning, runService } from '../services/run-service.ts'
-import { type NodeService, secretOf } from '../services/service.ts'
+import { secretOf } from '../options/secret-option.ts'
+import type { NodeService } from '../services/service.ts'
 import { whileLeading } from '../services/while-leading.ts'
 import { AGENT_SERVICE } from './agent-service.ts'
 import { type FleetLayout, resolveLayout } from './fleet-layout.ts'
@@ -68,7 +69,7 @@ function createAgent({ own, seeds }: FleetLayout, secret: NodeOptions['secret'])
         )
       }
       running = keepRunning(
-        () => whileLeading(() => node.health().leader, signal, runDuring),
+        () => whileLeading(node, () => node.health().leader, signal, runDuring),
         signal,
         (cause) => report(`the fleet agent failed and is restarting: ${cause.message}`),
       )

@@ -2,8 +2,8 @@
 // has its own sockets, and its own way to the replica worker. So no client can delay the
 // application, and a synchronous client in the application gets its answer.
 
-import { LISTEN_RULES, limitsOf, SETTINGS_RULES } from '@quorumlite/http'
-import { machineBytes, type Node } from '@quorumlite/node'
+import { LISTEN_RULES, limitsOf, SETTINGS_RULES } from '@quorumlite/http/options'
+import { machineBytes, type NodeWithMonitoring } from '@quorumlite/node'
 import { withResolvers } from '@quorumlite/runtime'
 import { checkOption, QuorumliteError, rule } from '@quorumlite/wire'
 import type { OpenOptions } from '../open-types.ts'
@@ -38,7 +38,7 @@ export async function serveNodeGateway(
   const log = logger && toGatewayLogger(logger)
   const stopping = new AbortController()
   const { signal } = stopping
-  const node = withResolvers<Node>()
+  const node = withResolvers<NodeWithMonitoring>()
   const listening = withResolvers<string>()
   const attached = withResolvers<void>()
   // In a small container, the default budget of the gateway would leave too little for the node.

@@ -4,9 +4,10 @@ import type { OpenOptions } from '../open-types.ts'
 
 /**
  * Makes the paths in the options absolute. They are used long after the start, when the service may
- * have changed its working directory.
+ * have changed its working directory. Invalid values are left for option validation to reject.
  */
 export function withAbsolutePaths(options: OpenOptions): OpenOptions {
+  if (!isObject(options)) return options
   const { dataDir, functions, secret, joinToken, http, archive } = options
   return {
     ...options,
@@ -15,8 +16,14 @@ export function withAbsolutePaths(options: OpenOptions): OpenOptions {
     ...(secret && { secret: withAbsoluteFiles(secret) }),
     ...(joinToken && { joinToken: withAbsoluteFiles(joinToken) }),
     ...(http && { http: withAbsoluteFiles(http) }),
-    ...(archive && { archive: { ...withAbsoluteFiles(archive), url: unlessUrl(archive.url) } }),
+    ...(isObject(archive) && {
+      archive: { ...withAbsoluteFiles(archive), url: unlessUrl(archive.url) },
+    }),
   }
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 /**

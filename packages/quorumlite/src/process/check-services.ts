@@ -10,7 +10,11 @@ import type { ServiceDefinition, ServiceTask } from '../services/service.ts'
 /** The imports are dynamic, so that a node loads no file of a feature that it does not use. */
 const LOADER_BY_OPTION = {
   http: async () => (await import('../gateway/gateway-service.ts')).GATEWAY_SERVICE.load(),
-  archive: async () => (await import('../archive/archiver-service.ts')).ARCHIVER_SERVICE.load(),
+  async archive() {
+    await (await import('../archive/archiver-service.ts')).ARCHIVER_SERVICE.load()
+    // A follower's archiver does not load these until it needs them.
+    await (await import('@quorumlite/archive')).loadLtxLibraries()
+  },
   fleet: async () => (await import('../fleet/agent-service.ts')).AGENT_SERVICE.load(),
 }
 type ServiceOption = 'http' | 'archive' | 'fleet'

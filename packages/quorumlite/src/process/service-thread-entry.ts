@@ -7,8 +7,7 @@ import { ThreadCalls, withResolvers } from '@quorumlite/runtime'
 import { ARCHIVER_SERVICE } from '../archive/archiver-service.ts'
 import { AGENT_SERVICE } from '../fleet/agent-service.ts'
 import { GATEWAY_SERVICE } from '../gateway/gateway-service.ts'
-import type { LocalNode } from '../services/in-process-transport.ts'
-import type { Service, ServiceTask } from '../services/service.ts'
+import type { Service, ServiceNode, ServiceTask } from '../services/service.ts'
 import {
   type HostFunctions,
   SERVICE_ERRORS,
@@ -22,14 +21,22 @@ const SERVICES = [GATEWAY_SERVICE, ARCHIVER_SERVICE, AGENT_SERVICE, CHECK_SERVIC
 assert(parentPort, 'this module must run in a worker thread')
 const { name, task, asksForCredentials } = workerData as ServiceThreadData
 const stopping = new AbortController()
-const node = withResolvers<LocalNode>()
+const node = withResolvers<ServiceNode>()
 const failed = withResolvers<Error>()
+const healthListeners = new Set<() => void>()
+
+function watchHealth(listener: () => void): Disposable {
+  healthListeners.add(listener)
+  return { [Symbol.dispose]: () => void healthListeners.delete(listener) }
+}
 
 const functions: ServiceFunctions = {
   onNodeStarted(info, connector) {
-    const connect: LocalNode['connect'] = (peerId) => connectThrough(connector, peerId, info.peerId)
-    node.resolve({ info, connect, failed: failed.promise })
+    const connect: ServiceNode['connect'] = (peerId) =>
+      connectThrough(connector, peerId, info.peerId)
+    node.resolve({ info, connect, failed: failed.promise, watchHealth })
   },
+  onHealthChanged: () => healthListeners.forEach((listener) => listener()),
   onNodeFailed: () => failed.resolve(new Error('the node has failed')),
   stop: (stop) => stopping.abort(stop),
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert'
 import { MessageChannel, type ResourceLimits, type Worker } from 'node:worker_threads'
 import type { S3Credentials } from '@quorumlite/archive'
-import type { Node } from '@quorumlite/node'
+import type { NodeWithMonitoring } from '@quorumlite/node'
 import {
   backoffMs,
   onAbort,
@@ -21,7 +21,7 @@ import {
   type ServiceThreadData,
 } from './service-calls.ts'
 
-export interface RunServiceOptions<Report> extends ServiceContext<Report, Node> {
+export interface RunServiceOptions<Report> extends ServiceContext<Report, NodeWithMonitoring> {
   /** Set beside a node with `threads: 'inline'`. The service then runs in the calling thread, too. */
   readonly isInline: boolean
   /** Extra time, on top of the drain timeout, for the thread to exit before it is terminated. */
@@ -30,6 +30,11 @@ export interface RunServiceOptions<Report> extends ServiceContext<Report, Node> 
 }
 
 type ServiceCalls<Report> = ThreadCalls<ServiceFunctions, HostFunctions<Report>>
+
+interface ThreadLink<Report> {
+  calls?: ServiceCalls<Report>
+  healthListener?: Disposable
+}
 
 const RESTART_BACKOFF = { firstMs: 100, maxMs: 5_000 }
 
@@ -57,7 +62,7 @@ export async function runService<Task extends ServiceTask, Report>(
   }
   // This end only notifies, so it has no calls to reject when the thread ends.
   const calls: ServiceCalls<Report> = new ThreadCalls(worker, functions, SERVICE_ERRORS)
-  const thread: { calls?: typeof calls } = { calls }
+  const thread: ThreadLink<Report> = { calls }
   void connectThread(options.node, thread)
   using _listener = onAbort(signal, () => {
     const stop = stopOf(signal)
@@ -70,6 +75,7 @@ export async function runService<Task extends ServiceTask, Report>(
   const code = await new Promise<number>((resolve) => worker.once('exit', resolve))
   timer?.cancel()
   delete thread.calls
+  thread.healthListener?.[Symbol.dispose]()
   if (!outcome) throw new Error(`the service thread exited with code ${code}`)
   if (outcome.error) throw outcome.error
 }
@@ -104,8 +110,8 @@ export async function keepRunning(
  * so it must not keep a thread in memory that has ended: `thread` then loses its `calls`.
  */
 async function connectThread<Report>(
-  starting: Promise<Node>,
-  thread: { readonly calls?: ServiceCalls<Report> },
+  starting: Promise<NodeWithMonitoring>,
+  thread: ThreadLink<Report>,
 ): Promise<void> {
   const node = await starting
   if (!thread.calls) return
@@ -113,6 +119,7 @@ async function connectThread<Report>(
   assert(node.acceptConnections !== undefined, 'the services of an inline node have no threads')
   node.acceptConnections(port1)
   thread.calls.notifyWithPorts([connector], 'onNodeStarted', node.info, connector)
+  thread.healthListener = node.watchHealth(() => thread.calls?.notify('onHealthChanged'))
   await node.failed
   thread.calls?.notify('onNodeFailed')
 }

@@ -18,6 +18,7 @@ export interface ServiceThreadData {
 export interface ServiceFunctions {
   /** The thread opens its streams to the node through `connector`. */
   onNodeStarted(info: NodeInfo, connector: MessagePort): void
+  onHealthChanged(): void
   onNodeFailed(): void
   stop(stop: ServiceStop): void
 }

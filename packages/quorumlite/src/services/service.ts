@@ -1,8 +1,7 @@
 // A service is work that runs beside a node, as its client: the HTTP gateway, the archiver, and the
 // agent of a fleet. It is a function, which run-service.ts calls in a thread of its own.
 
-import { join } from 'node:path'
-import { type NodeWithMonitoring, type NodeOptions, SECRET_FILE } from '@quorumlite/node'
+import type { NodeWithMonitoring } from '@quorumlite/node'
 import type { LogPosition } from '@quorumlite/wire'
 import type { ArchiveOptions } from '../options/archive-options.ts'
 import type { LocalNode } from './in-process-transport.ts'
@@ -22,7 +21,9 @@ export interface ServiceDefinition<Task extends ServiceTask, Report> {
   load(): Promise<Service<Task, Report>>
 }
 
-export interface ServiceContext<Report, Node = LocalNode> {
+export type ServiceNode = LocalNode & Pick<NodeWithMonitoring, 'watchHealth'>
+
+export interface ServiceContext<Report, Node = ServiceNode> {
   /** Resolves when the node has started. Only the gateway begins earlier. */
   readonly node: Promise<Node>
   /** Asks the service to stop. `stopOf` tells how. */
@@ -52,12 +53,4 @@ export interface NodeService {
   check?(node: NodeWithMonitoring, signal: AbortSignal | undefined): Promise<void>
   /** Lets the work in progress finish for at most `drainMs`, and stops. Never rejects. */
   close(drainMs: number): Promise<void>
-}
-
-/** The secret with which the clients in a node's process log in. */
-export function secretOf({
-  secret,
-  dataDir,
-}: Pick<NodeOptions, 'dataDir' | 'secret'>): NonNullable<NodeOptions['secret']> {
-  return secret ?? { file: join(dataDir, SECRET_FILE) }
 }

@@ -1,6 +1,11 @@
-import { AbortScope, sleep, systemClock } from '@quorumlite/runtime'
+import { AbortScope, systemClock, Wakeup } from '@quorumlite/runtime'
+import type { ServiceNode } from './service.ts'
 
-export const ROLE_CHECK_MS = 150
+/**
+ * Health events pass through the application's thread, which may be blocked. The role is therefore
+ * also checked at these intervals. A former leader must notice quickly that it was replaced.
+ */
+const RECHECK_MS = { asFollower: 2_000, asLeader: 150 }
 
 /**
  * Calls `run` whenever the node becomes the leader, and resolves after `signal` has aborted. The
@@ -10,13 +15,24 @@ export const ROLE_CHECK_MS = 150
  * @throws the error of `run`
  */
 export async function whileLeading(
+  node: Pick<ServiceNode, 'watchHealth'>,
   isLeading: (signal: AbortSignal) => boolean | Promise<boolean>,
   signal: AbortSignal,
   run: (term: AbortSignal) => Promise<void>,
 ): Promise<void> {
+  const wakeup = new Wakeup(systemClock)
+  let changes = 0
+  using _listener = node.watchHealth(() => {
+    changes++
+    wakeup.wake()
+  })
   const waitFor = async (leads: boolean, until: AbortSignal): Promise<void> => {
-    while (!until.aborted && (await isLeading(until)) !== leads)
-      await sleep(systemClock, ROLE_CHECK_MS, until)
+    while (!until.aborted) {
+      const changesBefore = changes
+      if ((await isLeading(until)) === leads) return
+      if (changes === changesBefore)
+        await wakeup.wait(leads ? RECHECK_MS.asFollower : RECHECK_MS.asLeader, until)
+    }
   }
   for (await waitFor(true, signal); !signal.aborted; await waitFor(true, signal)) {
     using term = new AbortScope(signal)

@@ -167,6 +167,7 @@ export class MemoryMachine {
       emit,
       health: () => monitor.health,
       metrics: createMetricsReader(node, monitor),
+      watchHealth: (listener: () => void) => monitor.watch(listener),
       holdReadiness: (reason: string) => monitor.holdReadiness(reason),
       whenReady: () => monitor.whenReady(),
       announceStop: () => {

@@ -1,7 +1,7 @@
 import type { Client } from '@quorumlite/client'
 import { migrate, type MigrationSource } from '@quorumlite/migrations'
 import { checkOptions, type OptionRules, rule } from '@quorumlite/wire'
-import { OPEN_RULES } from '../open.ts'
+import { OPEN_RULES } from '../open-checked.ts'
 import type { EmbeddedDatabase } from '../open-types.ts'
 import { closeMachines, MemoryMachine, type MemoryMachineOptions } from './memory-machine.ts'
 import { createMemoryNetwork } from './memory-network.ts'

@@ -1,8 +1,12 @@
 import { Option } from '@commander-js/extra-typings'
 import { type AttachOptions, type ConnectOptions, type ConsistencyLevel } from '@quorumlite/client'
 import { parseSql } from '@quorumlite/client/internal'
-import { PRODUCT_VERSION } from '@quorumlite/node'
-import { type Attachment, QuorumliteError, writeWithAttachments } from '@quorumlite/wire'
+import {
+  type Attachment,
+  QuorumliteError,
+  writeWithAttachments,
+  PRODUCT_VERSION,
+} from '@quorumlite/wire'
 import { connect } from 'quorumlite'
 import { keyFile, KEYS_HELP, withPointFlags } from '../../archive-flags.ts'
 import { usage, type CommandIo, type DefineCommand } from '../../command-types.ts'

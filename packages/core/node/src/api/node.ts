@@ -100,6 +100,8 @@ export interface NodeWithMonitoring extends Node {
   whenReady(signal?: AbortSignal): Promise<void>
   /** Reports the node as not ready, for this reason, until the result is disposed. */
   holdReadiness(reason: string): Disposable
+  /** Calls `listener` whenever `health()` may have changed, until the result is disposed. */
+  watchHealth(listener: () => void): Disposable
 }
 
 /**

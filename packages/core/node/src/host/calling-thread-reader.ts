@@ -10,9 +10,9 @@ import {
   type NowOrSoon,
   type SlowPath,
   type Statement,
+  PRODUCT_VERSION,
 } from '@quorumlite/wire'
 import type { LocalAnswer, LocalAttempt, LocalReader } from '../api/node.ts'
-import { PRODUCT_VERSION } from '../api/product-version.ts'
 import type { SharedLease } from '../replica/leases/shared-lease.ts'
 import type { QueryTally } from './query-tally.ts'
 import type { SharedTimeline } from './shared-timeline.ts'

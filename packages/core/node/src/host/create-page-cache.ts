@@ -1,7 +1,7 @@
+import { PRODUCT_VERSION } from '@quorumlite/wire'
 import type { Clock, Random } from '@quorumlite/runtime'
 import { DriverPageCache } from '@quorumlite/sql'
 import type { PageCache } from '@quorumlite/wire'
-import { PRODUCT_VERSION } from '../api/product-version.ts'
 import { CALLING_THREAD_BYTES_MAX } from './calling-thread-reader.ts'
 
 /** Creates a page cache on which statements have the same limits as in a process that runs a node. */

@@ -43,8 +43,8 @@ export interface ReplicaWorkerData {
   readonly heartbeatMemory: SharedArrayBuffer
 }
 
-/** Runs the node in this thread. */
-export function startReplicaWorker(data: ReplicaWorkerData): void {
+/** Runs the node in this thread. Resolves when it has started, or has failed to. */
+export async function startReplicaWorker(data: ReplicaWorkerData): Promise<void> {
   startBufferCollector(systemClock)
   const heartbeatClock = createScopedClock(systemClock)
   new ThreadHeartbeat(heartbeatClock, data.heartbeatMemory).beat()
@@ -97,7 +97,8 @@ export function startReplicaWorker(data: ReplicaWorkerData): void {
     reportFailure(host, cause)
     return undefined
   })
-  void started.then((server) => server && host.notify('onReady', server.info))
+  const running = await started
+  if (running) host.notify('onReady', running.info)
 }
 
 type Host = ThreadCalls<HostFunctions, ReplicaFunctions>

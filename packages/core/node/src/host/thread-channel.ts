@@ -11,8 +11,8 @@ import {
 } from '@quorumlite/runtime'
 
 /**
- * A message on a port that stands in for a network stream. `taken` acknowledges the bytes of a
- * frame, so that the sender can limit how much it has in flight.
+ * A message on a port that stands in for a network stream. `taken` acknowledges the bytes of
+ * frames, so that the sender can limit how much it has in flight.
  */
 export type ThreadFrame =
   | { readonly kind: 'frame'; readonly bytes: Uint8Array }
@@ -56,6 +56,8 @@ export const THREAD_FRAME_PACKING: PortCodecs<ThreadFrame, ThreadFrame> = {
 
 /** `send` returns false when this many bytes are unacknowledged. */
 const HIGH_WATER_BYTES = 4 << 20
+/** The receiver acknowledges this many bytes at a time, because each message wakes the sender. */
+const ACKNOWLEDGED_BYTES_MIN = HIGH_WATER_BYTES / 16
 
 /**
  * Creates a channel between two threads of one process. The driver of an application uses it to
@@ -103,6 +105,8 @@ class ThreadChannel implements Channel {
   #paused = false
   #ended = false
   #unacknowledgedBytes = 0
+  /** The bytes that this end has delivered since its last acknowledgment. */
+  #takenBytes = 0
   #drained: { resolve: () => void; reject: (cause: Error) => void }[] = []
 
   constructor(port: Port<ThreadFrame, ThreadFrame>, remotePeer: string, protocol: string) {
@@ -188,9 +192,16 @@ class ThreadChannel implements Channel {
     while (this.#listener && !this.#paused && !this.#ended) {
       const frame = this.#waiting.shift()
       if (!frame) return
-      this.#port.post({ kind: 'taken', bytes: frame.length })
+      this.#acknowledge(frame.length)
       this.#listener(frame)
     }
+  }
+
+  #acknowledge(bytes: number): void {
+    this.#takenBytes += bytes
+    if (this.#takenBytes < ACKNOWLEDGED_BYTES_MIN) return
+    this.#port.post({ kind: 'taken', bytes: this.#takenBytes })
+    this.#takenBytes = 0
   }
 
   #release(): void {

@@ -1,3 +1,4 @@
+import { fileURLToPath } from 'node:url'
 import { MessageChannel, type Worker, type MessagePort } from 'node:worker_threads'
 import { type OpenBlocks, openBlocks } from '@quorumlite/pages'
 import { onAbort, startWorker, systemClock, ThreadCalls, withResolvers } from '@quorumlite/runtime'
@@ -110,6 +111,8 @@ class WorkerNode implements Node {
       heartbeatMemory: this.#heartbeat.memory,
     }
     this.#replicaWorker = startReplicaWorker(data)
+    // The replica worker will wait for this thread to open the blocks, which reports any error.
+    import('classic-level').catch(() => undefined)
     const functions = this.#hostFunctions(options, listeners)
     this.#replica = new ThreadCalls(this.#hostPort, functions, REPLICA_ERRORS)
     void this.failed.then(this.#start.reject)
@@ -275,8 +278,13 @@ const RESOURCE_LIMITS = {
 
 /** Starts the replica worker from its built bundle, even if a test runs this file from source. */
 function startReplicaWorker(data: ReplicaWorkerData): Worker {
-  const entry = new URL('../../bundle/replica-worker/replica-worker-entry.js', import.meta.url)
+  const entry = new URL(
+    '../../bundle/replica-worker-entry/replica-worker-entry.cjs',
+    import.meta.url,
+  )
+  const code = new URL('../../bundle/replica-worker/replica-worker.cjs', import.meta.url)
   return startWorker(entry, {
+    argv: [fileURLToPath(code)],
     workerData: data,
     transferList: [data.sqlPort, data.hostPort],
     resourceLimits: RESOURCE_LIMITS,

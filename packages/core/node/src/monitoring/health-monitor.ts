@@ -67,6 +67,12 @@ export class HealthMonitor {
     this.#set({ live: false, ready: false, leader: false, reason: this.#ended.message })
   }
 
+  /** Implements `NodeWithMonitoring.watchHealth`. */
+  watch(listener: () => void): Disposable {
+    this.#waiters.add(listener)
+    return { [Symbol.dispose]: () => void this.#waiters.delete(listener) }
+  }
+
   whenReady(signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       let listener: Disposable | undefined

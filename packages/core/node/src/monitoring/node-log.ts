@@ -1,10 +1,9 @@
 import type { Clock, Timer } from '@quorumlite/runtime'
 import { formatAddress } from '@quorumlite/transport'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, PRODUCT_VERSION } from '@quorumlite/wire'
 import { EVENT_LEVELS, type NodeEvent } from '../api/events.ts'
 import type { LogFields, Logger, LogLevel } from '../api/logger-types.ts'
 import type { NodeHealth, NodeInfo } from '../api/node.ts'
-import { PRODUCT_VERSION } from '../api/product-version.ts'
 
 const WINDOW_MS = 10_000
 const WINDOW_LINES_MAX = 10

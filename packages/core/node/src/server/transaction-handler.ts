@@ -15,8 +15,8 @@ import {
   errorToFailure,
   type RollbackRequest,
   type StepRequest,
+  PRODUCT_VERSION,
 } from '@quorumlite/wire'
-import { PRODUCT_VERSION } from '../api/product-version.ts'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import { assertFormed } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'

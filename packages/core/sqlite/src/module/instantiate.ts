@@ -2,7 +2,7 @@
 // polls for interrupts.
 import assert from 'node:assert'
 import { randomFillSync } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
+import { readTemporary } from '@quorumlite/runtime'
 import { type Exports, type Pointer, ABI_VERSION, SQLITE_OK } from './abi.ts'
 import { createUuid7Clock } from './uuid7-clock.ts'
 import { type WebAssemblyMemory, type WebAssemblyModule, webAssembly } from './web-assembly.ts'
@@ -87,16 +87,12 @@ let compiledShared: Promise<WebAssemblyModule> | undefined
 
 /** Compiles the package's module once per thread. The result can be posted to other threads. */
 export function loadModule(options: ModuleOptions = {}): Promise<WebAssemblyModule> {
-  if (!options.shared) return (compiled ??= readModule().then(compile))
-  return (compiledShared ??= readModule().then((bytes) => compile(setSharing(bytes, true))))
+  return options.shared ? (compiledShared ??= compile(true)) : (compiled ??= compile(false))
 }
 
-function readModule(): Promise<Uint8Array> {
-  return readFile(new URL('../../wasm/quorumlite.wasm', import.meta.url))
-}
-
-function compile(bytes: Uint8Array): Promise<WebAssemblyModule> {
-  return webAssembly.compile(bytes)
+async function compile(shared: boolean): Promise<WebAssemblyModule> {
+  using bytes = readTemporary(new URL('../../wasm/quorumlite.wasm', import.meta.url))
+  return await webAssembly.compile(setSharing(bytes, shared))
 }
 
 /**

@@ -22,22 +22,24 @@ export const SCRATCH_BYTES: number = 256 * 1024
  * complete. For shorter ones, copying and moving them costs less.
  */
 const LARGE_FIELD_BYTES = 4096
+/** Up to this size, allocating a buffer costs more than encoding the message. */
+const SMALL_MESSAGE_BYTES = 1024
 
 /**
  * Encodes a message. With `pooled` memory, a small result shares its buffer with others, so copy it
  * before it is kept for long or transferred to a thread. With `own`, the result has a buffer of
- * exactly its length.
+ * exactly its length. `own-if-large` pools only messages of up to 1 KiB.
  */
 export function encodeMessage<Message>(
   codec: { encode(message: Message, writer: protobuf.Writer): void },
   message: NoInfer<Message>,
-  memory: 'pooled' | 'own' = 'pooled',
+  memory: 'pooled' | 'own' | 'own-if-large' = 'pooled',
 ): Uint8Array {
   try {
     codec.encode(message, writer)
     const { byteLength } = writer
-    const encoded =
-      memory === 'own' ? new Uint8Array(byteLength) : plainView(Buffer.allocUnsafe(byteLength))
+    const isOwn = memory === 'own-if-large' ? byteLength > SMALL_MESSAGE_BYTES : memory === 'own'
+    const encoded = isOwn ? new Uint8Array(byteLength) : plainView(Buffer.allocUnsafe(byteLength))
     writer.copyTo(encoded)
     return encoded
   } finally {

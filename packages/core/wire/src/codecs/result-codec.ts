@@ -38,9 +38,9 @@ export function decodeRecordedFailure(bytes: Uint8Array): Failure | undefined {
   return result.kind === 'failure' ? result.value : undefined
 }
 
-/** The result has a buffer of its own, so that it can be sent to another thread as it is. */
+/** A large result has a buffer of its own, so that it can be transferred to another thread. */
 export function encodeStatementResult(result: StatementResult): Uint8Array {
-  return encodeMessage(pb.StatementResult, result, 'own')
+  return encodeMessage(pb.StatementResult, result, 'own-if-large')
 }
 
 /** The byte fields of the result are views of `bytes`, not copies. */

@@ -1,6 +1,6 @@
 // Two small libSQL handlers: one serves `/version`, and the other rejects embedded replica sync.
 
-import { createRequire } from 'node:module'
+import { PRODUCT_VERSION } from '@quorumlite/wire'
 import { HttpError } from '../exchange/http-error.ts'
 import { respondError } from '../routing/respond.ts'
 import type { RequestContext } from '../routing/route-context.ts'
@@ -20,8 +20,7 @@ const NO_SYNC =
 const GRPC_UNIMPLEMENTED = '12'
 
 export function answerVersion(c: RequestContext): Response {
-  const { version } = createRequire(import.meta.url)('../../package.json') as { version: string }
-  return c.text(`quorumlite ${version}`)
+  return c.text(`quorumlite ${PRODUCT_VERSION}`)
 }
 
 export function refuseSync(c: RequestContext): Response {

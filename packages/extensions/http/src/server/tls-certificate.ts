@@ -1,23 +1,8 @@
 import { readFile } from 'node:fs/promises'
 import { createSecureContext } from 'node:tls'
-import { KEY_SOURCE_RULE, type KeySource } from '@quorumlite/transport'
-import { OptionError, type OptionRule, rule } from '@quorumlite/wire'
-import type { GatewayLogger } from '../options.ts'
-
-/**
- * The certificate and private key for HTTPS, in PEM format. Pass each as a string, as bytes, or as
- * `{ file }`. Files are reloaded every second, so you can renew a certificate without a restart.
- */
-export interface TlsOptions {
-  /** The server certificate, followed by any intermediate certificates. */
-  readonly cert: string | Uint8Array | { readonly file: string }
-  readonly key: string | Uint8Array | { readonly file: string }
-}
-
-export const TLS_RULE: OptionRule = rule.object<TlsOptions>({
-  cert: rule.required(KEY_SOURCE_RULE),
-  key: rule.required(KEY_SOURCE_RULE),
-})
+import { type KeySource } from '@quorumlite/transport'
+import { OptionError } from '@quorumlite/wire'
+import type { GatewayLogger, TlsOptions } from '../options.ts'
 
 interface KeyPair {
   readonly cert: string

@@ -6,8 +6,8 @@ import {
   stateOf,
   timelineNumber,
   timelineOf,
+  PRODUCT_VERSION,
 } from '@quorumlite/wire'
-import { PRODUCT_VERSION } from '../../api/product-version.ts'
 import type { MetricRegistry, Reading } from '../../monitoring/metric-registry.ts'
 import { toleratedFailures } from '../membership/removal-risk.ts'
 import type { Proposals } from '../raft/proposals.ts'
