@@ -78,7 +78,7 @@ const NIGHTLY_TESTS = [
   'test/integration/read-replica/random.test.ts',
   'test/integration/reads/random-schemas.test.ts',
   'test/integration/recovery/recover-command.test.ts',
-  'test/integration/run/supervisors/{files,first-start,operations,primary-election,random-faults,setup}.test.ts',
+  'test/integration/run/supervisors/{files,first-start,operations,primary-election,random-faults,random-operations,setup}.test.ts',
   'test/integration/semantics/{pragmas,shadow-tables}.test.ts',
   'test/integration/server/{leaks,long-messages}.test.ts',
   // .ci/run runs the simulator itself, with more seeds.

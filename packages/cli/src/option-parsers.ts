@@ -104,3 +104,9 @@ export function repeatable(text: string, earlier: string[] = []): string[] {
 export function commaSeparated(text: string, earlier: string[] = []): string[] {
   return [...earlier, ...text.split(',')]
 }
+
+/** The version of a supervised program. */
+export function appVersion(text: string): string {
+  if (/^\d+(\.\d+)*$/.test(text)) return text
+  throw usage('It must be a number, or numbers separated by dots, such as 5.1.2.')
+}

@@ -97,8 +97,8 @@ export const RUN_COMMAND_MUTANTS: readonly Mutant[] = [
       ],
       'files that differ are not quarantined': [
         LOCAL_COPY,
-        'quarantine(tree, differing,',
-        'quarantine(tree, [],',
+        'planQuarantine(tree, differing,',
+        'planQuarantine(tree, [],',
       ],
     },
     'also after a restore that was cut off': {

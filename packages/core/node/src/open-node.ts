@@ -75,10 +75,16 @@ export async function openNode(
   let started: Node | undefined
   const health = (): NodeHealth =>
     monitor.health.live && started?.isBlocked ? { ...monitor.health, ...BLOCKED } : monitor.health
+  const servedHealth = (): NodeHealth => {
+    const reason = health().ready && options.whyNotReady?.()
+    return reason ? { ...health(), ready: false, reason } : health()
+  }
   const server =
     options.health === undefined
       ? undefined
-      : await (await import('./monitoring/health-server.ts')).serveHealth(options.health, health)
+      : await (
+          await import('./monitoring/health-server.ts')
+        ).serveHealth(options.health, servedHealth)
   const emit = (event: NodeEvent): void => {
     log.onEvent(event)
     options.onEvent?.(event)

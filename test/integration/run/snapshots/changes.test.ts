@@ -7,6 +7,7 @@ import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-di
 import { describe, expect, test, vi } from 'vitest'
 import { readTree } from '../../../../packages/extensions/run/src/directory/scan.ts'
 import { scrub } from '../../../../packages/extensions/run/src/directory/scrub.ts'
+import { listUnlinkedFiles } from '../../../../packages/extensions/run/src/program/inspection.ts'
 import { createTempDirectory, type Primary, useMachines, writeAt } from './machines.ts'
 import { FRAME_BYTES, walOf } from './wal-file.ts'
 
@@ -47,6 +48,44 @@ describe('a snapshot', () => {
     fs.unlinkSync(primary.at('deep/removed'))
     primary.write('new/file')
     await expectReplicated()
+  })
+
+  test.each([
+    { name: 'is known to be open', unlinked: (inode: string) => new Set([inode]) },
+    { name: 'may be open', unlinked: () => undefined },
+  ])('has writes through an unlinked name that $name', async ({ unlinked }) => {
+    let inode = ''
+    const writers = { pause: vi.fn(), resume: vi.fn(), listUnlinked: () => unlinked(inode) }
+    const { primary, expectReplicated } = await start({ writers })
+    const fd = fs.openSync(join(createTempDirectory(), 'temporary'), 'w')
+    const temporary = fs.readlinkSync(`/proc/self/fd/${fd}`)
+    const { dev, ino } = fs.fstatSync(fd, { bigint: true })
+    inode = `${dev}:${ino}`
+    fs.linkSync(temporary, primary.at('final'))
+    fs.unlinkSync(temporary)
+    for (const text of ['first', 'second']) {
+      await expectReplicated()
+      await primary.snapshotter.releaseWatches()
+      fs.writeSync(fd, text)
+    }
+    await expectReplicated()
+    fs.closeSync(fd)
+  })
+
+  test('has a write through a temporary link to an existing file', async () => {
+    let unlinked = new Set<string>()
+    const writers = { pause: vi.fn(), resume: vi.fn(), listUnlinked: () => unlinked }
+    const { primary, expectReplicated } = await start({ writers })
+    primary.write('existing')
+    await expectReplicated()
+    await primary.snapshotter.releaseWatches()
+    fs.linkSync(primary.at('existing'), primary.at('temporary'))
+    const fd = fs.openSync(primary.at('temporary'), 'r+')
+    fs.unlinkSync(primary.at('temporary'))
+    unlinked = listUnlinkedFiles([process.pid])
+    fs.writeSync(fd, 'changed')
+    await expectReplicated()
+    fs.closeSync(fd)
   })
 
   test('sends no content for a rename', async () => {
@@ -126,9 +165,11 @@ describe('the scrubber', () => {
   })
 
   test('finds a write through a hard link outside, which is watched from then on', async () => {
-    const { primary, expectReplicated } = await start()
+    const writers = { pause: vi.fn(), resume: vi.fn(), listUnlinked: () => new Set<string>() }
+    const { primary, expectReplicated } = await start({ writers })
     primary.write('a', '1')
     await primary.commit()
+    await primary.snapshotter.releaseWatches()
     const outside = join(createTempDirectory(), 'link')
     fs.linkSync(primary.at('a'), outside)
     fs.writeFileSync(outside, '2')

@@ -53,7 +53,7 @@ async function exportOnWindows(modes: Record<string, number>, target: string): P
     writer.setEntry(path, { ...entry, mode: 0o100000 | mode, size: block.write(path), fileId })
     writer.setBlock(fileId, 0, hash(block), block)
   }
-  await writer.publish([])
+  await writer.publish([], null)
 
   const platform = vi.spyOn(process, 'platform', 'get').mockReturnValue('win32')
   onTestFinished(() => platform.mockRestore())

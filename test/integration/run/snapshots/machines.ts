@@ -132,7 +132,7 @@ export class Primary extends Machine {
   /** Returns whether anything had changed. */
   async commit(): Promise<boolean> {
     await this.take()
-    return this.writer.publish(this.snapshotter.tree.exclusions.patterns)
+    return this.writer.publish(this.snapshotter.tree.exclusions.patterns, null)
   }
 
   async collectAllGarbage(): Promise<void> {

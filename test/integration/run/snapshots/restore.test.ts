@@ -6,7 +6,10 @@ import { describe, expect, test } from 'vitest'
 import type { EntryRecord } from '../../../../packages/extensions/run/src/directory/records.ts'
 import { findDiffering } from '../../../../packages/extensions/run/src/directory/restore.ts'
 import { readTree } from '../../../../packages/extensions/run/src/directory/scan.ts'
-import { quarantine } from '../../../../packages/extensions/run/src/directory/quarantine.ts'
+import {
+  planQuarantine,
+  quarantine,
+} from '../../../../packages/extensions/run/src/directory/quarantine.ts'
 import { withSnapshot } from '../../../../packages/extensions/run/src/store/snapshot-reader.ts'
 import {
   createTempDirectory,
@@ -33,7 +36,7 @@ describe('hostile records', () => {
     const before = describeFiles(outside)
     const apply = async (records: Record<string, EntryRecord | undefined>): Promise<void> => {
       for (const [path, record] of Object.entries(records)) primary.writer.setEntry(path, record)
-      await primary.writer.publish([])
+      await primary.writer.publish([], null)
       await secondary.update().finally(() => expect(describeFiles(outside)).toEqual(before))
     }
     return { secondary, outside, victim, apply }
@@ -137,7 +140,9 @@ describe('files that are quarantined', () => {
     fs.symlinkSync('same', secondary.at('link'))
     const tree = await readTree(secondary.directory, await store.read(), signal)
     const whole = await withSnapshot(store.db, signal, (it) => it.whole())
-    const { directory } = await quarantine(tree, findDiffering(tree, whole), createTempDirectory())
+    const parent = createTempDirectory()
+    const plan = await planQuarantine(tree, findDiffering(tree, whole), parent)
+    const directory = await quarantine(tree, plan, parent)
     expect(listPaths(directory)).toEqual(['db', 'db-wal', 'deep', 'deep/new', 'link'])
     expect(fs.readFileSync(join(directory, 'db-wal'), 'utf8')).toBe('DB-WAL')
     expect(fs.statSync(directory).mode & 0o777).toBe(0o700)
@@ -152,10 +157,11 @@ describe('files that are quarantined', () => {
     const parent = createTempDirectory()
     const numbers = (): number[] => fs.readdirSync(parent).map((it) => Number.parseInt(it))
     fs.mkdirSync(join(parent, `000001_earlier_${2 ** 30}`))
-    const result = await quarantine(tree, ['huge', 'a'], parent)
-    expect(result).toMatchObject({ copied: ['a'], skipped: ['huge'] })
+    const plan = await planQuarantine(tree, ['huge', 'a'], parent)
+    expect(plan).toMatchObject({ copied: ['a'], skipped: ['huge'] })
+    await quarantine(tree, plan, parent)
     expect(numbers()).toEqual([2])
-    for (let i = 0; i < 20; i++) await quarantine(tree, ['a'], parent)
+    for (let i = 0; i < 20; i++) await quarantine(tree, plan, parent)
     expect(numbers()).toEqual(Array.from({ length: 20 }, (_, i) => 3 + i))
   })
 })

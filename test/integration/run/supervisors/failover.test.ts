@@ -1,4 +1,4 @@
-// The core of `quorumlite run`, for each change. The other files of this directory run nightly.
+// The core of `quorumlite run`, for each change. Most other files of this directory run nightly.
 //
 // @module-tag linux
 

@@ -5,9 +5,11 @@
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { FakeS3 } from '../../../support/fake-s3.ts'
+import { serveS3 } from '../../../support/serve-s3.ts'
 import { CAN_RUN, Deployment } from './support/deployment.ts'
 import { createFiles, listFiles } from './support/files.ts'
-import { SERVICE } from './support/machine.ts'
+import { canRunUnder, SERVICE, type StartOptions } from './support/machine.ts'
 
 describe.runIf(CAN_RUN)('the set-up', () => {
   test('is refused with files of the node in the directory, also through a link', async () => {
@@ -24,18 +26,24 @@ describe.runIf(CAN_RUN)('the set-up', () => {
     expect(fs.readdirSync(machine.directory)).toEqual([])
   })
 
-  test('ends a program whose database is behind a link, outside, or excluded', async () => {
+  test('kills a program whose only database is behind a link, outside, or excluded', async () => {
     const deployment = await Deployment.forTest(1)
     const [machine] = deployment.machines
     const [link, outside] = [join(machine.directory, 'app.db'), deployment.path('outside.db')]
     fs.mkdirSync(machine.directory)
     fs.symlinkSync(outside, link)
-    await machine.start().failsWith(`writes to the database ${outside}, which is outside`)
-    await machine.start().failsWith(`the symlink app.db points to the database ${outside}`)
-    expect(machine.programIds).toEqual([])
+    const expectKilled = async (options: StartOptions, reason: string): Promise<void> => {
+      await machine
+        .start(options)
+        .logs(`${reason} and not replicated, and --dir contains no database`)
+      expect(await machine.isReady()).toBe(false)
+      expect(await machine.stop()).toBe(0)
+    }
+    const isOutside = `${outside}, which is outside ${machine.directory}`
+    await expectKilled({}, isOutside)
     const flags = ['--exclude', '*.db']
-    await machine.start({ flags, env: { DATABASE: outside } }).failsWith('which is outside')
-    await machine.start({ flags, env: { DATABASE: 'other.db' } }).failsWith('which is excluded')
+    await expectKilled({ flags, env: { DATABASE: outside } }, isOutside)
+    await expectKilled({ flags, env: { DATABASE: 'other.db' } }, 'which is excluded')
   })
 
   test('is refused if another supervisor has the directory, or the port of the program', async () => {
@@ -45,7 +53,8 @@ describe.runIf(CAN_RUN)('the set-up', () => {
       .start({ flags: ['--dir', running.directory] })
       .failsWith('another supervisor is using')
     const flags = ['--app-port', String(running.ports.app)]
-    await other.start({ flags }).failsWith('another process is listening')
+    await other.start({ flags }).logs('another process is listening')
+    expect(await other.isReady()).toBe(false)
     expect(await running.request('/check')).toBe('ok')
   })
 
@@ -79,6 +88,33 @@ describe.runIf(CAN_RUN)('the set-up', () => {
       expect(await machine.request('/list/0')).toBe('1,2,3')
     },
   )
+
+  test('is reported if the program daemonizes', async () => {
+    const [machine] = (await Deployment.forTest(1, { env: { DAEMONIZES: '1' } })).machines
+    await machine.start().logs('The program must not daemonize')
+  })
+
+  test("keeps the archive's credentials from the program, which can have its own", async () => {
+    const s3 = new FakeS3()
+    const { accessKeyId, secretAccessKey } = s3.options.credentials
+    const env = {
+      AWS_ACCESS_KEY_ID: accessKeyId,
+      AWS_SECRET_ACCESS_KEY: secretAccessKey,
+      QUORUMLITE_APP_ENV_AWS_ACCESS_KEY_ID: 'OWN',
+    }
+    const flags = ['--archive', await serveS3(s3.fetch)]
+    const [machine] = await (await Deployment.forTest(1, { env, flags })).start()
+    expect(await machine.request('/variable/AWS_ACCESS_KEY_ID')).toBe('OWN')
+    expect(await machine.request('/variable/AWS_SECRET_ACCESS_KEY')).toBe('')
+  })
+
+  const AS_PID_1 = ['unshare', '--pid', '--mount-proc', '--kill-child']
+
+  test.runIf(canRunUnder(AS_PID_1))('is reported if the supervisor is PID 1', async () => {
+    const [machine] = (await Deployment.forTest(1, { wrapper: AS_PID_1 })).machines
+    await machine.start().logs('Add an init process')
+    await machine.serves()
+  })
 
   test('follows the --exclude of the primary, and deletes nothing if the machines differ', async () => {
     const deployment = await Deployment.forTest(3)

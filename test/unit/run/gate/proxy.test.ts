@@ -88,8 +88,11 @@ describe.each(['the primary', 'another machine'])('the gate of %s', (where) => {
     'sends a request once if the answer is %j',
     async (answer) => {
       const act = vi.fn<(socket: Socket) => void>((socket) => socket.end(answer))
-      const { port } = await start(onRequest(act))
-      expect(await exchange(port)).toMatch(/^HTTP\/1.1 502/)
+      const { port, warnings } = await start(onRequest(act))
+      expect(await exchange(port, 'GET /page?secret')).toMatch(/^HTTP\/1.1 502/)
+      expect(warnings).toContainEqual(
+        expect.stringMatching(/^GET \/page failed with status 502: the program/),
+      )
       expect(act).toHaveBeenCalledOnce()
     },
   )
@@ -213,6 +216,9 @@ describe('HTTP', () => {
     'X-Forwarded-User: evil',
     'X-Real-IP: evil',
     'X-Real_IP: evil',
+    'Client-IP: evil',
+    'True-Client-IP: evil',
+    'Remote-User: evil',
     'Connection: X-Forwarded-For, X-Real-IP, Host',
   ]
 
@@ -234,6 +240,9 @@ describe('HTTP', () => {
       'x-forwarded-for': 'evil, 127.0.0.1',
       'x-forwarded-user': 'evil',
       'x-real-ip': 'evil',
+      'client-ip': 'evil',
+      'true-client-ip': 'evil',
+      'remote-user': 'evil',
     })
   })
 

@@ -29,7 +29,7 @@ import {
   dataDirectoryOf,
   withConnection,
 } from '../../connection-flags.ts'
-import { nodeReference } from '../../option-parsers.ts'
+import { appVersion, nodeReference } from '../../option-parsers.ts'
 import { counted, printable, toJson } from '../../output.ts'
 import { describeProgress } from '../../parse-size.ts'
 import { describeProgram } from './describe-program.ts'
@@ -106,13 +106,22 @@ export const define: DefineCommand = (command, io, setExitCode) => {
     .description(
       "replace the program's directory on all machines with DIR or an archived state, and restart the program; later writes are lost",
     )
+    .option(
+      '--app-version <VERSION>',
+      'the version of the program that wrote the restored files; allows that version to run again after an upgrade',
+      appVersion,
+    )
     .argument('[DIR]', 'directory to restore from; must not be in use by any program')
-    .action(async (given, flags) => {
+    .action(async (given, { appVersion: version, ...flags }) => {
       if ((given === undefined) === (archiveOf(flags) === undefined))
         throw usage('pass either DIR or --archive URL')
       await using client = await connectToProgram(parent.opts())
-      const restore = (directory: string) =>
-        restoreDirectory(client, directory, progressOf(io, 'storing'))
+      const restore = (directory: string, writtenBy?: string) =>
+        restoreDirectory(client, directory, {
+          ...progressOf(io, 'storing'),
+          appVersion: version,
+          writtenBy,
+        })
       const { token, ...size } = await (given === undefined
         ? withPastDirectory(flags, io, restore)
         : restore(given))
@@ -167,12 +176,12 @@ async function exportPast(
 async function withPastDirectory<Result>(
   flags: PastFlags,
   io: CommandIo,
-  use: (directory: string) => Promise<Result>,
+  use: (directory: string, writtenBy?: string) => Promise<Result>,
 ): Promise<Result> {
   const scratch = await mkdtemp(join(tmpdir(), 'quorumlite-past-'))
   try {
-    await exportPast(flags, join(scratch, 'files'), io)
-    return await use(join(scratch, 'files'))
+    const exported = await exportPast(flags, join(scratch, 'files'), io)
+    return await use(join(scratch, 'files'), exported.appVersion)
   } finally {
     await rm(scratch, { recursive: true, force: true })
   }

@@ -7,7 +7,7 @@ import { open, type OpenOptions, type Quorumlite } from 'quorumlite'
 import { secretOf } from 'quorumlite/internal'
 import { type DefineCommand, usage } from '../../command-types.ts'
 import { applyEnvironment } from '../../environment.ts'
-import { integer, repeatable } from '../../option-parsers.ts'
+import { appVersion, durationFrom, integer, repeatable } from '../../option-parsers.ts'
 import { readOptions, unlessAborted, withNodeFlags } from '../node/start.ts'
 import { createMonitor } from './run-metrics.ts'
 
@@ -28,6 +28,9 @@ const FORWARD_PORT_OFFSET = 1_000
 const PAGE_MEMORY_BYTES = 32 * 1_024 * 1_024
 /** A primary kills its program when it has had no majority for this long. */
 const MAJORITY_TIMEOUT_MS = 10_000
+const STARTUP_TIMEOUT_MS = 600_000
+/** An HTTP check also fails while the program is merely busy, so it gets more time. */
+const UNHEALTHY_TIMEOUT_MS = { tcp: 10_000, http: 30_000 }
 const PASSED_SIGNALS = ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const
 
 export const define: DefineCommand = (command, io) => {
@@ -49,7 +52,10 @@ the machine that already has files. Requires Linux. See docs/guides/existing-app
 
 SIGINT or SIGTERM stops the program gracefully and hands it over to another machine. SIGHUP,
 SIGQUIT, SIGUSR1 and SIGUSR2 are forwarded to the program. Every option can also be set with an
-environment variable. For example, --app-port is QUORUMLITE_APP_PORT.`)
+environment variable. For example, --app-port is QUORUMLITE_APP_PORT.
+
+With an S3 --archive, the program does not inherit AWS credentials. To set a variable NAME only for
+the program, set QUORUMLITE_APP_ENV_NAME.`)
     .argument('<COMMAND...>', 'program to run; must stay in the foreground')
     .action(async (programCommand) => {
       applyEnvironment(command, process.env)
@@ -67,6 +73,7 @@ environment variable. For example, --app-port is QUORUMLITE_APP_PORT.`)
           "the fleet options cannot be used with 'quorumlite run', which supports only a single cluster",
         )
 
+      const hasS3Archive = /^s3:/i.test(flags.archive ?? '')
       const registry = new MetricRegistry(options.metrics)
       await using supervisor = await openSupervisor({
         command: programCommand,
@@ -77,13 +84,19 @@ environment variable. For example, --app-port is QUORUMLITE_APP_PORT.`)
           '--join-token': flags.joinToken,
           '--tls-key': flags.tlsKey,
           '--archive-keys': flags.archiveKeys?.file,
-          '--archive': flags.archive?.startsWith('s3:')
-            ? undefined
-            : flags.archive?.replace(/^file:\/\//, ''),
+          '--archive': hasS3Archive ? undefined : flags.archive?.replace(/^file:\/\//, ''),
         },
         excludes: exclude,
         listen,
         appPort,
+        appVersion: flags.appVersion,
+        health: {
+          path: flags.appHealth,
+          startupTimeoutMs: flags.startupTimeout ?? STARTUP_TIMEOUT_MS,
+          unhealthyTimeoutMs:
+            flags.unhealthyTimeout ?? UNHEALTHY_TIMEOUT_MS[flags.appHealth ? 'http' : 'tcp'],
+        },
+        hasS3Archive,
         protocol: flags.tcp ? 'tcp' : 'http',
         trustProxy: flags.trustProxy === true,
         user,
@@ -99,6 +112,7 @@ environment variable. For example, --app-port is QUORUMLITE_APP_PORT.`)
         limits: limits?.memoryBytesMax ? limits : { pageMemoryBytes: PAGE_MEMORY_BYTES, ...limits },
         client: { waitForMajority: true, timeoutMs: MAJORITY_TIMEOUT_MS },
         extraMetrics: () => registry.collect(),
+        whyNotReady: () => supervisor.whyNotReady(),
         signal: io.signal,
       }).catch(unlessAborted)
       if (!ql) return
@@ -129,6 +143,26 @@ function declareRunOptions(command: Command) {
       integer(1, PORT_MAX),
     )
     .option(
+      '--app-health <PATH>',
+      'HTTP health check; the program is restarted if GET PATH keeps timing out or returning a status of 400 or higher (default: only check that the port is open)',
+      urlPath,
+    )
+    .option(
+      '--startup-timeout <DURATION>',
+      'time that the program has to pass its first health check, including migrations (default: 10m)',
+      durationFrom('1s'),
+    )
+    .option(
+      '--unhealthy-timeout <DURATION>',
+      'restart the program when health checks have failed for this long (default: 10s, or 30s with --app-health)',
+      durationFrom('1s'),
+    )
+    .option(
+      '--app-version <VERSION>',
+      "the program's version, such as 5.1.2; once it has run, machines with an older version cannot become the primary",
+      appVersion,
+    )
+    .option(
       '--exclude <PATTERN>',
       'do not replicate matching files, such as logs and caches (.gitignore syntax); repeatable',
       repeatable,
@@ -143,6 +177,11 @@ function declareRunOptions(command: Command) {
       `port for connections forwarded by the other machines (default: the node's port + ${FORWARD_PORT_OFFSET}; 0 picks a free port)`,
       integer(0, PORT_MAX),
     )
+}
+
+function urlPath(text: string): string {
+  if (/^\/[!-~]*$/.test(text)) return text
+  throw usage('It must be a URL path, such as /healthz.')
 }
 
 function listenAddress(text: string): { host?: string | undefined; port: number } {

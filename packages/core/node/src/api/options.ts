@@ -178,6 +178,12 @@ export interface NodeOptions extends AddressOptions {
    * @internal
    */
   readonly extraMetrics?: () => Metrics
+  /**
+   * Returns a reason for which `/ready` at the `health` address fails although the node is ready.
+   *
+   * @internal
+   */
+  readonly whyNotReady?: () => string | undefined
 }
 
 /** The options with all defaults, as the workers get them. */
@@ -263,6 +269,7 @@ export const NODE_RULES: OptionRules<NodeOptions> = {
   metrics: rule.boolean,
   exposeUsage: rule.boolean,
   extraMetrics: rule.internal(rule.callback),
+  whyNotReady: rule.internal(rule.callback),
 }
 
 /** Checks the options, and adds the defaults for this machine. @throws OptionError */

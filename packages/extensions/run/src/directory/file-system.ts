@@ -17,6 +17,18 @@ export function hasVanished(error: unknown): boolean {
   return VANISHED.has(code) || (code === 'EINVAL' && syscall === 'readlink')
 }
 
+/** Linux's PATH_MAX, without the terminating zero. A program can exceed it with relative paths. */
+export const LOCATION_BYTES_MAX = 4_095
+
+/** The program's files must leave this much free space on the node's disk. */
+export const NODE_RESERVE_BYTES: number = 64 * 1_024 * 1_024
+
+/** Whether a file exists, but its permissions or the length of its path keep it from being read. */
+export function isInaccessible(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException
+  return code === 'EACCES' || code === 'EPERM' || code === 'ENAMETOOLONG'
+}
+
 /** Returns undefined if nothing is at this location. It does not follow a link. */
 export function statOf(location: Buffer | string): BigIntStats | undefined {
   try {

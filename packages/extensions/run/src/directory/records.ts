@@ -102,10 +102,17 @@ export function toPath(text: string): Path {
 }
 
 const NAMED_PATHS_MAX = 5
+const SHOWN_END_LENGTH = 150
 
 /** Lists the first few paths for a message. */
 export function describePaths(paths: readonly Path[]): string {
   const more = paths.length - NAMED_PATHS_MAX
-  const names = paths.slice(0, NAMED_PATHS_MAX).map(toText).join(', ')
+  const names = paths.slice(0, NAMED_PATHS_MAX).map(abbreviate).join(', ')
   return more > 0 ? `${names} and ${more} more` : names
+}
+
+function abbreviate(path: Path): string {
+  const text = toText(path)
+  if (text.length <= 2 * SHOWN_END_LENGTH) return text
+  return `${text.slice(0, SHOWN_END_LENGTH)}...${text.slice(-SHOWN_END_LENGTH)}`
 }

@@ -26,6 +26,10 @@ import { isWalIndex, walIndexOf } from './wal-index.ts'
 export interface RestoreOptions {
   readonly signal: AbortSignal
   readonly onProgress?: ((bytes: number, bytesTotal: number) => void) | undefined
+  /** Called before each batch of blocks. It throws if the disk must not get any fuller. */
+  readonly assertRoom?: () => void
+  /** Moves excluded files out of the directory if they are in the way. They are never deleted. */
+  readonly moveExcluded?: (tree: Tree, paths: readonly Path[]) => Promise<void>
 }
 
 interface MissingBlock extends StoredBlock {
@@ -120,6 +124,9 @@ class Restore {
     const paths = [...entries.keys()].toSorted()
     const keptIds = new Set([...entries.values()].map((record) => record?.fileId))
     await this.#each(paths, assertSafePath)
+    const obstacles: Path[] = []
+    await this.#each(paths, (path) => this.#findExcluded(path, entries.get(path), obstacles))
+    if (obstacles.length > 0) await this.#options.moveExcluded?.(tree, obstacles)
     await this.#each([...keptIds, ...blocks.keys()], (id) => this.#touch(tree.fileOfId(id ?? 0)))
     await this.#each(paths.toReversed(), (path) => this.#clear(path, entries.get(path), keptIds))
     await this.#each(paths, (path) => this.#create(path, entries.get(path)))
@@ -146,6 +153,7 @@ class Restore {
       const stats = statOf(this.#tree.locate(path))
       if (!stats || stampOf(stats) !== file.stamp) throw changedLocally(path)
     }
+    file.stamp = ''
     this.#touched.add(file)
   }
 
@@ -158,6 +166,32 @@ class Restore {
     if (!stats?.isDirectory()) throw changedLocally(path)
     fs.chmodSync(location, Number(stats.mode) | 0o700)
     this.#entered.add(path)
+  }
+
+  /** Finds the excluded files in a directory that is being removed, or at a path that is needed. */
+  #findExcluded(path: Path, record: EntryRecord | undefined, found: Path[]): void {
+    const tree = this.#tree
+    if (tree.exclusions.patterns.length === 0) return
+    if (tree.isDirectory(path) && kindOf(record?.mode ?? 0) !== 'directory') {
+      this.#enter(path)
+      for (const child of tree.list(path)) if (this.#isExcluded(child)) found.push(child)
+    } else if (record && !tree.entries.has(path) && tree.isDirectory(dirname(path))) {
+      this.#enter(dirname(path))
+      if (this.#isExcluded(path)) found.push(path)
+    }
+  }
+
+  #isExcluded(path: Path): boolean {
+    const stats = statOf(this.#tree.locate(path))
+    if (!stats || kindOf(Number(stats.mode)) === 'other') return false
+    return this.#tree.exclusions.has(path, stats.isDirectory())
+  }
+
+  /** Removes what has no data of its own, such as a socket or the index of a WAL. */
+  #removeLeftover(path: Path): void {
+    if (this.#tree.statIfKept(path) || this.#isExcluded(path)) throw changedLocally(path)
+    const location = this.#tree.locate(path)
+    if (statOf(location)) fs.unlinkSync(location)
   }
 
   /** Removes what is at a path, unless the record describes the same file, link or directory. */
@@ -176,7 +210,7 @@ class Restore {
       const parked = tree.locate(`.quorumlite-renaming-${randomUUID()}`)
       move(tree.locate(path), parked)
       this.#parked.set(file, parked)
-    } else if (kindOf(mode) === 'directory') this.#removeDirectory(path)
+    } else if (kindOf(mode) === 'directory') this.#removeDirectory(path, keptIds)
     else fs.unlinkSync(tree.locate(path))
     for (const removed of tree.remove(path)) this.#entered.delete(removed)
   }
@@ -184,21 +218,17 @@ class Restore {
   /** The index of a WAL is in no snapshot, and would be left over from an earlier run of the program. */
   #removeWalIndex(path: Path): void {
     const tree = this.#tree
-    const index = walIndexOf(path)
+    const index = walIndexOf(tree.directory, path)
     if (index === undefined || tree.entries.has(index)) return
     const stats = statOf(tree.locate(index))
     if (stats && isWalIndex(toPath(`${tree.directory}/`) + index, stats))
       fs.unlinkSync(tree.locate(index))
   }
 
-  /** Unreplicated files are deleted along with their directory, as they were on the primary. */
-  #removeDirectory(path: Path): void {
-    const tree = this.#tree
-    const children = tree.list(path)
-    const stray = children.find((child) => !tree.entries.has(child) && tree.statIfKept(child))
-    if (stray !== undefined) throw changedLocally(stray)
-    if (children.length === 0) fs.rmdirSync(tree.locate(path))
-    else fs.rmSync(tree.locate(path), { recursive: true })
+  #removeDirectory(path: Path, keptIds: Set<number | undefined>): void {
+    for (const child of this.#tree.childrenOf(path)) this.#clear(child, undefined, keptIds)
+    for (const child of this.#tree.list(path)) this.#removeLeftover(child)
+    fs.rmdirSync(this.#tree.locate(path))
   }
 
   /** Each of these calls fails if the path exists, so none follows a link. */
@@ -213,9 +243,7 @@ class Restore {
     const location = tree.locate(path)
     const file = kind === 'file' ? (tree.fileOfId(fileId) ?? new TreeFile(fileId)) : undefined
     if (!tree.entries.has(path)) {
-      if (tree.statIfKept(path)) throw changedLocally(path)
-      // Something that snapshots leave out, such as a socket, may have the name.
-      if (statOf(location)) fs.rmSync(location, { recursive: true })
+      this.#removeLeftover(path)
       if (file) this.#name(file, location)
       else if (kind === 'directory') fs.mkdirSync(location, 0o700)
       else fs.symlinkSync(Buffer.from(record.target, 'latin1'), location)
@@ -261,6 +289,7 @@ class Restore {
     for (let done = 0; done < missing.length; done += BLOCKS_PER_QUERY) {
       const batch = missing.slice(done, done + BLOCKS_PER_QUERY)
       const stored = await this.#changes.readBlocks(batch.map(({ id }) => id))
+      this.#options.assertRoom?.()
       const descriptors = new Map<Path, number>()
       try {
         for (const { id, hash, path, size, file, number } of batch) {

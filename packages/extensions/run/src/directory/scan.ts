@@ -1,4 +1,12 @@
-import { type BigIntStats, closeSync, constants, fstatSync, openSync, readlinkSync } from 'node:fs'
+import {
+  type BigIntStats,
+  closeSync,
+  constants,
+  fstatSync,
+  lstatSync,
+  openSync,
+  readlinkSync,
+} from 'node:fs'
 import { dirname } from 'node:path/posix'
 import { systemClock } from '@quorumlite/runtime'
 import type { ChangeWatcher } from './change-watcher.ts'
@@ -6,12 +14,14 @@ import {
   assertLocalFileSystem,
   hasVanished,
   inodeOf,
+  isInaccessible,
   mtimeMsOf,
   READ_FLAGS,
   readBlocks,
   stampOf,
   TimeSlices,
 } from './file-system.ts'
+import { InaccessibleFilesError } from './inaccessible-files.ts'
 import {
   BLOCK_BYTES,
   blockCountOf,
@@ -41,7 +51,7 @@ export interface ScanOptions {
  */
 const STAMP_TICK_MS = 2_000
 
-/** Reads all files of a directory that nothing writes to. */
+/** Reads all files of a directory that nothing writes to. @throws InaccessibleFilesError */
 export async function readTree(
   directory: string,
   rules: TreeRules,
@@ -73,27 +83,33 @@ export class Scan {
   /**
    * Always compares the listed files. Files under a listed directory are compared only if their
    * stamp has changed or is unreliable.
+   *
+   * @throws InaccessibleFilesError after all other files have been compared
    */
   async run(named: ReadonlySet<Path>): Promise<void> {
     // A directory precedes its files, so that they are not read through a link that has replaced it.
     for (const path of [...named].toSorted()) {
       this.#pending.add(path)
       // Whether a `-shm` file is left out depends on its neighbours, so it can change without an event.
-      this.#pending.add(walIndexOf(path) ?? path)
+      this.#pending.add(walIndexOf(this.#tree.directory, path) ?? path)
     }
+    const inaccessible: Path[] = []
     for (const path of this.#pending) {
       this.#pending.delete(path)
       try {
         if (path === ROOT) this.#list(ROOT)
         else if (this.#tree.isDirectory(dirname(path))) await this.#visit(path, named.has(path))
       } catch (error) {
-        if (!hasVanished(error)) throw error
-        this.#tree.assertVolumes()
-        this.#remove(path)
+        if (isInaccessible(error)) inaccessible.push(path)
+        else if (hasVanished(error)) {
+          this.#tree.assertVolumes()
+          this.#remove(path)
+        } else throw error
         this.#options.watcher?.mark(path)
       }
       await this.#makeRoom()
     }
+    if (inaccessible.length > 0) throw new InaccessibleFilesError(this.#tree, inaccessible)
   }
 
   async #visit(path: Path, isNamed: boolean): Promise<void> {
@@ -119,11 +135,17 @@ export class Scan {
 
   async #visitFile(path: Path, listed: BigIntStats, isNamed: boolean): Promise<void> {
     const { watcher } = this.#options
-    // A write through a name outside the directory is only reported to a watcher of the file itself.
-    const hasOtherNames = listed.nlink > 1n
-    if (hasOtherNames) watcher?.watch(path, 'file')
     const known = this.#tree.fileOfInode(inodeOf(listed))
-    if (!isNamed && known?.isStampReliable && known.stamp === stampOf(listed))
+    if (isEmptyAndUnreadable(listed)) return this.#setEmpty(path, known, listed)
+    const isUnchanged = !isNamed && known?.isStampReliable && known.stamp === stampOf(listed)
+    const hasNewName = !known?.paths.has(path)
+    // An inode number may have been reused for a new file with the same name.
+    const mayBeReplaced = isNamed ? watcher?.hasAppeared(path) : !isUnchanged
+    // A write through a name outside the directory is only reported to a watcher of the file itself.
+    if (listed.nlink > 1n) watcher?.watch(path, 'file')
+    else if (hasNewName || mayBeReplaced) await watcher?.watchNewFile(path, inodeOf(listed))
+    // A write just before the watch has caused no event.
+    if (isUnchanged && (!hasNewName || this.#hasStamp(path, known)))
       return this.#setFile(path, known, listed)
 
     const fd = openSync(this.#tree.locate(path), READ_FLAGS)
@@ -147,6 +169,20 @@ export class Scan {
     } finally {
       closeSync(fd)
     }
+  }
+
+  #hasStamp(path: Path, file: TreeFile): boolean {
+    return stampOf(lstatSync(this.#tree.locate(path), { bigint: true })) === file.stamp
+  }
+
+  /** Lock files often have no permissions at all, but there is also nothing to read. */
+  #setEmpty(path: Path, known: TreeFile | undefined, stats: BigIntStats): void {
+    const file = known ?? new TreeFile(this.#sink.newFileId())
+    this.#tree.index(file, inodeOf(stats))
+    this.#setFile(path, file, stats)
+    if (file.hashes.splice(0).length > 0) this.#sink.truncate(file.id, 0)
+    file.stamp = stampOf(stats)
+    file.wal = undefined
   }
 
   /** @param formerSize undefined if the path has named another file before, or none */
@@ -219,6 +255,10 @@ export class Scan {
     await this.#sink.makeRoom()
     await this.#slices.yieldIfOver()
   }
+}
+
+function isEmptyAndUnreadable({ size, mode }: BigIntStats): boolean {
+  return size === 0n && (mode & 0o400n) === 0n && process.geteuid?.() !== 0
 }
 
 function modeOf(stats: BigIntStats): number {

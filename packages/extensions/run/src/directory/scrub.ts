@@ -2,7 +2,7 @@
 // through a hard link that was made outside the directory.
 
 import { closeSync, openSync } from 'node:fs'
-import { hasVanished, READ_FLAGS, readBlocks, stampOf } from './file-system.ts'
+import { hasVanished, isInaccessible, READ_FLAGS, readBlocks, stampOf } from './file-system.ts'
 import { BLOCK_BYTES, blockCountOf, type Path, ROOT } from './records.ts'
 import type { Snapshotter } from './snapshotter.ts'
 import type { Entry, Tree } from './tree.ts'
@@ -26,7 +26,8 @@ export async function scrub(snapshotter: Snapshotter, options: ScrubOptions): Pr
       for (const child of new Set([...tree.childrenOf(path), ...tree.list(path)]))
         pending.push(child)
     } catch (error) {
-      if (!hasVanished(error)) throw error
+      if (isInaccessible(error)) snapshotter.suspect(path)
+      else if (!hasVanished(error)) throw error
     }
   }
 }
@@ -63,6 +64,7 @@ async function differs(
   if (!stats || !entry) return stats !== entry
   if (!entry.file) return stats.isFile()
   if (!stats.isFile() || Number(stats.size) !== entry.size) return true
+  if (entry.size === 0) return false
   const fd = openSync(tree.locate(path), READ_FLAGS)
   try {
     const end = blockCountOf(entry.size)

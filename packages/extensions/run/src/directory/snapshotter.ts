@@ -1,6 +1,7 @@
 import { closeSync, openSync } from 'node:fs'
-import { systemClock } from '@quorumlite/runtime'
-import { ChangeWatcher } from './change-watcher.ts'
+import { sleep, systemClock } from '@quorumlite/runtime'
+import { ChangeWatcher, type ListUnlinked } from './change-watcher.ts'
+import { InaccessibleFilesError } from './inaccessible-files.ts'
 import { type ChangeSink, type Path, ROOT } from './records.ts'
 import { Scan, type ScanOptions } from './scan.ts'
 import type { Tree } from './tree.ts'
@@ -10,11 +11,15 @@ export interface Writers {
   /** Stops them. It is called again, with the paths, for as long as files keep changing. */
   pause(changing: ReadonlySet<Path>): void
   resume(): void
+  readonly listUnlinked?: ListUnlinked
 }
 
 /** The writers are paused if files still change after this many scans, or after this time. */
 const UNPAUSED_SCANS_MAX = 2
 const UNPAUSED_MS_MAX = 20
+/** A program may set a file's permissions only after writing it, so a snapshot waits this long. */
+const INACCESSIBLE_MS_MAX = 3_000
+const INACCESSIBLE_RETRY_MS = 20
 
 /** Takes snapshots of a directory that a program writes to. The first one lists all of it. */
 export class Snapshotter implements Disposable {
@@ -28,7 +33,7 @@ export class Snapshotter implements Disposable {
   constructor(tree: Tree, writers: Writers, options: Omit<ScanOptions, 'watcher'>) {
     this.tree = tree
     this.#writers = writers
-    this.#watcher = new ChangeWatcher(tree)
+    this.#watcher = new ChangeWatcher(tree, () => writers.listUnlinked?.())
     this.#options = { ...options, watcher: this.#watcher }
     this.#rootFd = openSync(tree.directory, 'r')
     this.#watcher.mark(ROOT)
@@ -38,8 +43,32 @@ export class Snapshotter implements Disposable {
    * Reports the changes up to a single instant during the call, so the result is crash-consistent.
    * It rereads changed paths until a pass finds no new changes. Pausing the writers only makes that
    * loop terminate, and is not needed for safety. Calls must not overlap or follow a failed call.
+   *
+   * @throws InaccessibleFilesError
    */
   async take(sink: ChangeSink): Promise<void> {
+    for (let endMs: number | undefined; ;) {
+      try {
+        return await this.#scanUntilQuiet(sink)
+      } catch (error) {
+        endMs ??= systemClock.nowMs() + INACCESSIBLE_MS_MAX
+        if (!(error instanceof InaccessibleFilesError) || systemClock.nowMs() > endMs) throw error
+      }
+      await sleep(systemClock, INACCESSIBLE_RETRY_MS)
+    }
+  }
+
+  /** Resolves when the next snapshot may have changes, or after the timeout. */
+  whenChanged(timeoutMs: number, signal: AbortSignal): Promise<void> {
+    return this.#watcher.whenChanged(timeoutMs, signal)
+  }
+
+  /** Should be called from time to time, because a watch on a file doubles its events. */
+  releaseWatches(): Promise<void> {
+    return this.#watcher.releaseNewFiles()
+  }
+
+  async #scanUntilQuiet(sink: ChangeSink): Promise<void> {
     const startMs = systemClock.nowMs()
     let isPaused = false
     try {

@@ -15,7 +15,7 @@ export class TreeFile {
   inode = ''
   readonly paths: Set<Path> = new Set()
   readonly hashes: bigint[] = []
-  /** The file's stamp when `hashes` were last made to match it. */
+  /** The file's stamp when `hashes` were last made to match it. Empty while it is being restored. */
   stamp = ''
   /** Whether an unchanged stamp proves unchanged content. */
   isStampReliable = false
@@ -90,7 +90,7 @@ export class Tree {
   }
 
   locate(path: Path): Buffer {
-    return Buffer.from(this.#prefix + path, 'latin1')
+    return path === ROOT ? Buffer.from(this.directory) : Buffer.from(this.#prefix + path, 'latin1')
   }
 
   /** Lists a directory on the disk. */
@@ -100,6 +100,8 @@ export class Tree {
 
   /** Returns what is on the disk at a path, unless that is left out of snapshots. */
   statIfKept(path: Path): BigIntStats | undefined {
+    // An excluded file may be inaccessible, so the patterns come first where they can.
+    if (this.exclusions.has(path) && this.exclusions.has(path, true)) return undefined
     const stats = statOf(this.locate(path))
     if (!stats || kindOf(Number(stats.mode)) === 'other') return undefined
     if (this.exclusions.has(path, stats.isDirectory())) return undefined
@@ -201,8 +203,10 @@ export class Tree {
   /** Makes all files and directories durable. */
   async makeDurable(): Promise<void> {
     await syncLocation(this.locate(ROOT))
-    for (const [path, { mode }] of this.#entries) {
-      if (kindOf(mode) !== 'link') await syncLocation(this.locate(path))
+    for (const [path, { mode, size }] of this.#entries) {
+      // An empty file can be stored without being readable.
+      const isUnreadable = size === 0 && (mode & 0o400) === 0
+      if (kindOf(mode) !== 'link' && !isUnreadable) await syncLocation(this.locate(path))
     }
   }
 

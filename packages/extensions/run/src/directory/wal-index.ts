@@ -4,8 +4,8 @@
 import { type BigIntStats, closeSync, openSync, readSync } from 'node:fs'
 import { basename } from 'node:path/posix'
 import { isDatabaseFile } from '../program/inspection.ts'
-import { READ_FLAGS, statOf } from './file-system.ts'
-import type { Path } from './records.ts'
+import { LOCATION_BYTES_MAX, READ_FLAGS, statOf } from './file-system.ts'
+import { type Path, ROOT } from './records.ts'
 
 const NAME_BYTES_MAX = 255
 /** An index begins with its version, or with zeros until SQLite has filled it. */
@@ -29,9 +29,11 @@ export function isWalIndex(location: string, stats: BigIntStats): boolean {
 }
 
 /** Returns the path of the index that a database or a WAL at this path would have. */
-export function walIndexOf(path: Path): Path | undefined {
+export function walIndexOf(directory: string, path: Path): Path | undefined {
   const index = path.replace(/(-wal)?$/, '-shm')
-  return basename(index).length <= NAME_BYTES_MAX ? index : undefined
+  const locationBytes = Buffer.byteLength(`${directory}/`) + index.length
+  const isLegal = basename(index).length <= NAME_BYTES_MAX && locationBytes <= LOCATION_BYTES_MAX
+  return isLegal && path !== ROOT ? index : undefined
 }
 
 function readFirstWord(location: Buffer): number {

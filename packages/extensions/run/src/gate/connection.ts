@@ -30,6 +30,9 @@ export abstract class Connection extends Duplex {
     this.on('error', () => undefined)
   }
 
+  /** The memory taken by output that the client has not accepted yet. */
+  abstract get bufferedBytes(): number
+
   /** Tells the primary that a drain should not wait for the end of this connection. */
   abstract markEndless(): void
 
@@ -39,8 +42,8 @@ export abstract class Connection extends Duplex {
   }
 
   /** Aborts the connection with an error, so that a partial response does not look complete. */
-  cut(): void {
-    this.destroy(new QuorumliteError('UNAVAILABLE', 'the connection to the program was aborted'))
+  cut(reason: string): void {
+    this.destroy(new QuorumliteError('UNAVAILABLE', reason))
   }
 
   // The proxy library calls these methods of a socket. The real sockets have their own settings.
@@ -54,7 +57,7 @@ export abstract class Connection extends Duplex {
  * Waits for a connection for a client, and releases it when `client` closes. Resolves with
  * undefined if the client has left, has waited too long, or too many wait.
  */
-export type Connect = (client: Closable) => Promise<Connection | undefined>
+export type Connect = (client: Closable, socket: Socket) => Promise<Connection | undefined>
 
 export interface Closable {
   readonly destroyed: boolean

@@ -19,6 +19,7 @@ import { HttpProxy } from './http-proxy.ts'
 import { LocalRoute } from './local-route.ts'
 import { ProgramDialer } from './program-socket.ts'
 import { RemoteRoute } from './remote-route.ts'
+import { SlowClients } from './slow-clients.ts'
 import { createTcpProxy } from './tcp-proxy.ts'
 import { serveTunnel, TUNNEL_PROTOCOL } from './tunnel.ts'
 
@@ -43,6 +44,8 @@ export interface GateOptions {
 
 /** A period during which connections are routed to the program on this machine. */
 export interface Serving {
+  /** Sets the result of the last health check, which all machines report as their readiness. */
+  setHealthy(isHealthy: boolean): void
   /**
    * Lets new requests wait for the next route, at all gates, and resolves when those in flight are
    * answered or the time is over. WebSockets, event streams and plain TCP get only a moment.
@@ -80,6 +83,7 @@ export class Gate {
   readonly #clients = new InFlight()
   readonly #routeChanged = new Wakeup(systemClock)
   readonly #heartbeats = new Set<Channel>()
+  readonly #slowClients: SlowClients
   #network: GateNetwork | undefined
   #local: LocalRoute | undefined
   #remote: RemoteRoute | undefined
@@ -91,10 +95,11 @@ export class Gate {
 
   constructor({ listen, protocol, trustProxy, appPort, log }: GateOptions) {
     this.#log = log
+    this.#slowClients = new SlowClients(log)
     this.#dialer = new ProgramDialer(appPort, log)
     this.#server =
       protocol === 'http'
-        ? new HttpProxy(this.#connect, this.#clients, trustProxy).server
+        ? new HttpProxy(this.#connect, this.#clients, trustProxy, log).server
         : createTcpProxy(this.#connect, this.#clients)
     this.#server.maxConnections = CLIENTS_MAX
     this.#server.on('connection', (socket) => {
@@ -115,6 +120,17 @@ export class Gate {
     return this.#remote?.isServing ?? false
   }
 
+  /** Whether this gate has a route to a program that has passed its last health check. */
+  get isProgramHealthy(): boolean {
+    if (this.#closing) return false
+    return this.#local?.state === 'serving' || (this.#remote?.isHealthy ?? false)
+  }
+
+  /** Resolves when the program's state or the contact with the primary changes, or on timeout. */
+  whenRouteChanges(timeoutMs: number, signal: AbortSignal): Promise<unknown> {
+    return this.#routeChanged.wait(timeoutMs, signal)
+  }
+
   /**
    * Listens for the other machines, and resolves with the address that they give to `forwardTo`.
    *
@@ -129,7 +145,7 @@ export class Gate {
     await network.handle(HEARTBEAT_PROTOCOL, (channel) => {
       this.#heartbeats.add(channel)
       void channel.closed.then(() => this.#heartbeats.delete(channel))
-      channel.onFrame(() => answerHeartbeat(channel, this.#local?.isAccepting ?? false))
+      channel.onFrame(() => answerHeartbeat(channel, this.#local?.state))
     })
     this.#network = network
     if (this.#isClosed) await network.close()
@@ -152,8 +168,14 @@ export class Gate {
 
   async isProgramListening(): Promise<boolean> {
     const socket = await this.#dialer.dial()
-    socket?.destroy()
-    return socket !== undefined
+    if (socket instanceof Error) return false
+    socket.destroy()
+    return true
+  }
+
+  /** Opens a connection whose output is not held back, so it must never reach a client. */
+  dialProgram(): Promise<Socket | NodeJS.ErrnoException> {
+    return this.#dialer.dial()
   }
 
   /**
@@ -163,10 +185,14 @@ export class Gate {
    */
   serve(confirm: () => Promise<void>): Serving {
     this.#local?.close()
-    this.#local = new LocalRoute(this.#dialer, confirm)
-    this.#routeChanged.wake()
-    for (const channel of this.#heartbeats) answerHeartbeat(channel, true)
+    this.#local = new LocalRoute(this.#dialer, confirm, this.#announce)
+    this.#announce()
     return this.#local
+  }
+
+  readonly #announce = (): void => {
+    this.#routeChanged.wake()
+    for (const channel of this.#heartbeats) answerHeartbeat(channel, this.#local?.state)
   }
 
   /** Stops accepting clients, and lets open and waiting requests finish for at most `drainMs`. */
@@ -206,7 +232,7 @@ export class Gate {
     return (this.#server.address() as AddressInfo).port
   }
 
-  readonly #connect = async (client: Closable): Promise<Connection | undefined> => {
+  readonly #connect = async (client: Closable, socket: Socket): Promise<Connection | undefined> => {
     if (client.destroyed || this.#waitingClients >= WAITING_CLIENTS_MAX) return undefined
     this.#clients.add(client)
     this.#waitingClients++
@@ -214,6 +240,7 @@ export class Gate {
     this.#waitingClients--
     if (client.destroyed) return void connection?.destroy()
     client.once('close', () => connection?.release())
+    if (connection) this.#slowClients.track(socket, connection)
     return connection
   }
 

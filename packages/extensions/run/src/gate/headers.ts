@@ -7,8 +7,16 @@ import { isIPv6 } from 'node:net'
 const HOP_BY_HOP = ['connection', 'keep-alive', 'proxy-connection', 'te', 'trailer', 'upgrade']
 /** A client that could remove these by naming them in `Connection` could smuggle a request. */
 const ESSENTIAL = new Set(['host', 'content-length', 'transfer-encoding'])
+/** With these headers, a proxy tells the program a client's address or authenticated identity. */
+const PROXY_HEADERS = [
+  '(x-)?forwarded(-.*)?',
+  '(x-|true-|x-cluster-|fastly-)?client-ip',
+  '(x-real|cf-connecting)-ip',
+  '(x-)?remote-(addr|user|name|email|groups?)',
+  'x-(webauth|auth-request)-.*',
+]
 /** CGI and WSGI do not tell a hyphen from an underscore, and PHP not from a dot either. */
-const FORWARDING = /^(forwarded|x[-_.]forwarded([-_.].*)?|x[-_.]real[-_.]ip)$/
+const FORWARDING = new RegExp(`^(${PROXY_HEADERS.join('|').replaceAll('-', '[-_.]')})$`)
 
 export function headersForProgram(
   request: IncomingMessage,

@@ -1,5 +1,5 @@
-// Watches the primary's process. A heartbeat is an empty frame, and its answer is one byte that says
-// whether the program serves. The primary also sends that byte as soon as it begins to serve.
+// Watches the primary's process. A heartbeat is an empty frame, and its answer is one byte with the
+// program's state. The primary also sends that byte as soon as the state changes.
 
 import { onAbort, sleep, systemClock } from '@quorumlite/runtime'
 import { type Channel, DialError, formatAddress } from '@quorumlite/transport'
@@ -28,8 +28,12 @@ const REDIAL_MAX_MS = 500
  */
 export type Contact = 'answers' | 'silent' | 'gone'
 
-export function answerHeartbeat(channel: Channel, isServing: boolean): void {
-  channel.send(Uint8Array.of(Number(isServing)))
+/** An unhealthy program still gets requests. Release 0.6 reads any byte but 0 as `serving`. */
+const PROGRAM_STATES = ['idle', 'serving', 'unhealthy'] as const
+export type ProgramState = (typeof PROGRAM_STATES)[number]
+
+export function answerHeartbeat(channel: Channel, state: ProgramState = 'idle'): void {
+  channel.send(Uint8Array.of(PROGRAM_STATES.indexOf(state)))
 }
 
 export class Heartbeat {
@@ -38,7 +42,7 @@ export class Heartbeat {
   readonly #log: Log
   readonly #onChange: () => void
   readonly #stopped = new AbortController()
-  #state: 'dialling' | 'idle' | 'serving' | 'silent' | 'gone' = 'dialling'
+  #state: 'dialling' | ProgramState | 'silent' | 'gone' = 'dialling'
   #hasAnswered = false
   #missedBeats = 0
   #channel: Channel | undefined
@@ -58,6 +62,10 @@ export class Heartbeat {
   }
 
   get isServing(): boolean {
+    return this.#state === 'serving' || this.#state === 'unhealthy'
+  }
+
+  get isHealthy(): boolean {
     return this.#state === 'serving'
   }
 
@@ -90,10 +98,10 @@ export class Heartbeat {
     await this.#network.authenticate(listener, channel)
     this.#channel = channel
     this.#dialError = undefined
-    channel.onFrame(([isServing]) => {
+    channel.onFrame(([code = 0]) => {
       this.#hasAnswered = true
       this.#missedBeats = 0
-      this.#enter(isServing ? 'serving' : 'idle')
+      this.#enter(PROGRAM_STATES[code] ?? 'serving')
     })
     channel.send(new Uint8Array())
     await channel.closed
@@ -113,7 +121,7 @@ export class Heartbeat {
     }
   }
 
-  #enter(state: 'idle' | 'serving' | 'silent' | 'gone'): void {
+  #enter(state: ProgramState | 'silent' | 'gone'): void {
     if (state === this.#state) return
     this.#state = state
     this.#onChange()

@@ -7,6 +7,9 @@ import type { ProgramSocket } from './program-socket.ts'
 
 /** The socket is not read while this much is held, so a download gains this much in each commit. */
 const HELD_BYTES_MAX = 2 * 1024 * 1024
+/** While all connections together buffer this much, the small limit applies instead. */
+const SHARED_BYTES_MAX = 16 * 1024 * 1024
+const SMALL_HELD_BYTES_MAX = 32 * 1024
 /**
  * After this much input, a connection waits for a snapshot. The program could otherwise store an
  * upload much faster than it is replicated, and all answers would wait for that backlog.
@@ -21,6 +24,8 @@ const LINGER_MS = 5000
 
 /** What a held connection needs of the machine that serves. */
 export interface ConnectionOwner {
+  /** The sum of `bufferedBytes` of its connections, which they keep up to date. */
+  bufferedBytes: number
   confirm(): Promise<void>
   markEndless(connection: Connection): void
   keepIdle(socket: ProgramSocket, idleSinceMs: number): void
@@ -32,6 +37,8 @@ export class HeldConnection extends Connection {
   /** Resolves when all that has arrived so far is released or dropped. */
   #released = Promise.resolve()
   #heldBytes = 0
+  /** This connection's share of the owner's `bufferedBytes`. */
+  #countedBytes = 0
   #inputBytes = 0
   #inputStepEnd = INPUT_STEP_BYTES
   #isReaderReady = true
@@ -47,6 +54,10 @@ export class HeldConnection extends Connection {
     socket.on('data', this.#hold).on('end', this.#holdEnd).on('close', this.#holdEnd)
     this.once('end', () => (this.#lingerUntilMs = systemClock.nowMs() + LINGER_MS))
     if (socket.destroyed || socket.readableEnded) this.#holdEnd()
+  }
+
+  get bufferedBytes(): number {
+    return this.destroyed ? 0 : this.#heldBytes + this.readableLength
   }
 
   markEndless(): void {
@@ -65,7 +76,7 @@ export class HeldConnection extends Connection {
       socket.write(input, () => this.#paceInput(input.length, done))
       return
     }
-    if (systemClock.nowMs() > this.#lingerUntilMs) this.cut()
+    if (systemClock.nowMs() > this.#lingerUntilMs) this.cut('the program has closed the connection')
     done()
   }
 
@@ -83,6 +94,7 @@ export class HeldConnection extends Connection {
     if (this.isReusable && isOpen && isEmpty && !this.#wasPaused)
       this.#owner.keepIdle(socket, this.#lastOutputMs)
     else socket.destroy()
+    this.#adjustFlow()
     done(error)
   }
 
@@ -92,7 +104,7 @@ export class HeldConnection extends Connection {
     this.#heldBytes += bytes
     this.#lastOutputMs = systemClock.nowMs()
     this.#adjustFlow()
-    const confirmed = this.#owner.confirm().catch(() => this.cut())
+    const confirmed = this.#owner.confirm().catch(this.#onUnconfirmed)
     this.#released = Promise.all([this.#released, confirmed]).then(() => {
       if (this.destroyed) return
       this.#heldBytes -= bytes
@@ -115,12 +127,21 @@ export class HeldConnection extends Connection {
     this.#inputBytes += bytes
     if (this.#inputBytes < this.#inputStepEnd || this.destroyed) return proceed()
     this.#inputStepEnd += Math.max(INPUT_STEP_BYTES, this.#inputBytes * INPUT_STEP_SHARE)
-    this.#owner.confirm().then(proceed, () => this.cut())
+    this.#owner.confirm().then(proceed, this.#onUnconfirmed)
+  }
+
+  readonly #onUnconfirmed = (cause: unknown): void => {
+    const reason = cause instanceof Error ? cause.message : String(cause)
+    this.cut(`the program's writes could not be replicated: ${reason}`)
   }
 
   #adjustFlow(): void {
+    const owner = this.#owner
+    owner.bufferedBytes += this.bufferedBytes - this.#countedBytes
+    this.#countedBytes = this.bufferedBytes
     if (this.destroyed) return
-    if (this.#isReaderReady && this.#heldBytes < HELD_BYTES_MAX) {
+    const bytesMax = owner.bufferedBytes < SHARED_BYTES_MAX ? HELD_BYTES_MAX : SMALL_HELD_BYTES_MAX
+    if (this.#isReaderReady && this.#heldBytes < bytesMax) {
       this.#socket.resume()
     } else {
       this.#wasPaused = true

@@ -3,14 +3,18 @@
 
 import {
   Agent,
+  type ClientRequest,
+  type ClientRequestArgs,
   createServer,
   IncomingMessage,
+  request as sendRequest,
   type Server,
   type ServerResponse,
   STATUS_CODES,
 } from 'node:http'
 import type { Socket } from 'node:net'
-import { createProxyServer, type ProxyServer } from 'httpxy'
+import { createProxyServer } from 'httpxy'
+import type { Log } from '../log.ts'
 import {
   CLIENT_SOCKET_OPTIONS,
   type Connect,
@@ -25,6 +29,7 @@ const HEADERS_TIMEOUT_MS = 60_000
 const KEEP_ALIVE_MS = 125_000
 /** This is more than most programs accept, so that their own limit applies. */
 const HEADER_BYTES_MAX = 64 * 1024
+const LOGGED_PATH_LENGTH = 200
 const PIPELINED_REQUESTS_MAX = 128
 /** The agent provides the connection, so the target only names the host of a request without one. */
 const TARGET = new URL('http://localhost')
@@ -39,9 +44,12 @@ export class HttpProxy {
   readonly #connect: Connect
   readonly #clients: InFlight
   readonly #trustProxy: boolean
+  readonly #log: Log
+  readonly #agent = new GateAgent({ keepAlive: true })
   readonly #pipelined = new WeakMap<Socket, { count: number }>()
 
-  constructor(connect: Connect, clients: InFlight, trustProxy: boolean) {
+  constructor(connect: Connect, clients: InFlight, trustProxy: boolean, log: Log) {
+    this.#log = log
     this.#connect = connect
     this.#clients = clients
     this.#trustProxy = trustProxy
@@ -72,34 +80,55 @@ export class HttpProxy {
   }
 
   async #serveRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { socket } = request
-    request.headers = headersForProgram(request, this.#trustProxy)
-    const connection = await this.#connect(response)
+    const { socket, method, url: path } = request
+    const headers = headersForProgram(request, this.#trustProxy)
+    const connection = await this.#connect(response, socket)
     if (!connection) return refuse(response, 503)
 
     let answer: IncomingMessage | undefined
-    const proxy = createProxy(connection, { mayReuse: true })
-    proxy.on('proxyReq', (outgoing) => {
-      // The library would put a slash before `*` and before an absolute URL.
-      outgoing.path = request.url ?? '/'
-      outgoing.on('close', () => response.headersSent || refuse(response, 502))
-    })
-    proxy.on('error', () => {
-      if (!response.headersSent) refuse(response, 502)
-      else if (answer && !answer.complete) reset(socket)
-    })
-    proxy.on('proxyRes', (received) => {
-      answer = received
-      // Browsers reconnect to an event stream by themselves, but they do not repeat a POST.
-      const isEventStream = answer.headers['content-type']?.startsWith('text/event-stream')
-      if (isEventStream && request.method === 'GET') {
-        connection.markEndless()
-        this.#clients.markEndless(response)
+    const fail = (error: Error): void => {
+      if (!response.headersSent) {
+        this.#logBadGateway(request, error)
+        refuse(response, 502)
+      } else if (answer && !answer.complete) reset(socket)
+    }
+    const agent = this.#agent
+    const options = { method, path, headers, agent, connection, maxHeaderSize: HEADER_BYTES_MAX }
+    let outgoing: ClientRequest
+    try {
+      outgoing = sendRequest(options)
+    } catch (error) {
+      return fail(new Error(`the request cannot be forwarded: ${(error as Error).message}`))
+    }
+    outgoing.on('error', fail)
+    outgoing.on('close', () => answer ?? fail(new Error('the program sent no HTTP response')))
+    outgoing.on('response', (received) => {
+      try {
+        this.#passAnswer(received.on('error', fail), response, connection)
+        answer = received
+      } catch (error) {
+        // Node parses some status lines that it refuses to send.
+        fail(error as Error)
       }
-      if (!this.server.listening) response.shouldKeepAlive = false
-      passAnswer(answer, response)
     })
-    await proxy.web(request, response).catch(() => reset(socket))
+    const hasBody = 'content-length' in headers || 'transfer-encoding' in headers
+    if (hasBody) request.pipe(outgoing)
+    else outgoing.end()
+  }
+
+  #passAnswer(answer: IncomingMessage, response: ServerResponse, connection: Connection): void {
+    // Browsers reconnect to an event stream by themselves, but they do not repeat a POST.
+    const isEventStream = answer.headers['content-type']?.startsWith('text/event-stream')
+    if (isEventStream && response.req.method === 'GET') {
+      connection.markEndless()
+      this.#clients.markEndless(response)
+    }
+    if (!this.server.listening) response.shouldKeepAlive = false
+    response.writeHead(answer.statusCode ?? 0, answer.statusMessage, headersForClient(answer))
+    // The body of a streamed answer may begin much later, so an empty write sends the headers.
+    // `flushHeaders` would change their bytes that are not ASCII.
+    if (answer.headers['content-length'] === undefined) response.write(Buffer.alloc(0))
+    answer.pipe(response)
   }
 
   async #serveWebSocket(request: IncomingMessage, head: Buffer): Promise<void> {
@@ -108,14 +137,16 @@ export class HttpProxy {
     socket.once('end', leave).once('finish', leave)
     const headers = headersForProgram(request, this.#trustProxy)
     request.headers = { ...headers, connection: 'Upgrade', upgrade: 'websocket' }
-    const connection = await this.#connect(socket)
+    const connection = await this.#connect(socket, socket)
     if (!connection) return refuseWebSocket(socket, 503)
 
     const { bytesWritten } = socket
-    const proxy = createProxy(connection, { mayReuse: false })
-    proxy.on('error', () => {
-      if (socket.bytesWritten === bytesWritten) refuseWebSocket(socket, 502)
-      else if (!socket.writableEnded) reset(socket)
+    const proxy = createWebSocketProxy(connection)
+    proxy.on('error', (error) => {
+      if (socket.bytesWritten === bytesWritten) {
+        this.#logBadGateway(request, error)
+        refuseWebSocket(socket, 502)
+      } else if (!socket.writableEnded) reset(socket)
     })
     proxy.on('open', () => {
       socket.off('end', leave)
@@ -123,6 +154,17 @@ export class HttpProxy {
       this.#clients.markEndless(socket)
     })
     await proxy.ws(request, socket, {}, head)
+  }
+
+  #logBadGateway({ method, url = '', socket }: IncomingMessage, error: Error): void {
+    if (socket.destroyed) return
+    const { code = '', message } = error as NodeJS.ErrnoException
+    let reason = message
+    if (code === 'ECONNRESET') reason = 'the program closed the connection without responding'
+    if (/^(HPE|ERR)_/.test(code)) reason = `the program's response is not valid HTTP: ${message}`
+    // The query may contain secrets.
+    const [path] = url.slice(0, LOGGED_PATH_LENGTH).split('?')
+    this.#log('warn', `${method} ${path} failed with status 502: ${reason}`)
   }
 }
 
@@ -142,30 +184,23 @@ class GateRequest extends IncomingMessage {
   set upgrade(_: boolean) {}
 }
 
-/** Creates a proxy for one request. Its agent has no pool, because the primary keeps the sockets. */
-function createProxy(connection: Connection, { mayReuse }: { mayReuse: boolean }): ProxyServer {
-  const agent = new Agent({ keepAlive: true })
-  agent.createConnection = () => connection
-  agent.keepSocketAlive = () => {
-    connection.isReusable = mayReuse
+/** Sends each request on the connection in its options. The primary keeps the idle sockets. */
+class GateAgent extends Agent {
+  override createConnection(options: ClientRequestArgs & { connection: Connection }): Connection {
+    return options.connection
+  }
+
+  override keepSocketAlive(connection: Connection): boolean {
+    connection.isReusable = true
     return false
   }
-  // The library takes `ssl` as the base of the request's options, also without TLS.
-  const ssl = { maxHeaderSize: HEADER_BYTES_MAX }
-  return createProxyServer({ target: TARGET, agent, ssl, selfHandleResponse: true })
 }
 
-function passAnswer(answer: IncomingMessage, response: ServerResponse): void {
-  try {
-    response.writeHead(answer.statusCode ?? 0, answer.statusMessage, headersForClient(answer))
-  } catch {
-    // Node parses some status lines that it refuses to send.
-    return refuse(response, 502)
-  }
-  // The body of a streamed answer may begin much later, so an empty write sends the headers.
-  // `flushHeaders` would change their bytes that are not ASCII.
-  if (answer.headers['content-length'] === undefined) response.write(Buffer.alloc(0))
-  answer.pipe(response)
+function createWebSocketProxy(connection: Connection) {
+  const agent = new Agent()
+  agent.createConnection = () => connection
+  // The library takes `ssl` as the base of the request's options, also without TLS.
+  return createProxyServer({ target: TARGET, agent, ssl: { maxHeaderSize: HEADER_BYTES_MAX } })
 }
 
 function refuse(response: ServerResponse, status: 502 | 503): void {

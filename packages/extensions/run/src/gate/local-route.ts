@@ -2,6 +2,7 @@
 
 import { systemClock } from '@quorumlite/runtime'
 import { type Connection, InFlight } from './connection.ts'
+import type { ProgramState } from './heartbeat.ts'
 import { type ConnectionOwner, HeldConnection } from './held-connection.ts'
 import type { ProgramDialer, ProgramSocket } from './program-socket.ts'
 
@@ -21,9 +22,13 @@ export class LocalRoute implements ConnectionOwner {
   readonly #dialer: ProgramDialer
   readonly #connections = new InFlight<Connection>()
   readonly #idle = new Set<IdleSocket>()
+  readonly #onChange: () => void
   #isAccepting = true
+  #isHealthy = true
+  bufferedBytes = 0
 
-  constructor(dialer: ProgramDialer, confirm: () => Promise<void>) {
+  constructor(dialer: ProgramDialer, confirm: () => Promise<void>, onChange: () => void) {
+    this.#onChange = onChange
     this.#dialer = dialer
     this.confirm = confirm
   }
@@ -32,14 +37,23 @@ export class LocalRoute implements ConnectionOwner {
     return this.#isAccepting
   }
 
+  get state(): ProgramState {
+    if (!this.#isAccepting) return 'idle'
+    return this.#isHealthy ? 'serving' : 'unhealthy'
+  }
+
+  setHealthy(isHealthy: boolean): void {
+    if (isHealthy === this.#isHealthy) return
+    this.#isHealthy = isHealthy
+    this.#onChange()
+  }
+
   /** Resolves with undefined if the program does not listen, or this route has ended. */
   async connect(): Promise<Connection | undefined> {
     if (!this.#isAccepting) return undefined
     const socket = this.#takeIdle() ?? (await this.#dialer.dial())
-    if (!socket || !this.#isAccepting) {
-      socket?.destroy()
-      return undefined
-    }
+    if (socket instanceof Error) return undefined
+    if (!this.#isAccepting) return void socket.destroy()
     const connection = new HeldConnection(socket, this)
     this.#connections.add(connection)
     return connection
@@ -52,7 +66,8 @@ export class LocalRoute implements ConnectionOwner {
 
   close(): void {
     this.#stopAccepting()
-    for (const connection of this.#connections.all) connection.cut()
+    for (const connection of this.#connections.all)
+      connection.cut('the program was stopped, or its machine is no longer the primary')
   }
 
   markEndless(connection: Connection): void {
@@ -82,6 +97,7 @@ export class LocalRoute implements ConnectionOwner {
 
   #stopAccepting(): void {
     this.#isAccepting = false
+    this.#onChange()
     for (const idle of this.#idle) idle.take().destroy()
   }
 }

@@ -19,15 +19,15 @@ export class ProgramDialer {
     this.#log = log
   }
 
-  /** Resolves with undefined if nothing accepts the connection. */
-  async dial(): Promise<ProgramSocket | undefined> {
+  /** Resolves with the error if nothing accepts the connection. */
+  async dial(): Promise<ProgramSocket | NodeJS.ErrnoException> {
     let result = await this.#dial('127.0.0.1', SOURCE_ADDRESS)
     if (result instanceof ProgramSocket) return result
     if (result.syscall === 'bind' && result.code === 'EADDRNOTAVAIL')
       result = await this.#dial('127.0.0.1')
     if (!(result instanceof ProgramSocket) && result.code === 'ECONNREFUSED')
-      result = await this.#dialIpv6()
-    if (!(result instanceof ProgramSocket)) return undefined
+      result = (await this.#dialIpv6()) ?? result
+    if (!(result instanceof ProgramSocket)) return result
     if (result.localAddress !== SOURCE_ADDRESS && !this.#hasWarned) {
       this.#hasWarned = true
       this.#log(
@@ -38,9 +38,10 @@ export class ProgramDialer {
     return result
   }
 
-  async #dialIpv6(): Promise<ProgramSocket | NodeJS.ErrnoException> {
+  async #dialIpv6(): Promise<ProgramSocket | Error | undefined> {
     const ipv6 = await this.#dial('::1')
-    if (!(ipv6 instanceof ProgramSocket)) return ipv6
+    // Only a timeout, which has no code, shows that the program listens there.
+    if (!(ipv6 instanceof ProgramSocket)) return ipv6.code ? undefined : ipv6
     // The program may have begun to listen on both addresses since IPv4 was refused.
     const ipv4 = await this.#dial('127.0.0.1', SOURCE_ADDRESS)
     if (!(ipv4 instanceof ProgramSocket)) return ipv6

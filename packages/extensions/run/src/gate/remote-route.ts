@@ -56,6 +56,10 @@ export class RemoteRoute {
     return this.#heartbeat.isServing
   }
 
+  get isHealthy(): boolean {
+    return this.#heartbeat.isHealthy
+  }
+
   get isClosed(): boolean {
     return this.#closing !== undefined
   }

@@ -5,7 +5,7 @@ import { CLIENT_SOCKET_OPTIONS, type Connect, type InFlight, reset } from './con
 
 export function createTcpProxy(connect: Connect, clients: InFlight): Server {
   async function serve(client: Socket): Promise<void> {
-    const connection = await connect(client)
+    const connection = await connect(client, client)
     if (!connection) return reset(client)
     connection.markEndless()
     clients.markEndless(client)

@@ -11,7 +11,7 @@
 // Either side cuts a connection by aborting the channel.
 
 import { settlesWithin, systemClock, withResolvers } from '@quorumlite/runtime'
-import type { Channel } from '@quorumlite/transport'
+import { type Channel, STREAM_WINDOW_BYTES } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { Connection } from './connection.ts'
 
@@ -20,6 +20,7 @@ export const TUNNEL_PROTOCOL = '/quorumlite/run/tunnel/1'
 const KIND = { open: 1, granted: 2, idle: 3, data: 4, end: 5, endless: 6, release: 7, reuse: 8 }
 /** A tunnel is aborted if the primary does not answer `open` or a release in this time. */
 const REPLY_TIMEOUT_MS = 10_000
+const TUNNEL_CLOSED = "the connection to the primary was aborted; see the primary's log"
 
 /** The forwarding machine's end of a tunnel. */
 export class Tunnel {
@@ -86,7 +87,7 @@ export function serveTunnel(
 
   async function open(): Promise<void> {
     const connection = await connect()
-    if (isClosed) return connection?.cut()
+    if (isClosed) return connection?.cut(TUNNEL_CLOSED)
     if (!connection || connection.destroyed) return void send(channel, KIND.idle)
     current = connection
     send(channel, KIND.granted)
@@ -127,7 +128,7 @@ export function serveTunnel(
   })
   void channel.closed.then(() => {
     isClosed = true
-    current?.cut()
+    current?.cut(TUNNEL_CLOSED)
   })
 }
 
@@ -143,6 +144,11 @@ class ForwardedConnection extends Connection {
   constructor(tunnel: Tunnel) {
     super()
     this.#tunnel = tunnel
+  }
+
+  /** The window of a paused stream fills up. The primary then buffers about as much. */
+  get bufferedBytes(): number {
+    return this.destroyed ? 0 : this.readableLength + STREAM_WINDOW_BYTES
   }
 
   markEndless(): void {
@@ -161,8 +167,9 @@ class ForwardedConnection extends Connection {
   /** Output that has arrived with its end is still delivered. */
   onTunnelClosed(): void {
     this.#isTunnelClosed = true
-    if (this.#hasProgramEnded && !this.readableEnded) this.once('end', () => this.cut())
-    else this.cut()
+    if (this.#hasProgramEnded && !this.readableEnded)
+      this.once('end', () => this.cut(TUNNEL_CLOSED))
+    else this.cut(TUNNEL_CLOSED)
   }
 
   override _read(): void {

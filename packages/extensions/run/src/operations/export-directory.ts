@@ -8,6 +8,11 @@ import { createTree, type TreeSize } from '../directory/tree.ts'
 import { SnapshotReader, withSnapshot } from '../store/snapshot-reader.ts'
 import { readState, type StoreReader } from '../store/store.ts'
 
+interface ExportResult extends TreeSize {
+  /** The newest version of the program that may have written the files. */
+  readonly appVersion?: string
+}
+
 /**
  * Writes the newest snapshot to a new directory, which appears when all blocks have matched their
  * hashes and are on disk. The program keeps running.
@@ -18,7 +23,7 @@ export function exportDirectory(
   db: Database,
   directory: string,
   options: RestoreOptions,
-): Promise<TreeSize> {
+): Promise<ExportResult> {
   return withSnapshot(db, options.signal, (snapshot) => write(snapshot, directory, options))
 }
 
@@ -27,7 +32,7 @@ export async function exportPastDirectory(
   past: StoreReader,
   directory: string,
   options: RestoreOptions,
-): Promise<TreeSize> {
+): Promise<ExportResult> {
   return write(new SnapshotReader(past, await readState(past)), directory, options)
 }
 
@@ -35,7 +40,7 @@ async function write(
   snapshot: SnapshotReader,
   given: string,
   options: RestoreOptions,
-): Promise<TreeSize> {
+): Promise<ExportResult> {
   const directory = resolve(given)
   if (snapshot.state.published === 0) {
     throw new QuorumliteError(
@@ -61,7 +66,8 @@ async function write(
     if (process.platform === 'win32' && existsSync(directory)) rmdirSync(directory)
     renameSync(temporary, directory)
     await syncDirectory(dirname(directory))
-    return tree.size()
+    const { appVersion } = snapshot.state
+    return { ...tree.size(), ...(appVersion && { appVersion }) }
   } catch (error) {
     if (temporary) rmSync(temporary, { recursive: true, force: true })
     throw toFileError(directory, error)

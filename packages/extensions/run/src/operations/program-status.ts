@@ -22,6 +22,8 @@ export interface ProgramStatus {
 }
 
 const POLL_MS = 100
+/** A restore removes the reports of all machines, and they report again within this time. */
+const REPORTS_MS = 3_000
 
 /**
  * Joins the supervisors' reports with the answers of their nodes, since a dead one reports nothing.
@@ -98,7 +100,7 @@ const SEE_STATUS = "Check 'quorumlite program status' and the affected machine's
 /**
  * Waits, with no timeout, until the program is serving in a primary term later than `formerToken`.
  *
- * @throws QuorumliteError UNAVAILABLE if the program fails; ABORTED
+ * @throws QuorumliteError UNAVAILABLE if the program fails, or no machine may run it; ABORTED
  */
 export async function waitUntilServing(
   client: Client,
@@ -106,9 +108,18 @@ export async function waitUntilServing(
   signal: AbortSignal,
 ): Promise<MachineStatus> {
   const store = new Store(client)
-  for (;;) {
+  for (let eligibleMs = systemClock.nowMs(); ;) {
     const { token, nodeId } = await store.read(signal)
-    const { machines } = await readProgramStatus(client)
+    const { machines, problems } = await readProgramStatus(client)
+    const running = machines.filter(({ state }) => state !== 'stopped' && state !== 'unreachable')
+    if (running.length === 0 || running.some(({ state }) => state !== 'ineligible'))
+      eligibleMs = systemClock.nowMs()
+    if (systemClock.nowMs() - eligibleMs > REPORTS_MS) {
+      const message = `no machine can run the program: ${problems.slice(1).join('; ')}`
+      throw new QuorumliteError('UNAVAILABLE', message, {
+        hint: "To return to an older version of the program, pass that version to 'quorumlite program restore' with --app-version.",
+      })
+    }
     const primary = machines.find((machine) => token !== formerToken && machine.nodeId === nodeId)
     if (primary?.state === 'serving') return primary
     const problem =

@@ -7,8 +7,16 @@ import { createTree, type TreeSize } from '../directory/tree.ts'
 import { assertUnused, importDirectory } from '../store/import-directory.ts'
 import { replacedError } from '../store/snapshot-writer.ts'
 import { RUN_DATABASE, Store } from '../store/store.ts'
-import { checkLinks } from '../supervisor/setup-check.ts'
+import { isOlder } from '../supervisor/eligibility.ts'
+import { assertNoLinkedDatabase } from '../supervisor/setup-check.ts'
 import { assertLinux } from '../supervisor/supervisor.ts'
+
+interface RestoreDirectoryOptions extends RestoreOptions {
+  /** Replaces the cluster's program version, even with an older one. */
+  readonly appVersion?: string | undefined
+  /** The version that wrote the files. By default, the cluster's version is raised to it. */
+  readonly writtenBy?: string | undefined
+}
 
 /**
  * Replaces the cluster's directory by a local one. The files go to a second database while the
@@ -21,7 +29,7 @@ import { assertLinux } from '../supervisor/supervisor.ts'
 export async function restoreDirectory(
   client: Client,
   given: string,
-  { signal, onProgress }: RestoreOptions,
+  { signal, onProgress, appVersion, writtenBy }: RestoreDirectoryOptions,
 ): Promise<TreeSize & { readonly token: string }> {
   assertLinux()
   const present = await new Store(client).read()
@@ -31,7 +39,7 @@ export async function restoreDirectory(
   const scanned = await readTree(directory, present, signal)
   const size = scanned.size()
   if (size.files === 0) throw withoutFiles(given)
-  checkLinks(scanned, () => undefined)
+  assertNoLinkedDatabase(scanned)
 
   // The name is unique, so that this restore never copies the unfinished database of another one.
   const prefix = `${RUN_DATABASE}-restore-`
@@ -41,11 +49,13 @@ export async function restoreDirectory(
   const staging = new Store(client, prefix + crypto.randomUUID().slice(0, 8))
   try {
     await staging.create()
-    const claimed = await staging.claim(await staging.read(), { nodeId: 0 })
+    const claim = { nodeId: 0, appVersion: appVersion ?? newerOf(present.appVersion, writtenBy) }
+    const claimed = await staging.claim(await staging.read(), claim)
     if (!claimed) throw replacedError()
     const tree = await createTree(directory, { seed: claimed.seed, excludes: present.excludes })
     let bytes = 0
-    await importDirectory(staging, claimed, tree, {
+    // The copy belongs to the operator, so its own mode and owner could lock the program out.
+    await importDirectory(staging, claimed, tree, present.root, {
       signal,
       onCompared: (_path, _compared, changed) =>
         onProgress?.(Math.min((bytes += changed), size.bytes), size.bytes),
@@ -56,6 +66,10 @@ export async function restoreDirectory(
     // If this fails, the next restore drops the database.
     await client.dropDatabase(staging.db.name).catch(() => undefined)
   }
+}
+
+function newerOf(version: string | null, other: string | undefined): string | undefined {
+  return version === null || (other !== undefined && isOlder(version, other)) ? other : version
 }
 
 function withoutFiles(directory: string): QuorumliteError {

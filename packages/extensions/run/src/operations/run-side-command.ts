@@ -2,11 +2,15 @@ import { constants } from 'node:os'
 import { onAbort, withResolvers } from '@quorumlite/runtime'
 import { dialLocally } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { Account } from '../program/account.ts'
+import { programEnvironment } from '../program/environment.ts'
 import { startLauncher } from '../program/launcher.ts'
 import type { Program } from '../program/program.ts'
 import { STOP_GRACE_MS } from '../supervisor/program-run.ts'
-import { SIDE_COMMAND_SOCKET, type SideMessage } from '../supervisor/side-commands.ts'
+import {
+  SIDE_COMMAND_SOCKET,
+  type SideMessage,
+  type SideSettings,
+} from '../supervisor/side-commands.ts'
 import { assertLinux } from '../supervisor/supervisor.ts'
 
 /**
@@ -31,7 +35,7 @@ export async function runSideCommand(
       },
     )
   })
-  const started = withResolvers<Account | undefined>()
+  const started = withResolvers<SideSettings>()
   const committed = withResolvers<void>()
   const ended = withResolvers<never>()
   ended.promise.catch(() => undefined)
@@ -43,7 +47,7 @@ export async function runSideCommand(
       case 'refused':
         return ended.reject(elsewhereError(message.primary))
       case 'start':
-        return started.resolve(message.account)
+        return started.resolve(message)
       case 'pause':
         return program?.pause()
       case 'resume':
@@ -56,8 +60,8 @@ export async function runSideCommand(
   })
 
   try {
-    const account = await Promise.race([ended.promise, started.promise])
-    const environment = process.env
+    const { account, hasS3Archive } = await Promise.race([ended.promise, started.promise])
+    const environment = programEnvironment(process.env, hasS3Archive)
     const launcher = await startLauncher({ command, account, environment, hasInput: true })
     try {
       program = await launcher.start()

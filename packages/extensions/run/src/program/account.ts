@@ -39,16 +39,37 @@ export function findAccount(user: string): Account {
   return account
 }
 
+type Table = 'passwd' | 'group'
+
+export function nameOf(table: Table, id: number): string | undefined {
+  return findEntry(table, String(id))?.[0]
+}
+
+export function idOf(table: Table, name: string | undefined): number | undefined {
+  const id = name && findEntry(table, name)?.[2]
+  return id ? Number(id) : undefined
+}
+
 function lookUp(nameOrUid: string): Account | undefined {
+  const [name, , uid, gid, , home] = findEntry('passwd', nameOrUid) ?? []
+  return name ? { name, uid: Number(uid), gid: Number(gid), home: home || '/' } : undefined
+}
+
+/** Each lookup starts a process, and every snapshot needs the directory's owner. */
+const entries = new Map<string, string[] | undefined>()
+
+/** Returns the fields of a line in passwd(5) or group(5). */
+function findEntry(table: Table, nameOrId: string): string[] | undefined {
+  const key = `${table}:${nameOrId}`
+  if (entries.has(key)) return entries.get(key)
   // getent also knows the accounts of LDAP and systemd, but small images lack it.
-  const { status, stdout } = spawnSync('getent', ['passwd', nameOrUid], { encoding: 'utf8' })
-  for (const line of (status === 0 ? stdout : readText('/etc/passwd')).split('\n')) {
-    const [name, , uid, gid, , home] = line.split(':')
-    if (name && (name === nameOrUid || uid === nameOrUid)) {
-      return { name, uid: Number(uid), gid: Number(gid), home: home || '/' }
-    }
-  }
-  return undefined
+  const { status, stdout } = spawnSync('getent', [table, nameOrId], { encoding: 'utf8' })
+  const found = (status === 0 ? stdout : readText(`/etc/${table}`))
+    .split('\n')
+    .map((line) => line.split(':'))
+    .find(([name, , id]) => name && (name === nameOrId || id === nameOrId))
+  entries.set(key, found)
+  return found
 }
 
 /** Tries the switch, because capabilities and user namespaces decide about it too. */

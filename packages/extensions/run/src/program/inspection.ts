@@ -38,6 +38,16 @@ export function inspectFiles(pids: readonly number[]): OpenFiles {
   }
 }
 
+/** Returns `DEVICE:INODE` of each file that is open under a name that has been unlinked. */
+export function listUnlinkedFiles(pids: readonly number[]): Set<string> {
+  const identify = (link: string): string | undefined => {
+    if (!readlinkSync(link).endsWith(' (deleted)')) return undefined
+    const { dev, ino } = statSync(link, { bigint: true })
+    return `${dev}:${ino}`
+  }
+  return new Set(pids.flatMap(descriptorsOf).flatMap((it) => ifReadable(() => identify(it)) ?? []))
+}
+
 /** Whether this process lacks the right to see the open files of another one. */
 export function isHidden(pid: number): boolean {
   try {
@@ -92,11 +102,12 @@ function readStart(path: string | Buffer): Buffer | undefined {
   }
 }
 
+function descriptorsOf(pid: number): string[] {
+  return listNames(`/proc/${pid}/fd`).map((descriptor) => `/proc/${pid}/fd/${descriptor}`)
+}
+
 function writtenDatabases(pid: number, prefix: string): string[] {
-  return listNames(`/proc/${pid}/fd`).flatMap((descriptor) => {
-    const link = `/proc/${pid}/fd/${descriptor}`
-    return ifReadable(() => writtenDatabase(link, prefix)) ?? []
-  })
+  return descriptorsOf(pid).flatMap((link) => ifReadable(() => writtenDatabase(link, prefix)) ?? [])
 }
 
 function writtenDatabase(link: string, prefix: string): string | undefined {

@@ -20,11 +20,18 @@ export class Program {
   readonly #processes: MarkedProcesses
   /** After the kill, the mark belongs to the next run, which this object must not touch. */
   #killed: Promise<void> | undefined
+  #pausedAtMs: number | undefined
+  #pausedMs = 0
 
   constructor(pid: number, exited: Promise<Exit>, processes: MarkedProcesses) {
     this.#pid = pid
     this.exited = exited
     this.#processes = processes
+  }
+
+  /** A monotonic time that stands still while the program is paused. */
+  get unpausedMs(): number {
+    return (this.#pausedAtMs ?? systemClock.nowMs()) - this.#pausedMs
   }
 
   pids(): number[] {
@@ -33,10 +40,13 @@ export class Program {
 
   /** Sends SIGSTOP to all processes. A system call that has begun can still finish afterwards. */
   pause(): void {
+    this.#pausedAtMs ??= systemClock.nowMs()
     if (this.#killed === undefined) this.#processes.signalAll('SIGSTOP')
   }
 
   resume(): void {
+    if (this.#pausedAtMs !== undefined) this.#pausedMs += systemClock.nowMs() - this.#pausedAtMs
+    this.#pausedAtMs = undefined
     if (this.#killed === undefined) this.#processes.signalAll('SIGCONT')
   }
 

@@ -1,5 +1,6 @@
 import { QuorumliteError } from '@quorumlite/wire'
 import { describePaths, type Path } from '../directory/records.ts'
+import type { RootAttributes } from '../directory/root-attributes.ts'
 import type { ScanOptions } from '../directory/scan.ts'
 import { Snapshotter } from '../directory/snapshotter.ts'
 import type { Tree } from '../directory/tree.ts'
@@ -28,6 +29,7 @@ export async function importDirectory(
   store: Store,
   claimed: StoreState,
   tree: Tree,
+  root: RootAttributes | null,
   options: Omit<ScanOptions, 'watcher'>,
 ): Promise<void> {
   // Hard links take a few scans even if nothing writes.
@@ -40,6 +42,6 @@ export async function importDirectory(
   using snapshotter = new Snapshotter(tree, { pause, resume: () => undefined }, options)
   const writer = await SnapshotWriter.open(store.db, claimed)
   await snapshotter.take(writer)
-  await writer.publish(tree.exclusions.patterns)
+  await writer.publish(tree.exclusions.patterns, root)
   await store.release(claimed.token)
 }

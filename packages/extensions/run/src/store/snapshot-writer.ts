@@ -1,6 +1,7 @@
 import type { Database, SqlStatement } from '@quorumlite/client'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import type { ChangeSink, EntryRecord, Path } from '../directory/records.ts'
+import { areDefault, type RootAttributes } from '../directory/root-attributes.ts'
 import { REMOVAL_KEPT_IDS, type SnapshotPosition, type StoreState } from './store.ts'
 
 /** Changes are sent ahead from this size on. It keeps a write below the 1 MiB that need an upload. */
@@ -24,6 +25,8 @@ const DELETE_SUPERSEDED_ENTRIES = `delete from entry where id in (
   from (select path, max(id) as id from entry not indexed where id > ?1 and id <= ?2 group by 1) as new
   cross join entry as old where old.path = new.path and old.id < new.id)`
 
+type StoredSettings = readonly [excludes: string, root: string]
+
 interface PendingRow {
   readonly table: 'entry' | 'block'
   readonly values: readonly [id: number, ...SqlValue[]]
@@ -41,7 +44,7 @@ export class SnapshotWriter implements ChangeSink {
   #written: number
   #published: number
   #collected: number
-  #excludes: string
+  #settings: StoredSettings
   readonly #pending: PendingRow[] = []
   #pendingBytes = 0
 
@@ -59,7 +62,7 @@ export class SnapshotWriter implements ChangeSink {
     this.#written = claimed.published
     this.#published = claimed.published
     this.#collected = claimed.collected
-    this.#excludes = JSON.stringify(claimed.excludes)
+    this.#settings = encodeSettings(claimed.excludes, claimed.root)
   }
 
   get position(): SnapshotPosition {
@@ -86,23 +89,27 @@ export class SnapshotWriter implements ChangeSink {
   }
 
   async makeRoom(): Promise<void> {
-    while (this.#pendingBytes >= WRITE_BYTES) await this.#send(this.#published, this.#excludes)
+    while (this.#pendingBytes >= WRITE_BYTES) await this.#send(this.#published, this.#settings)
   }
 
   /**
    * Makes all changes so far visible in one commit, and returns true. Without changes, a
    * linearizable read confirms that this machine is still the primary.
    */
-  async publish(excludes: readonly string[]): Promise<boolean> {
-    const patterns = JSON.stringify(excludes)
+  async publish(excludes: readonly string[], root: RootAttributes | null): Promise<boolean> {
+    // Release 0.6 stored no attributes, and only its first primary has the right ones. A former
+    // secondary must not overwrite those with its defaults.
+    const isUnknown = root !== null && this.#settings[1] === 'null' && areDefault(root)
+    const settings = encodeSettings(excludes, isUnknown ? null : root)
+    const isChanged = settings.some((it, i) => it !== this.#settings[i])
     // Such a snapshot needs an id of its own, even if it has no record.
-    if (patterns !== this.#excludes || this.#published === 0) this.#lastId++
+    if (isChanged || this.#published === 0) this.#lastId++
     if (this.#lastId === this.#published) {
       await this.#assertPrimary()
       return false
     }
     await this.makeRoom()
-    await this.#send(this.#lastId, patterns)
+    await this.#send(this.#lastId, settings)
     return true
   }
 
@@ -133,19 +140,19 @@ export class SnapshotWriter implements ChangeSink {
   }
 
   /** Writes the oldest pending rows, which are all of them if they have less than `WRITE_BYTES`. */
-  async #send(published: number, excludes: string): Promise<void> {
+  async #send(published: number, settings: StoredSettings): Promise<void> {
     let bytes = 0
     const lastIndex = this.#pending.findIndex((row) => (bytes += row.bytes) >= WRITE_BYTES)
     const rows = this.#pending.splice(0, lastIndex < 0 ? Infinity : lastIndex + 1)
     this.#pendingBytes -= bytes
     const written = Math.max(published, rows.at(-1)?.values[0] ?? 0)
     await this.#writeFenced(...toInserts('entry', rows), ...toInserts('block', rows), {
-      sql: 'update state set written = ?, published = ?, excludes = ?',
-      params: [written, published, excludes],
+      sql: 'update state set written = ?, published = ?, excludes = ?, root = ?',
+      params: [written, published, ...settings],
     })
     this.#written = written
     this.#published = published
-    this.#excludes = excludes
+    this.#settings = settings
   }
 
   /** Removes what a former primary has sent ahead, since the next snapshot would publish it. */
@@ -199,6 +206,10 @@ function toInserts(table: PendingRow['table'], all: readonly PendingRow[]): SqlS
     statements.push({ sql: `insert into ${table} values ${tuples.join()}`, params: some.flat() })
   }
   return statements
+}
+
+function encodeSettings(excludes: readonly string[], root: RootAttributes | null): StoredSettings {
+  return [JSON.stringify(excludes), JSON.stringify(root)]
 }
 
 function encodePath(path: Path): Buffer {

@@ -5,6 +5,7 @@
 import type { Client, Database } from '@quorumlite/client'
 import { systemRandom } from '@quorumlite/runtime'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
+import type { RootAttributes } from '../directory/root-attributes.ts'
 
 /** The name of the database in which `quorumlite run` keeps the directory. */
 export const RUN_DATABASE = 'quorumlite-run'
@@ -36,6 +37,11 @@ const SCHEMA = [
     data blob) strict`,
   'create index if not exists block_by_file on block (file_id, number)',
 ]
+/** Release 0.6 ignores these columns, and a database that it has created lacks them. */
+const ADDED_COLUMNS = [
+  'alter table state add column root text',
+  'alter table state add column app_version text',
+]
 
 /** Identifies a snapshot. The id alone would not, because a restore sets it back. */
 export interface SnapshotPosition {
@@ -50,6 +56,9 @@ export interface StoreState extends SnapshotPosition {
   readonly seed: string
   /** The patterns with which the snapshot was taken. */
   readonly excludes: readonly string[]
+  readonly root: RootAttributes | null
+  /** The newest version of the program that may have written the files. No older one may run. */
+  readonly appVersion: string | null
   /** The digest of the directory that the first start has begun to import. */
   readonly imported: string | null
   /** The primary, or null if it has released the program. */
@@ -75,14 +84,24 @@ export interface Claim {
   readonly challenge?: string | undefined
   /** The digest of the directory that the claimant is going to import. */
   readonly imported?: string
+  readonly appVersion?: string | undefined
 }
 
 /** What a supervisor says about itself. */
 export interface MachineReport {
-  readonly state: 'checking' | 'secondary' | 'starting' | 'serving' | 'stopping' | 'stopped'
+  readonly state:
+    | 'checking'
+    | 'secondary'
+    | 'ineligible'
+    | 'starting'
+    | 'serving'
+    | 'stopping'
+    | 'stopped'
   /** The digest of its directory, before the first import. */
   readonly digest?: string | undefined
   readonly problem?: string | undefined
+  /** Whether a primary whose disk is full should move the program here. */
+  readonly hasSpace?: boolean | undefined
   readonly activity?: Activity | undefined
 }
 
@@ -106,7 +125,12 @@ export interface StoreReader {
 
 /** @throws QuorumliteError FORMAT_VERSION */
 export async function readState(reader: StoreReader): Promise<StoreState> {
-  type Row = Omit<StoreState, 'excludes'> & { format: number; excludes: string }
+  type Row = Omit<StoreState, 'excludes' | 'root' | 'appVersion'> & {
+    format: number
+    excludes: string
+    root?: string | null
+    app_version?: string | null
+  }
   const [row] = await reader.query<Row>('select *, node_id as nodeId from state')
   if (row?.format !== FORMAT) {
     throw new QuorumliteError(
@@ -117,7 +141,12 @@ export async function readState(reader: StoreReader): Promise<StoreState> {
       },
     )
   }
-  return { ...row, excludes: JSON.parse(row.excludes) as string[] }
+  return {
+    ...row,
+    excludes: JSON.parse(row.excludes) as string[],
+    root: JSON.parse(row.root ?? 'null') as RootAttributes | null,
+    appVersion: row.app_version ?? null,
+  }
 }
 
 /** Says which machine is the primary, and what each machine does. All reads are linearizable. */
@@ -152,7 +181,8 @@ export class Store {
    * time: the former primary can commit nothing more. Returns the state right after the claim.
    */
   async claim(seen: StoreState, claim: Claim): Promise<StoreState | undefined> {
-    const { nodeId, address = null, challenge = null, imported = null } = claim
+    const { nodeId, address = null, challenge = null, imported = null, appVersion = null } = claim
+    await this.#addColumns()
     const token = randomHex(16)
     const timeline = this.#timeline
     const condition = 'token = ?1 and (?2 is null or challenge = ?2)'
@@ -164,8 +194,8 @@ export class Store {
       {
         sql: `update state set token = ?3, timeline = ?4, node_id = ?5, address = ?6,
           imported = iif(published = 0, ?7, imported), successor = null, challenge = null,
-          written = published where ${condition}`,
-        params: [seen.token, challenge, token, timeline, nodeId, address, imported],
+          written = published, app_version = coalesce(?8, app_version) where ${condition}`,
+        params: [seen.token, challenge, token, timeline, nodeId, address, imported, appVersion],
       },
       `delete from tenure where rowid <= (select max(rowid) from tenure) - ${PRIMARY_TERMS_KEPT}`,
     ])
@@ -197,6 +227,16 @@ export class Store {
   async reports(): Promise<Map<number, MachineReport>> {
     const rows = await this.db.query<{ node_id: number; report: string }>('select * from machine')
     return new Map(rows.map((row) => [row.node_id, JSON.parse(row.report) as MachineReport]))
+  }
+
+  async #addColumns(): Promise<void> {
+    const exist = async (): Promise<boolean> =>
+      (await this.db.query('select * from state')).some((row) => 'root' in row)
+    if (await exist()) return
+    await this.db.batch(ADDED_COLUMNS).catch(async (error: unknown) => {
+      // Another machine may have added them in the meantime.
+      if (!(await exist())) throw error
+    })
   }
 
   get #timeline(): string {

@@ -6,6 +6,7 @@ import type { Log } from '../log.ts'
 import type { Account } from '../program/account.ts'
 import type { Launcher } from '../program/launcher.ts'
 import type { Store } from '../store/store.ts'
+import type { HealthOptions } from './health-check.ts'
 import type { Monitor } from './monitor.ts'
 
 /** What the parts of a supervisor share, once its node is running. */
@@ -14,8 +15,12 @@ export interface Context {
   readonly directory: string
   /** The supervisor's own directory in the node's data directory. */
   readonly ownDirectory: string
+  readonly dataDir: string
   readonly excludes: readonly string[]
   readonly appPort: number
+  readonly appVersion: string | undefined
+  readonly health: HealthOptions
+  readonly hasS3Archive: boolean
   readonly drainMs: number
   readonly account: Account | undefined
   readonly nodeId: number
@@ -29,7 +34,7 @@ export interface Context {
   readonly signal: AbortSignal
 }
 
-/** How often a supervisor reads the state, which is a local read under the read lease. */
+/** How often a supervisor reads the state while no program serves. That is a local read. */
 export const POLL_MS = 50
 
 /** A signal that never aborts, for work that must finish before shutdown. */

@@ -5,12 +5,13 @@
 import type { ClusterStatus } from '@quorumlite/cluster'
 import { sleep, systemClock } from '@quorumlite/runtime'
 import { describeBytes, QuorumliteError } from '@quorumlite/wire'
+import { readRootAttributes } from '../directory/root-attributes.ts'
 import { readTree } from '../directory/scan.ts'
 import { createTree, type Tree } from '../directory/tree.ts'
 import { importDirectory } from '../store/import-directory.ts'
 import type { MachineReport, StoreState } from '../store/store.ts'
 import { type Context, createProgressLog } from './context.ts'
-import { checkLinks } from './setup-check.ts'
+import { assertNoLinkedDatabase } from './setup-check.ts'
 
 const ROUND_MS = 100
 /** A reachable node that has not reported after this long is assumed to run `quorumlite start`. */
@@ -34,7 +35,7 @@ export async function ensureImported(context: Context, machineCount: number): Pr
   const { seed, published } = await store.read()
   if (published > 0) return
   const tree = await readTree(directory, { seed, excludes }, signal)
-  checkLinks(tree, () => undefined)
+  assertNoLinkedDatabase(tree)
   monitor.digest = tree.digest()
   await store.report(context.nodeId, monitor.report())
   const progress = createProgressLog(log)
@@ -120,13 +121,14 @@ async function importOwn(context: Context, seen: StoreState, scanned: Tree): Pro
   const { store, nodeId, directory, log, signal } = context
   scanned.assertVolumes()
   const imported = scanned.digest()
-  const claimed = await store.claim(seen, { nodeId, imported })
+  const claimed = await store.claim(seen, { nodeId, imported, appVersion: context.appVersion })
   if (claimed?.published !== 0) return
   const total = describeBytes(scanned.size().bytes)
   log('info', imported ? `importing ${directory}: ${total}` : 'no machine has files to import')
   const progress = createProgressLog(log)
   let bytes = 0
-  await importDirectory(store, claimed, await createTree(directory, scanned.rules), {
+  const tree = await createTree(directory, scanned.rules)
+  await importDirectory(store, claimed, tree, readRootAttributes(directory), {
     signal,
     onCompared: (_path, _compared, changed) =>
       progress(`importing ${directory}: ${describeBytes((bytes += changed))} of ${total}`),

@@ -1,21 +1,31 @@
-import { chownSync, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { createDirectory } from '@quorumlite/runtime'
 import { createPrivateFile, replacePrivateFile } from '@quorumlite/transport'
 import { describeBytes, QuorumliteError } from '@quorumlite/wire'
-import { describePaths, DiscardingSink, type Path, ROOT } from '../directory/records.ts'
+import { Exclusions } from '../directory/exclusions.ts'
+import { InaccessibleFilesError } from '../directory/inaccessible-files.ts'
+import {
+  describePaths,
+  DiscardingSink,
+  type Path,
+  ROOT,
+  type StoredChanges,
+} from '../directory/records.ts'
 import {
   findDiffering,
   restoreChanges,
   type RestoreOptions,
   restoreSnapshot,
 } from '../directory/restore.ts'
+import { applyMode, applyOwner } from '../directory/root-attributes.ts'
 import { readTree, Scan } from '../directory/scan.ts'
-import { quarantine } from '../directory/quarantine.ts'
+import { planQuarantine, preserve, quarantine } from '../directory/quarantine.ts'
 import type { Tree, TreeRules } from '../directory/tree.ts'
 import { type SnapshotReader, withSnapshot } from '../store/snapshot-reader.ts'
 import type { SnapshotPosition } from '../store/store.ts'
 import { type Context, createProgressLog, describeError, NEVER } from './context.ts'
+import { readDiskState } from './eligibility.ts'
 
 /** A tree whose files are exactly those of a snapshot. */
 export interface CurrentTree {
@@ -31,12 +41,17 @@ interface Note {
   readonly directory: string
   /** Tells it from another directory or volume of that name. A device's number can change at a boot. */
   readonly inode: number
+  /** The cluster has never stored this machine's files that match these patterns. */
+  readonly excludes: readonly string[]
+  /** Whether the directory may contain writes of the program that were never acknowledged. */
+  readonly isDirty: boolean
   /** What the directory held at a graceful shutdown. Absent while a supervisor runs, and after a crash. */
   readonly stop?: { digest: string; rules: TreeRules; position: SnapshotPosition } | undefined
 }
 
 const NOTE_FILE = 'directory.json'
 const QUARANTINE_DIRECTORY = 'set-aside'
+const PRESERVED_DIRECTORY = 'excluded'
 
 /** Keeps this machine's directory equal to the cluster's while the program runs elsewhere. */
 export class LocalCopy {
@@ -49,6 +64,8 @@ export class LocalCopy {
    * not quarantined again, since the repeated attempts would displace all that was quarantined before.
    */
   #unfinishedDigest: string | undefined
+  /** Returns the stamp that a replica had when this process last knew the directory's files. */
+  #replicaStamp: ((path: Path) => string | undefined) | undefined
 
   constructor(context: Context) {
     this.#context = context
@@ -70,12 +87,25 @@ export class LocalCopy {
    * @throws QuorumliteError DIRECTORY_REFUSED if it has files that the cluster must not replace
    */
   async update(signal: AbortSignal): Promise<void> {
-    const { store, log } = this.#context
+    const { store, ownDirectory, log } = this.#context
     const progress = createProgressLog(log)
     const options: RestoreOptions = {
       signal,
       onProgress: (bytes, total) =>
         progress(`restoring files: ${describeBytes(bytes)} of ${describeBytes(total)}`),
+      assertRoom: () => {
+        const { problem = '', endangersNode } = readDiskState(this.#context)
+        if (endangersNode)
+          throw lackOfSpace(
+            problem,
+            'Free up space. The restore has paused, so that the node can keep running.',
+          )
+      },
+      async moveExcluded(tree, paths) {
+        const moved = await preserve(tree, paths, join(ownDirectory, PRESERVED_DIRECTORY))
+        const message = `these excluded files were moved to ${moved}, because the cluster's copy has removed or replaced their directory`
+        log('warn', `${message}: ${describePaths(paths)}`)
+      },
     }
     await withSnapshot(store.db, signal, async (snapshot) => {
       const { state } = snapshot
@@ -99,10 +129,20 @@ export class LocalCopy {
   take(): CurrentTree | undefined {
     const current = this.#current
     this.#current = undefined
+    // The caller's scans update the stamps in the tree.
+    const entries = [...(current?.tree.entries ?? [])]
+    const stamps = new Map(entries.map(([path, { file }]) => [path, file?.stamp]))
+    this.#replicaStamp = (path) => stamps.get(path)
     return current
   }
 
-  giveBack(current: CurrentTree): void {
+  /** Must be called before the program starts, and after its patterns have been published. */
+  noteProgramStart(tree: Tree): Promise<void> {
+    return this.#writeNote(tree, { isDirty: true })
+  }
+
+  async giveBack(current: CurrentTree): Promise<void> {
+    await this.#writeNote(current.tree, { isDirty: false })
     this.#current = current
   }
 
@@ -117,7 +157,8 @@ export class LocalCopy {
       if (strayChanges.hasChanges) throw strayChangeError(tree)
       // Without the sync, a power loss after the stop would look like such a change.
       await tree.makeDurable()
-      await this.#writeNote({ digest: tree.digest(), rules: tree.rules, position })
+      const stop = { digest: tree.digest(), rules: tree.rules, position }
+      await this.#writeNote(tree, { isDirty: false, stop })
     } catch (error) {
       const consequence =
         'All files will be verified on the next startup, as they are after a crash'
@@ -131,8 +172,11 @@ export class LocalCopy {
     const { tree, position } = this.#current
     const changes = hasRules(tree, snapshot.state) && (await snapshot.changesSince(position))
     this.#current = undefined
-    if (!changes) return undefined
-    await restoreChanges(tree, changes, options)
+    this.#replicaStamp = (path) => tree.entries.get(path)?.file?.stamp
+    // A new owner applies to all files.
+    if (!changes || applyOwner(tree.directory, snapshot.state.root, this.#context.account))
+      return undefined
+    await withMode(tree, snapshot, () => restoreChanges(tree, changes, options))
     return tree
   }
 
@@ -143,21 +187,27 @@ export class LocalCopy {
     if (monitor.state === 'secondary') monitor.state = 'checking'
     log('info', `comparing ${directory} with the cluster's copy`)
     mkdirSync(directory, { recursive: true })
-    const tree = await readTree(directory, state, options.signal)
+    const note = this.#readNote()
+    const isDirty = note?.directory === directory && note.isDirty
+    const read = (): Promise<Tree> => readTree(directory, state, options.signal)
+    const tree = await (isDirty ? readRepairing(read, note) : read())
     const whole = await snapshot.whole()
     const differing = findDiffering(tree, whole)
+    if (note?.directory === directory) assertNoneWasExcluded(differing, note)
     if (differing.length > 0 && tree.digest() !== this.#unfinishedDigest)
-      await this.#protect(tree, differing, snapshot, options.signal)
-    await this.#writeNote()
-    if (account) chownSync(directory, account.uid, account.gid)
+      await this.#protect(tree, differing, { snapshot, whole }, options.signal)
+    await this.#writeNote(tree, { isDirty })
+    applyOwner(directory, state.root, account)
     this.#unfinishedDigest = undefined
+    this.#replicaStamp = undefined
     try {
-      await restoreSnapshot(tree, whole, options)
+      await withMode(tree, snapshot, () => restoreSnapshot(tree, whole, options))
     } catch (error) {
       const unfinished = await readTree(directory, state, options.signal).catch(() => undefined)
       this.#unfinishedDigest = unfinished?.digest()
       throw error
     }
+    if (isDirty) await this.#writeNote(tree, { isDirty: false })
     return tree
   }
 
@@ -165,7 +215,7 @@ export class LocalCopy {
   async #protect(
     tree: Tree,
     differing: readonly Path[],
-    snapshot: SnapshotReader,
+    { snapshot, whole }: { snapshot: SnapshotReader; whole: StoredChanges },
     signal: AbortSignal,
   ): Promise<void> {
     const { directory, ownDirectory, log } = this.#context
@@ -180,42 +230,61 @@ export class LocalCopy {
     } else if (note?.directory !== directory && tree.digest() !== snapshot.state.imported)
       throw refusal(`${directory} contains files that the cluster has not imported`, differing)
 
-    const quarantined = await quarantine(tree, differing, join(ownDirectory, QUARANTINE_DIRECTORY))
-    // The cluster may never have had these files, as on a volume that was missing at the first start.
-    if (
-      quarantined.skipped.length > 0 &&
-      note &&
-      !note.stop &&
-      note.inode !== statSync(directory).ino
-    )
-      throw refusal(
-        `${directory} was replaced with a different directory or volume`,
-        quarantined.skipped,
-      )
-    if (quarantined.copied.length > 0) {
-      const message = `these files differ from the cluster's copy, which is normal after a crash or restore, and were quarantined in ${quarantined.directory}`
-      log('warn', `${message}: ${describePaths(quarantined.copied)}`)
+    const parent = join(ownDirectory, QUARANTINE_DIRECTORY)
+    const plan = await planQuarantine(tree, differing, parent)
+    if (note && !note.stop) this.#assertExpendable(tree, plan.skipped, note, whole)
+    if (plan.copied.length > 0) {
+      const message = `these files differ from the cluster's copy, which is normal after a crash or restore, and were quarantined in ${await quarantine(tree, plan, parent)}`
+      log('warn', `${message}: ${describePaths(plan.copied)}`)
     }
-    if (quarantined.skipped.length > 0) {
+    if (plan.skipped.length > 0) {
       const message =
         "these files are too large to quarantine, and will be replaced with the cluster's copy"
-      log('warn', `${message}: ${describePaths(quarantined.skipped)}`)
+      log('warn', `${message}: ${describePaths(plan.skipped)}`)
     }
+  }
+
+  /** Only unacknowledged writes and outdated replicas may be replaced without a copy. */
+  #assertExpendable(tree: Tree, paths: readonly Path[], note: Note, whole: StoredChanges): void {
+    const { directory } = this.#context
+    // The cluster may never have had these files, as on a volume that was missing at the first start.
+    if (paths.length > 0 && note.inode !== statSync(directory).ino)
+      throw refusal(`${directory} was replaced with a different directory or volume`, paths)
+    const isReplica = (path: Path): boolean => {
+      // After a crash, only the name is left to go by.
+      if (!this.#replicaStamp) return whole.entries.has(path)
+      const { file } = tree.entries.get(path) ?? {}
+      return !file || ['', file.stamp].some((it) => it === this.#replicaStamp?.(path))
+    }
+    const unknown = note.isDirty ? [] : paths.filter((path) => !isReplica(path))
+    if (unknown.length === 0) return
+    throw lackOfSpace(
+      `these files in ${directory} differ from the cluster's copy, and are too large to quarantine: ${describePaths(unknown)}`,
+      'Nothing was changed. Move the files out of --dir, or delete them.',
+    )
   }
 
   #readNote(): Note | undefined {
     if (!existsSync(this.#noteFile)) return undefined
     try {
-      return JSON.parse(readFileSync(this.#noteFile, 'utf8')) as Note
+      const note = JSON.parse(readFileSync(this.#noteFile, 'utf8')) as Partial<Note>
+      // Release 0.6 did not write these two fields.
+      const excludes = note.stop?.rules.excludes ?? this.#context.excludes
+      return { excludes, isDirty: !note.stop, ...note } as Note
     } catch {
       // Without a note, no file is replaced that the cluster does not know.
       return undefined
     }
   }
 
-  async #writeNote(stop?: Note['stop']): Promise<void> {
+  async #writeNote(tree: Tree, condition: Pick<Note, 'isDirty' | 'stop'>): Promise<void> {
     const { directory, ownDirectory } = this.#context
-    const note: Note = { directory, inode: statSync(directory).ino, stop }
+    const note: Note = {
+      directory,
+      inode: statSync(directory).ino,
+      excludes: tree.rules.excludes,
+      ...condition,
+    }
     await createDirectory(ownDirectory)
     const write = existsSync(this.#noteFile) ? replacePrivateFile : createPrivateFile
     await write(this.#noteFile, Buffer.from(JSON.stringify(note)))
@@ -226,8 +295,46 @@ export function strayChangeError({ directory }: Tree): Error {
   return new Error(`${directory} was modified while the program was not running on this machine`)
 }
 
+/** Reads a directory in which the program may have left inaccessible files. */
+async function readRepairing(read: () => Promise<Tree>, note: Note): Promise<Tree> {
+  for (;;) {
+    try {
+      return await read()
+    } catch (error) {
+      if (!(error instanceof InaccessibleFilesError)) throw error
+      assertNoneWasExcluded(error.paths, note)
+      if (!error.repair()) throw error
+    }
+  }
+}
+
+/** Gives the directory its stored mode before any file is written, but keeps it writable meanwhile. */
+async function withMode(
+  { directory }: Tree,
+  { state: { root } }: SnapshotReader,
+  restore: () => Promise<void>,
+): Promise<void> {
+  if (root) applyMode(directory, root.mode | 0o700)
+  await restore()
+  if (root) applyMode(directory, root.mode)
+}
+
+function assertNoneWasExcluded(differing: readonly Path[], { directory, excludes }: Note): void {
+  const former = new Exclusions(excludes)
+  const paths = differing.filter((path) => former.has(path))
+  if (paths.length === 0) return
+  const message = `${directory} contains files that are no longer excluded, but that the cluster has not stored: ${describePaths(paths)}`
+  throw new QuorumliteError('DIRECTORY_REFUSED', message, {
+    hint: "Nothing was changed. Move the files out of --dir. To replicate them, then copy them into the primary's directory with 'quorumlite program exec -- cp -a SOURCE DESTINATION'.",
+  })
+}
+
 function hasRules(tree: Tree, { seed, excludes }: TreeRules): boolean {
   return tree.seed === seed && tree.exclusions.equals(excludes)
+}
+
+function lackOfSpace(message: string, hint: string): QuorumliteError {
+  return new QuorumliteError('DISK_LOW', message, { hint, retryable: false })
 }
 
 function refusal(problem: string, differing: readonly Path[]): QuorumliteError {

@@ -1,8 +1,10 @@
 import { AbortScope, backoffMs, settlesWithin, sleep, systemClock } from '@quorumlite/runtime'
 import type { Channel } from '@quorumlite/transport'
 import { type ErrorCode, QuorumliteError } from '@quorumlite/wire'
+import { InaccessibleFilesError } from '../directory/inaccessible-files.ts'
 import type { StoreState } from '../store/store.ts'
 import { type Context, describeError, NEVER, POLL_MS } from './context.ts'
+import { readDiskState, whyOutdated } from './eligibility.ts'
 import { ensureImported } from './first-import.ts'
 import { LocalCopy } from './local-copy.ts'
 import { STOP_GRACE_MS } from './program-run.ts'
@@ -10,14 +12,18 @@ import { sendSideMessage } from './side-commands.ts'
 import { PrimaryElection } from './primary-election.ts'
 import { PrimaryTerm } from './primary-term.ts'
 
-/** These need an operator. After any other error the supervisor stays, since its node has a vote. */
+/** The cluster's database is unusable. After any other error the supervisor stays, for its vote. */
 const FATAL_CODES: ReadonlySet<ErrorCode> = new Set([
-  'DIRECTORY_REFUSED',
-  'INVALID_ARGUMENT',
-  'LISTEN_FAILED',
   'FORMAT_VERSION',
   'DATABASE_NOT_FOUND',
 ] as const)
+/** These mistakes of the operator fail the startup. Later, the program could have caused them. */
+const STARTUP_CODES: ReadonlySet<ErrorCode> = new Set([
+  'DIRECTORY_REFUSED',
+  'INVALID_ARGUMENT',
+] as const)
+/** While the program serves, the state is read this rarely. The gate reports any interruption. */
+const STEADY_POLL_MS = 1_000
 const RETRY_BACKOFF = { firstMs: 100, maxMs: 10_000 }
 /** A secondary applies new snapshots this often. More often would only cost more. */
 const FOLLOW_MS = 250
@@ -42,6 +48,8 @@ export class Machine {
   readonly #copy: LocalCopy
   readonly #election: PrimaryElection
   #isImported = false
+  /** Whether the directory has been verified once. */
+  #hasStarted = false
   #primaryTerm: PrimaryTerm | undefined
   /** The token of this process's last claim. */
   #ownToken: string | undefined
@@ -98,7 +106,7 @@ export class Machine {
         if (failures > 0) monitor.problem = undefined
         failures = 0
       } catch (error) {
-        if (error instanceof QuorumliteError && FATAL_CODES.has(error.code)) throw error
+        if (this.#isFatal(error)) throw error
         if (error instanceof UncleanStop) throw error.cause
         if (signal.aborted) return
         const problem = describeError(error)
@@ -109,12 +117,31 @@ export class Machine {
         failures = error instanceof QuorumliteError && error.retryable ? 1 : failures + 1
         this.#election.reset()
       }
-      await sleep(systemClock, Math.max(POLL_MS, backoffMs(failures, RETRY_BACKOFF)), signal)
+      if (failures > 0) await sleep(systemClock, backoffMs(failures, RETRY_BACKOFF), signal)
+      else if (systemClock.nowMs() - this.#followedMs < 2 * FOLLOW_MS)
+        await sleep(systemClock, POLL_MS, signal)
+      else await this.#pause(signal)
     }
   }
 
+  #isFatal(error: unknown): boolean {
+    if (!(error instanceof QuorumliteError) || error instanceof InaccessibleFilesError) return false
+    return FATAL_CODES.has(error.code) || (!this.#hasStarted && STARTUP_CODES.has(error.code))
+  }
+
+  #pause(signal: AbortSignal): Promise<unknown> {
+    const { gate } = this.#context
+    return gate.whenRouteChanges(this.#isSteady ? STEADY_POLL_MS : POLL_MS, signal)
+  }
+
+  get #isSteady(): boolean {
+    const { gate, monitor, signal } = this.#context
+    const isSettled = ['secondary', 'ineligible', 'serving'].includes(monitor.state)
+    return isSettled && gate.isProgramHealthy && !signal.aborted
+  }
+
   async #step(): Promise<void> {
-    const { store, gate, monitor, nodeId, log, signal } = this.#context
+    const { store, gate, monitor, nodeId, appVersion, log, signal } = this.#context
     const { address, machineCount, isLeader } = this.#membership
     if (!this.#isImported) {
       await store.create()
@@ -128,7 +155,8 @@ export class Machine {
     // The claim is from an earlier process of this node, or from a primary term that has failed.
     if (state.nodeId === nodeId) return store.release(state.token)
 
-    const hasGivenUp = state.token === this.#ownToken
+    const isEligible = this.#checkEligibility(state)
+    const hasGivenUp = state.token === this.#ownToken || monitor.limitation !== undefined
     const situation = {
       state,
       contact: gate.primaryContact,
@@ -138,9 +166,14 @@ export class Machine {
       nowMs,
     }
     const step = this.#election.next(situation)
-    if (step.kind === 'challenge') await store.challenge(state.token)
-    if (step.kind === 'claim' && this.#copy.isVerified) {
-      const claimed = await store.claim(state, { nodeId, address, challenge: step.challenge })
+    if (step.kind === 'challenge' && isEligible) await store.challenge(state.token)
+    if (step.kind === 'claim' && isEligible && this.#copy.isVerified) {
+      const claimed = await store.claim(state, {
+        nodeId,
+        address,
+        challenge: step.challenge,
+        appVersion,
+      })
       if (!claimed) return
       log('info', `taking over as primary because ${step.reason}`)
       return this.#serve(claimed)
@@ -152,13 +185,28 @@ export class Machine {
       await this.#copy.update(this.#copy.isVerified ? NEVER : signal)
       this.#followedMs = systemClock.nowMs()
     }
-    if (monitor.state !== 'secondary') log('info', 'this machine is a secondary')
-    monitor.state = 'secondary'
+    this.#hasStarted = true
+    if (isEligible && monitor.state !== 'secondary') log('info', 'this machine is a secondary')
+    monitor.state = isEligible ? 'secondary' : 'ineligible'
+  }
+
+  /** Returns whether this machine may run the program, and reports why it should not. */
+  #checkEligibility(state: StoreState): boolean {
+    const { monitor, appVersion, log } = this.#context
+    const disk = readDiskState(this.#context)
+    const outdated = whyOutdated(appVersion, state)
+    const limitation = outdated ?? disk.problem
+    if (limitation && limitation !== monitor.limitation) log('warn', limitation)
+    monitor.limitation = limitation
+    monitor.hasSpace = disk.hasSpace
+    return outdated === undefined && !disk.endangersNode
   }
 
   async #serve(claimed: StoreState): Promise<void> {
     const { store, cluster, monitor, nodeId, log, signal } = this.#context
     this.#ownToken = claimed.token
+    this.#state = claimed
+    this.#context.gate.forwardTo(undefined)
     this.#primaryTerm = new PrimaryTerm(this.#context, claimed, this.#copy)
     monitor.state = 'starting'
     monitor.problem = undefined
@@ -169,7 +217,10 @@ export class Machine {
       monitor.problem = undefined
       log('info', 'the program has stopped on this machine, and its final snapshot is committed')
     } catch (error) {
-      log('error', 'stepping down as primary; unacknowledged writes may be lost')
+      log(
+        'error',
+        `stepping down as primary; unacknowledged writes may be lost: ${(error as Error).message}`,
+      )
       throw signal.aborted ? new UncleanStop('', { cause: error }) : error
     } finally {
       this.#primaryTerm = undefined
@@ -194,7 +245,7 @@ export class Machine {
     while (!signal.aborted) {
       try {
         // A restore replaces the reports, and is always followed by a new token.
-        const { token } = await this.#readState(signal)
+        const { token } = (this.#isSteady && this.#state) || (await this.#readState(signal))
         const report = monitor.report()
         const text = token + JSON.stringify(report)
         if (text !== reported) await store.report(nodeId, report)
@@ -202,7 +253,7 @@ export class Machine {
       } catch {
         // The steps meet the same error, and log it.
       }
-      await sleep(systemClock, 2 * POLL_MS, signal)
+      await this.#pause(signal)
     }
   }
 

@@ -38,6 +38,9 @@ class Window {
 export class Monitor {
   state: MachineReport['state'] = 'checking'
   problem: string | undefined
+  /** A lasting condition of this machine, such as a full disk or an outdated program. */
+  limitation: string | undefined
+  hasSpace = false
   digest: string | undefined
   readonly counts: Counts = {
     snapshots: 0,
@@ -84,8 +87,14 @@ export class Monitor {
       this.#activityMs = nowMs
       this.#activity = summarize(this.#windows[0])
     }
-    const { state, digest, problem } = this
-    return { state, digest, problem, activity: this.isPrimary ? this.#activity : undefined }
+    const { state, digest, problem = this.limitation, hasSpace } = this
+    return {
+      state,
+      digest,
+      problem,
+      hasSpace,
+      activity: this.isPrimary ? this.#activity : undefined,
+    }
   }
 }
 

@@ -18,7 +18,7 @@ export interface Situation {
   readonly contact: Gate['primaryContact']
   readonly isServing: boolean
   readonly isLeader: boolean
-  /** Whether this machine made the last claim, and has since stepped down. */
+  /** Whether this machine made the last claim, and has since stepped down, or has a full disk. */
   readonly hasGivenUp: boolean
   readonly nowMs: number
 }

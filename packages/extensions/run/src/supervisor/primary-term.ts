@@ -4,9 +4,11 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { Exclusions } from '../directory/exclusions.ts'
 import { describePaths, DiscardingSink, type Path, ROOT } from '../directory/records.ts'
 import { Snapshotter, type Writers } from '../directory/snapshotter.ts'
+import { isHidden, listUnlinkedFiles } from '../program/inspection.ts'
 import { replacedError, SnapshotWriter } from '../store/snapshot-writer.ts'
 import type { StoreState } from '../store/store.ts'
-import { type Context, describeError, POLL_MS } from './context.ts'
+import { type Context, describeError } from './context.ts'
+import { readDiskState } from './eligibility.ts'
 import { type LocalCopy, strayChangeError } from './local-copy.ts'
 import { ProgramRun } from './program-run.ts'
 import { Replication } from './replication.ts'
@@ -19,6 +21,9 @@ const RESTART_BACKOFF = { firstMs: 500, maxMs: 5_000 }
 /** If files still change after a pause of this time and this many scans, another process writes. */
 const LONG_PAUSE_MS = 5_000
 const LONG_PAUSE_SCANS = 5
+/** This leaves most of `CHALLENGE_MS` for the answer to a challenge. */
+const WATCH_MS = 500
+const DISK_CHECK_MS = 1_000
 
 /** The time in which one machine is the primary: from its claim until it releases or loses it. */
 export class PrimaryTerm implements Writers {
@@ -55,7 +60,7 @@ export class PrimaryTerm implements Writers {
       using snapshotter = await this.#takeFiles()
       const writer = await SnapshotWriter.open(this.#context.store.db, this.#claimed)
       await this.#replicate(snapshotter, writer)
-      this.#copy.giveBack({ tree: snapshotter.tree, position: writer.position })
+      await this.#copy.giveBack({ tree: snapshotter.tree, position: writer.position })
     } finally {
       this.#failure.abort()
     }
@@ -65,7 +70,7 @@ export class PrimaryTerm implements Writers {
   addSideCommand(channel: Channel): boolean {
     const replication = this.#replication
     if (!replication) return false
-    this.#sideCommands.add(channel, this.#context.account, () => replication.confirm())
+    this.#sideCommands.add(channel, this.#context, () => replication.confirm())
     return true
   }
 
@@ -93,6 +98,11 @@ export class PrimaryTerm implements Writers {
     if (this.#pause)
       this.#context.monitor.timings.onPause(systemClock.nowMs() - this.#pause.sinceMs)
     this.#pause = undefined
+  }
+
+  listUnlinked(): ReadonlySet<string> | undefined {
+    const pids = this.#run?.program?.pids() ?? []
+    return this.#sideCommands.isEmpty && !pids.some(isHidden) ? listUnlinkedFiles(pids) : undefined
   }
 
   /** Returns a snapshotter of the directory, which has exactly the files of the claim. */
@@ -128,8 +138,9 @@ export class PrimaryTerm implements Writers {
   async #replicate(snapshotter: Snapshotter, writer: SnapshotWriter): Promise<void> {
     const replication = new Replication(this.#context, snapshotter, writer)
     await this.#applyExcludes(snapshotter, replication)
+    await this.#copy.noteProgramStart(snapshotter.tree)
     using background = new AbortScope(this.#failure.signal)
-    const tasks = replication.startTasks(background.signal)
+    const tasks = [...replication.startTasks(background.signal), this.#watchDisk(background.signal)]
     for (const task of tasks) this.#failOn(task, background.signal)
     this.#replication = replication
     try {
@@ -165,17 +176,16 @@ export class PrimaryTerm implements Writers {
     const { monitor, log } = this.#context
     const { signal } = this.#stopping
     for (let crashes = 0; !signal.aborted;) {
-      const startMs = systemClock.nowMs()
       this.#run = new ProgramRun(this.#context, snapshotter, replication)
-      const ending = await this.#run.run(signal, this.#failure.signal)
-      if (ending === undefined) return
-      crashes = systemClock.nowMs() - startMs < SHORT_RUN_MS ? crashes + 1 : 1
-      monitor.problem = `the program terminated with ${ending}`
+      const problem = await this.#run.run(signal, this.#failure.signal)
+      if (problem === undefined) return
+      crashes = this.#run.healthyMs < SHORT_RUN_MS ? crashes + 1 : 1
+      monitor.problem = problem
       // A `program exec` command may be repairing the program.
       if (crashes >= CRASHES_MAX && this.#sideCommands.isEmpty)
         return log(
           'error',
-          `${monitor.problem}; stepping down after ${crashes} consecutive exits so that another machine can try`,
+          `${monitor.problem}; stepping down after ${crashes} consecutive failures so that another machine can try`,
         )
       const pauseMs = backoffMs(crashes, RESTART_BACKOFF)
       log('warn', `${monitor.problem}; restarting in ${pauseMs} ms`)
@@ -196,8 +206,37 @@ export class PrimaryTerm implements Writers {
         await store.answerChallenge(token)
       }
       if (state.successor !== null) this.#stopping.abort()
-      await sleep(systemClock, 2 * POLL_MS, signal)
+      await sleep(systemClock, WATCH_MS, signal)
     }
+  }
+
+  /** Moves the program away from a full disk. If no machine has space, it keeps serving reads. */
+  async #watchDisk(signal: AbortSignal): Promise<void> {
+    const { monitor, log } = this.#context
+    while (!signal.aborted) {
+      const { problem, endangersNode } = readDiskState(this.#context)
+      if (problem && problem !== monitor.limitation) log('warn', problem)
+      monitor.limitation = problem
+      if (endangersNode) throw new Error(`${problem}. The program was killed to protect the node`)
+      // This is retried in the next round.
+      if (problem && !this.#stopping.signal.aborted)
+        await this.#moveToSpace().catch(() => undefined)
+      await sleep(systemClock, DISK_CHECK_MS, signal)
+    }
+  }
+
+  async #moveToSpace(): Promise<void> {
+    const { store, cluster, nodeId, log } = this.#context
+    const candidates = [...(await store.reports())]
+      .filter(([id, { state, hasSpace }]) => id !== nodeId && state === 'secondary' && hasSpace)
+      .map(([id]) => id)
+    if (candidates.length === 0) return
+    const { nodes } = await cluster.status()
+    const target = nodes.find((it) => it.status && candidates.includes(it.member.nodeId))?.member
+    if (!target) return
+    log('warn', `moving the program to node ${target.nodeId}, which has free disk space`)
+    await store.requestMove(this.#claimed.token, target.nodeId)
+    this.#stopping.abort()
   }
 
   /** Lets the error of a task end the primary term, unless the task was told to end. */

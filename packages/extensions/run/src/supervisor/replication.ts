@@ -1,5 +1,6 @@
-import { sleep, systemClock } from '@quorumlite/runtime'
+import { sleep, systemClock, Wakeup } from '@quorumlite/runtime'
 import { type Path, toText } from '../directory/records.ts'
+import { readRootAttributes } from '../directory/root-attributes.ts'
 import { scrub } from '../directory/scrub.ts'
 import type { Snapshotter } from '../directory/snapshotter.ts'
 import type { SnapshotWriter } from '../store/snapshot-writer.ts'
@@ -7,10 +8,11 @@ import type { Context } from './context.ts'
 
 /** A change that no output waits for is committed within 200 ms: this pause, and its snapshot. */
 const IDLE_SNAPSHOT_MS = 100
-const COLLECT_MS = 100
-/** Every so many rounds, the garbage collection also removes small remainders. */
-const THOROUGH_ROUNDS = 100
-const SCRUB_PAUSE_MS = 5_000
+/** Unmounting a volume, for example, causes no event, so a snapshot is taken at least this often. */
+const QUIET_SNAPSHOT_MS = 2_000
+/** After this long without a snapshot, garbage collection also removes small remainders. */
+const THOROUGH_COLLECTION_MS = 10_000
+const SCRUB_PAUSE_MS = { first: 5_000, later: 60_000 }
 /** The scrubber reads this much, and then rests, which makes 5 MiB/s. */
 const SCRUB_STEP_BYTES = 512 * 1_024
 const SCRUB_REST_MS = 100
@@ -24,6 +26,7 @@ export class Replication {
   #last: Promise<void> = Promise.resolve()
   /** The snapshot that has not begun yet, if there is one. */
   #next: Promise<void> | undefined
+  readonly #published = new Wakeup(systemClock)
 
   constructor(context: Context, snapshotter: Snapshotter, writer: SnapshotWriter) {
     this.#context = context
@@ -39,8 +42,10 @@ export class Replication {
     this.#next ??= this.#last = this.#last.then(async () => {
       this.#next = undefined
       await this.#snapshotter.take(this.#writer)
-      const isNew = await this.#writer.publish(this.#snapshotter.tree.exclusions.patterns)
-      if (isNew) this.#context.monitor.counts.snapshots++
+      const { directory, exclusions } = this.#snapshotter.tree
+      if (!(await this.#writer.publish(exclusions.patterns, readRootAttributes(directory)))) return
+      this.#context.monitor.counts.snapshots++
+      this.#published.wake()
     })
     return this.#next
   }
@@ -53,14 +58,15 @@ export class Replication {
   async #keepCommitting(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await this.confirm()
+      await this.#snapshotter.whenChanged(QUIET_SNAPSHOT_MS, signal)
       await sleep(systemClock, IDLE_SNAPSHOT_MS, signal)
     }
   }
 
   async #keepCollecting(signal: AbortSignal): Promise<void> {
-    for (let round = 1; !signal.aborted; round++) {
-      const hadWork = await this.#writer.collectGarbage(round % THOROUGH_ROUNDS === 0)
-      if (!hadWork) await sleep(systemClock, COLLECT_MS, signal)
+    for (let isThorough = false; !signal.aborted;) {
+      const hadWork = await this.#writer.collectGarbage(isThorough)
+      if (!hadWork) isThorough = !(await this.#published.wait(THOROUGH_COLLECTION_MS, signal))
     }
   }
 
@@ -86,8 +92,8 @@ export class Replication {
         `${toText(path)} changed without a file system notification, for example through mmap or a hard link. The file is being replicated now, but changes made this way can be lost`,
       )
     }
-    for (;;) {
-      await rest(SCRUB_PAUSE_MS)
+    for (let pauseMs = SCRUB_PAUSE_MS.first; ; pauseMs = SCRUB_PAUSE_MS.later) {
+      await rest(pauseMs)
       await scrub(this.#snapshotter, { settle, pace, onMissed })
     }
   }

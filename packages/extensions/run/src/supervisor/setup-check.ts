@@ -5,7 +5,7 @@ import { readdirSync, realpathSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { describeBytes, QuorumliteError } from '@quorumlite/wire'
 import { isWithin, statOf } from '../directory/file-system.ts'
-import { describePaths, type Path, toPath, toText } from '../directory/records.ts'
+import { describePaths, type Path, ROOT, toPath, toText } from '../directory/records.ts'
 import type { Tree } from '../directory/tree.ts'
 import type { Log } from '../log.ts'
 import { exposedAddress, inspectFiles, isDatabaseFile, isHidden } from '../program/inspection.ts'
@@ -15,20 +15,26 @@ const LARGE_DATABASE_BYTES = 30 * 1_024 * 1_024
 /** At most this many databases and warnings are remembered. */
 const NAMES_MAX = 1_000
 
+export interface Findings {
+  /** The files that the program may write through mmap. */
+  readonly mapped: readonly Path[]
+  /** Describes the problem if the program's only databases are not replicated. */
+  readonly misplaced: string | undefined
+}
+
 /** Watches what one run of the program does with its files and its port. */
 export class SetupCheck {
   readonly #tree: Tree
   readonly #log: Log
   readonly #warnings = new Set<string>()
   readonly #databases: Set<Path>
-  /** Whether the program has been seen to open or change a database in the directory. */
-  #usesDirectory = false
 
-  /** @throws QuorumliteError DIRECTORY_REFUSED */
   constructor(tree: Tree, log: Log) {
     this.#tree = tree
     this.#log = log
-    checkLinks(tree, log)
+    const leaving = [...linksLeaving(tree).keys()]
+    if (leaving.length > 0)
+      log('warn', `the targets of these symlinks are not replicated: ${describePaths(leaving)}`)
     this.#databases = new Set([...tree.entries.keys()].filter((path) => this.#isDatabase(path)))
     const found = describePaths([...this.#databases]) || 'none yet'
     log('info', `databases in ${tree.directory}: ${found}`)
@@ -45,11 +51,26 @@ export class SetupCheck {
       this.#databases.add(path)
       this.#log('info', `the program created the database ${toText(path)}`)
     }
-    this.#usesDirectory = true
     const size = this.#tree.entries.get(path)?.size ?? 0
     if (size < LARGE_DATABASE_BYTES || this.#tree.entries.has(`${path}-wal`)) return
     this.#warnOnce(
       `${toText(path)} is larger than ${describeBytes(LARGE_DATABASE_BYTES)}, and the entire file is scanned after each commit. For faster writes, configure the program to use PRAGMA journal_mode=WAL and keep a connection open`,
+    )
+  }
+
+  /** Root gives all restored files to the directory's owner, which can lock another user out. */
+  checkOwners(): void {
+    const { directory } = this.#tree
+    if (process.geteuid?.() !== 0) return
+    const usable = [0n, undefined, statOf(directory)?.uid]
+    const isForeign = (path: Path): boolean =>
+      !usable.includes(statOf(this.#tree.locate(path))?.uid)
+    const foreign = [...new Set([...this.#tree.childrenOf(ROOT), ...this.#databases])].filter(
+      isForeign,
+    )
+    if (foreign.length === 0) return
+    this.#warnOnce(
+      `these files have a different owner than ${directory}, which is not preserved on failover: ${describePaths(foreign)}. Make the program's user the owner of ${directory}`,
     )
   }
 
@@ -61,12 +82,7 @@ export class SetupCheck {
     )
   }
 
-  /**
-   * Returns the files that the program may write through mmap.
-   *
-   * @throws QuorumliteError DIRECTORY_REFUSED if the program has to be ended
-   */
-  checkOpenFiles(pids: readonly number[]): Path[] {
+  checkOpenFiles(pids: readonly number[]): Findings {
     const { directory } = this.#tree
     if (pids.length > 0 && pids.every(isHidden)) {
       this.#warnOnce(
@@ -75,24 +91,19 @@ export class SetupCheck {
     }
     const { databases, mapped } = inspectFiles(pids)
     const elsewhere = databases.filter((location) => this.#pathOf(location) === undefined)
-    this.#usesDirectory ||= elsewhere.length < databases.length
-    for (const location of elsewhere) {
+    const problems = elsewhere.map((location) => {
       const where = isWithin(directory, location) ? 'excluded' : `outside ${directory}`
-      const problem = `the program writes to the database ${location}, which is ${where} and not replicated`
-      if (!this.#usesDirectory) {
-        throw new QuorumliteError('DIRECTORY_REFUSED', problem, {
-          hint: 'The program was stopped. Configure it to store its database in --dir, or correct --dir and --exclude.',
-        })
-      }
-      if (this.#warnOnce(problem)) checkLinks(this.#tree, () => undefined, location)
-    }
+      return `the program writes to the database ${location}, which is ${where} and not replicated`
+    })
+    for (const problem of problems) this.#warnOnce(problem)
     const paths = mapped.flatMap((location) => this.#pathOf(location) ?? [])
     for (const path of paths) {
       this.#warnOnce(
         `the program writes to ${toText(path)} through mmap. These writes are only replicated once per second, so the most recent ones can be lost`,
       )
     }
-    return paths
+    const usesDirectory = this.hasDatabase || elsewhere.length < databases.length
+    return { mapped: paths, misplaced: usesDirectory ? undefined : problems[0] }
   }
 
   /** Returns undefined for a location that is not replicated. */
@@ -117,28 +128,26 @@ export class SetupCheck {
   }
 }
 
-/**
- * Warns of links that lead out of the directory.
- *
- * @param openDatabase the location of a database that the program is known to use
- * @throws QuorumliteError DIRECTORY_REFUSED if one leads to a database
- */
-export function checkLinks(tree: Tree, log: Log, openDatabase?: string): void {
-  const leaving: Path[] = []
-  for (const [path, entry] of tree.entries) {
-    const target = entry.target && resolveLink(tree.locate(path))
-    if (!target || isWithin(tree.directory, target)) continue
-    leaving.push(path)
-    const database =
-      openDatabase && isWithin(target, openDatabase) ? openDatabase : findDatabaseAt(target)
+/** @throws QuorumliteError DIRECTORY_REFUSED if a link leads to a database outside the directory */
+export function assertNoLinkedDatabase(tree: Tree): void {
+  for (const [path, target] of linksLeaving(tree)) {
+    const database = findDatabaseAt(target)
     if (database === undefined) continue
     const message = `the symlink ${toText(path)} points to the database ${database}, which is outside ${tree.directory} and not replicated`
     throw new QuorumliteError('DIRECTORY_REFUSED', message, {
       hint: 'Move the database into the directory. If it does not need to be replicated, exclude the symlink with --exclude.',
     })
   }
-  if (leaving.length > 0)
-    log('warn', `the targets of these symlinks are not replicated: ${describePaths(leaving)}`)
+}
+
+/** Returns the targets of the links that lead out of the directory. */
+function linksLeaving(tree: Tree): Map<Path, string> {
+  const targets = new Map<Path, string>()
+  for (const [path, entry] of tree.entries) {
+    const target = entry.target && resolveLink(tree.locate(path))
+    if (target && !isWithin(tree.directory, target)) targets.set(path, target)
+  }
+  return targets
 }
 
 function resolveLink(location: Buffer): string | undefined {

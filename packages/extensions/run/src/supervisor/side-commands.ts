@@ -10,10 +10,15 @@ export const SIDE_COMMAND_SOCKET: LocalSocket = {
   keyFile: 'run.key',
 }
 
+export interface SideSettings {
+  readonly account: Account | undefined
+  readonly hasS3Archive: boolean
+}
+
 /** What the supervisor sends. The other side sends one empty frame, when its command has ended. */
 export type SideMessage =
   | { readonly kind: 'refused'; readonly primary: number | null }
-  | { readonly kind: 'start'; readonly account: Account | undefined }
+  | ({ readonly kind: 'start' } & SideSettings)
   | { readonly kind: 'pause' | 'resume' | 'end' | 'committed' }
 
 const END_MS = 2_000
@@ -31,7 +36,11 @@ export class SideCommands {
     return this.#channels.size === 0
   }
 
-  add(channel: Channel, account: Account | undefined, confirm: () => Promise<void>): void {
+  add(
+    channel: Channel,
+    { account, hasS3Archive }: SideSettings,
+    confirm: () => Promise<void>,
+  ): void {
     this.#channels.add(channel)
     void channel.closed.then(() => this.#channels.delete(channel))
     channel.onFrame(() => {
@@ -40,7 +49,7 @@ export class SideCommands {
         (error: Error) => channel.abort(error),
       )
     })
-    sendSideMessage(channel, { kind: 'start', account })
+    sendSideMessage(channel, { kind: 'start', account, hasS3Archive })
   }
 
   tell(kind: 'pause' | 'resume' | 'end'): void {

@@ -11,9 +11,15 @@ import { assertLocalFileSystem, inodeOf, isWithin } from '../directory/file-syst
 import { type Gate, openGate } from '../gate/gate.ts'
 import type { Log } from '../log.ts'
 import { type Account, findAccount } from '../program/account.ts'
+import {
+  APP_VARIABLE_PREFIX,
+  ARCHIVE_VARIABLE,
+  programEnvironment,
+} from '../program/environment.ts'
 import { type Launcher, startLauncher } from '../program/launcher.ts'
 import { assertUnused } from '../store/import-directory.ts'
 import { Store } from '../store/store.ts'
+import type { HealthOptions } from './health-check.ts'
 import { Machine } from './machine.ts'
 import type { Monitor } from './monitor.ts'
 import { SIDE_COMMAND_SOCKET } from './side-commands.ts'
@@ -28,6 +34,11 @@ export interface SupervisorOptions {
   readonly excludes: readonly string[]
   readonly listen: { readonly host?: string | undefined; readonly port: number }
   readonly appPort: number
+  /** Numbers separated by dots. A machine never runs an older version than the files have seen. */
+  readonly appVersion: string | undefined
+  readonly health: HealthOptions
+  /** Whether the AWS variables belong to the archive, and must be hidden from the program. */
+  readonly hasS3Archive: boolean
   readonly protocol: 'http' | 'tcp'
   readonly trustProxy: boolean
   readonly user: string | undefined
@@ -78,14 +89,15 @@ export function assertLinux(): void {
  */
 export async function openSupervisor(options: SupervisorOptions): Promise<Supervisor> {
   assertLinux()
-  const { command, appPort, user } = options
+  const { command, appPort, user, hasS3Archive } = options
+  explainEnvironment(options)
   const account = user === undefined ? undefined : findAccount(user)
   const directory = prepareDirectory(options)
   const lock = await lockDirectory(directory)
   let launcher: Launcher | undefined
   try {
     assertUnused(directory)
-    const environment = { ...process.env, PORT: String(appPort) }
+    const environment = { ...programEnvironment(process.env, hasS3Archive), PORT: String(appPort) }
     launcher = await startLauncher({ command, account, environment })
     const gate = await openGate(options)
     return new Supervisor(options, { directory, account, lock, launcher, gate })
@@ -141,6 +153,11 @@ export class Supervisor implements AsyncDisposable {
     await machine.run().finally(() => socket?.close())
   }
 
+  /** Returns the reason unless a request to this machine's gate would be served now. */
+  whyNotReady(): string | undefined {
+    return this.#resources.gate.isProgramHealthy ? undefined : 'the program is not serving requests'
+  }
+
   /** Passes a signal on to the program, if it runs here. */
   signal(name: NodeJS.Signals): void {
     this.#machine?.signal(name)
@@ -151,6 +168,22 @@ export class Supervisor implements AsyncDisposable {
     await Promise.all([gate.close(0), launcher.close()])
     lock.close()
   }
+}
+
+function explainEnvironment({ hasS3Archive, log }: SupervisorOptions): void {
+  // Node can wait only for its own children, and not for the orphans that PID 1 adopts.
+  if (process.pid === 1) {
+    log(
+      'warn',
+      "quorumlite is running as PID 1, and cannot reap the program's orphaned processes, so zombies will accumulate. Add an init process with 'docker run --init', tini, or shareProcessNamespace in Kubernetes",
+    )
+  }
+  const hidden = Object.keys(process.env).filter((name) => ARCHIVE_VARIABLE.test(name))
+  if (!hasS3Archive || hidden.length === 0) return
+  log(
+    'info',
+    `these variables belong to the archive, and are not passed to the program: ${hidden.join(', ')}. To give the program its own, prefix their names with ${APP_VARIABLE_PREFIX}`,
+  )
 }
 
 /** Creates the directory if it is missing, and returns its path without links. */

@@ -25,7 +25,10 @@ export class Deployment {
   readonly #cluster: ProcessCluster
 
   /** Starts no machine. The service uses better-sqlite3, unless DRIVER is empty. */
-  static async prepare(size: 1 | 3, { flags = [], env }: StartOptions = {}): Promise<Deployment> {
+  static async prepare(
+    size: 1 | 3,
+    { flags = [], env, wrapper = [] }: StartOptions = {},
+  ): Promise<Deployment> {
     const cluster = await ProcessCluster.prepare(0)
     const ports = await freeMachinePorts(size)
     cluster.peers = nodeAddresses(ports)
@@ -33,6 +36,7 @@ export class Deployment {
       peers: ports,
       secretFile: cluster.secretFile,
       flags,
+      wrapper,
       env: { ...env, DRIVER: env?.['DRIVER'] ?? installDriver() },
     }
     const machines = ports.map((own, i) => new Machine(`m${i}`, cluster.directory, own, shared))

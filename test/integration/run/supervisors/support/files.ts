@@ -30,6 +30,12 @@ export function hashFiles(directory: string): Record<string, string> {
   return Object.fromEntries(listFiles(directory).map((path) => [path, hash(path)]))
 }
 
+/** Returns a relative path that has this many bytes when it is joined with `directory`. */
+export function longPath(directory: string, bytes: number, name = 'f'): string {
+  const length = bytes - directory.length - 1 - name.length
+  return ''.padEnd(length, `${'d'.repeat(199)}/`) + name
+}
+
 /** Returns the texts of all versions of a file that a machine has quarantined. */
 export function readQuarantined({ dataDir }: Machine, name: string): string[] {
   const directory = join(dataDir, 'run/set-aside')

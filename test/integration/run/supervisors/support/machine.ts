@@ -1,4 +1,5 @@
 import assert from 'node:assert'
+import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Subprocess } from '@quorumlite/harness/subprocess'
@@ -17,6 +18,8 @@ export interface StartOptions {
   /** A name in failure-scenarios.mjs. */
   readonly scenario?: string
   readonly service?: string
+  /** A command that runs the supervisor, such as `WITHOUT_ROOT`. */
+  readonly wrapper?: readonly string[]
 }
 
 type Ports = Required<MachinePorts>
@@ -27,6 +30,13 @@ export const SERVICE = beside('service.cjs')
 const NEWS =
   /the program (serves|has stopped|terminated)|stepping down as primary|stopping the program|is a secondary|comparing/g
 const REQUEST_TIMEOUT_MS = 90_000
+/** Root's files belong to this user within the namespace, but it is subject to their permissions. */
+export const WITHOUT_ROOT =
+  process.getuid?.() === 0 ? ['unshare', '--user', '--map-user=1000', '--map-group=1000'] : []
+
+export function canRunUnder(wrapper: readonly string[]): boolean {
+  return spawnSync('env', [...wrapper, 'true']).status === 0
+}
 
 /** A supervisor as a process, with its directories and ports. */
 export class Machine {
@@ -68,7 +78,13 @@ export class Machine {
     return this.log.match(NEWS)?.at(-1)
   }
 
-  start({ flags = [], env, scenario, service = SERVICE }: StartOptions = {}): this {
+  start({
+    flags = [],
+    env,
+    scenario,
+    service = SERVICE,
+    wrapper = this.#shared.wrapper ?? [],
+  }: StartOptions = {}): this {
     assert(!this.isRunning)
     const { name, ports, directory, dataDir } = this
     const args = supervisorArguments(
@@ -79,7 +95,8 @@ export class Machine {
     )
     const partition = beside('partition.cjs')
     const QUORUMLITE_THREAD_OPTIONS = `--require ${JSON.stringify(partition)}`
-    const child = Subprocess.node(['--require', partition, ...scenarioFlags(scenario), ...args], {
+    const node = [process.execPath, '--require', partition, ...scenarioFlags(scenario)]
+    const child = new Subprocess([...wrapper, ...node, ...args], {
       ipc: true,
       env: {
         ...process.env,
@@ -144,6 +161,23 @@ export class Machine {
     const body = await response.text()
     if (!response.ok) throw new Error(`${response.status}: ${body}`)
     return body
+  }
+
+  /** Makes the service write a file, and resolves when that is acknowledged. */
+  async write(name: string, text = 'text'): Promise<void> {
+    await this.request(`/write/${encodeURIComponent(name)}/${text}`)
+  }
+
+  read(name: string): Promise<string> {
+    return this.request(`/file/${encodeURIComponent(name)}`)
+  }
+
+  /** Whether `/ready` responds with success. */
+  isReady(): Promise<boolean> {
+    return fetch(`http://127.0.0.1:${this.ports.health}/ready`).then(
+      (response) => response.text().then(() => response.ok),
+      () => false,
+    )
   }
 
   /** Returns the metric `quorumlite_run_NAME`, or NaN if the supervisor does not answer with it. */

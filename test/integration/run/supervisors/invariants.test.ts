@@ -1,0 +1,180 @@
+// Regression tests for the three invariants in the README of @quorumlite/run.
+//
+// @module-tag linux
+
+import { execFileSync, spawnSync } from 'node:child_process'
+import * as fs from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { CAN_RUN, Deployment } from './support/deployment.ts'
+import { createFiles, listFiles, longPath, readQuarantined } from './support/files.ts'
+import { canRunUnder, type Machine, type StartOptions, WITHOUT_ROOT } from './support/machine.ts'
+
+const env = { DRIVER: '' }
+/** These start three machines, or wait for several timeouts. */
+const NIGHTLY = { tags: ['nightly'] }
+
+async function startOne(options: StartOptions = {}) {
+  const deployment = await Deployment.forTest(1, { env, wrapper: options.wrapper ?? [] })
+  const [machine] = deployment.machines
+  await machine.start(options).serves()
+  return { deployment, machine }
+}
+
+function untilReady(machine: Machine, isReady = true): Promise<void> {
+  return expect.poll(() => machine.isReady()).toBe(isReady)
+}
+
+describe.runIf(CAN_RUN)('a file that the cluster has not stored', () => {
+  test('survives a restore that removes its directory', async () => {
+    const { deployment, machine } = await startOne({ flags: ['--exclude', '*.local'] })
+    await deployment.program('export', deployment.path('earlier'))
+    await machine.write('newer/only.local', 'precious')
+    await deployment.program('restore', deployment.path('earlier'))
+    const preserved = join(machine.dataDir, 'run/excluded')
+    const texts = listFiles(preserved).map((it) => fs.readFileSync(join(preserved, it), 'utf8'))
+    expect(texts).toEqual(['precious'])
+  })
+
+  test('is imported if the primary stops excluding it', NIGHTLY, async () => {
+    const { deployment, machine } = await startOne({ flags: ['--exclude', 'media/'] })
+    await machine.write('media/photo')
+    await machine.stop()
+    await machine.start().serves()
+    await deployment.program('export', deployment.path('copy'))
+    expect(listFiles(deployment.path('copy'))).toContain('media/photo')
+  })
+
+  test('stays on a secondary if it is too large to quarantine', NIGHTLY, async () => {
+    const [primary, secondary] = await (await Deployment.forTest(3, { env })).start()
+    const note = join(secondary.directory, 'note')
+    await primary.write('note', 'first')
+    await expect.poll(() => fs.existsSync(note) && fs.readFileSync(note, 'utf8')).toBe('first')
+    fs.truncateSync(note, 1.1e9)
+    await primary.write('note', 'second')
+    await secondary.logs('are too large to quarantine: note')
+    expect(fs.statSync(note).size).toBe(1.1e9)
+    fs.rmSync(note)
+    await expect.poll(() => secondary.metric('secondary')).toBe(1)
+  })
+
+  test('stays in place if another machine stops excluding it', NIGHTLY, async () => {
+    const deployment = await Deployment.forTest(3, { env })
+    for (const machine of deployment.machines) machine.start({ flags: ['--exclude', 'media/'] })
+    const [owner, other] = await deployment.settled()
+    await owner.write('media/film')
+    const film = join(owner.directory, 'media/film')
+    fs.truncateSync(film, 1.1e9)
+    await other.stop()
+    await deployment.start()
+    await deployment.program('move', other.name)
+    await owner.logs('no longer excluded')
+    await other.write('note')
+
+    await owner.kill()
+    await owner.start().failsWith('no longer excluded')
+    expect(fs.statSync(film).size).toBe(1.1e9)
+    fs.renameSync(film, deployment.path('film'))
+    await deployment.start()
+  })
+})
+
+describe.runIf(CAN_RUN)('the node keeps running', () => {
+  test.runIf(canRunUnder(WITHOUT_ROOT))('with files that cannot be read', async () => {
+    const { machine } = await startOne({ wrapper: WITHOUT_ROOT })
+    const longest = longPath(machine.directory, 4_094)
+    await machine.write(longest, 'kept')
+    await expect(machine.request('/unreadable/private')).rejects.toThrow('502')
+    await machine.logs('permission denied: private')
+    expect(await machine.read(longest)).toBe('kept')
+    expect(readQuarantined(machine, 'private')).toEqual(['private'])
+
+    await expect(machine.write(longPath(machine.directory, 4_500))).rejects.toThrow('502')
+    await machine.logs('the absolute path is longer than 4095 bytes')
+    expect(await machine.read(longest)).toBe('kept')
+  })
+
+  test('with a second database that is not replicated', NIGHTLY, async () => {
+    const options = { flags: ['--exclude', 'cache/'] }
+    const { machine } = await startOne(options)
+    await machine.kill()
+    await machine.start(options).serves()
+    await machine.request(`/open/${encodeURIComponent('cache/cache.db')}`)
+    await machine.logs('cache.db, which is excluded and not replicated')
+    expect(await machine.request('/check')).toBe('ok')
+    expect(machine.programIds).toHaveLength(1)
+  })
+})
+
+describe.runIf(CAN_RUN)('a machine is ready only if the program can serve', () => {
+  test.each([
+    { fault: 'unlisten', flags: [], reason: 'nothing is listening' },
+    { fault: 'hang', flags: ['--app-health', '/health'], reason: 'GET /health timed out' },
+  ])('after $fault', async ({ fault, flags, reason }) => {
+    const { machine } = await startOne({ flags: [...flags, '--unhealthy-timeout', '3s'] })
+    await untilReady(machine)
+    machine.request(`/${fault}`).catch(() => undefined)
+    await untilReady(machine, false)
+    await machine.logs(`--unhealthy-timeout (3 s): ${reason}`)
+    await untilReady(machine)
+    expect(await machine.request('/check')).toBe('ok')
+  })
+
+  test('after the startup timeout', NIGHTLY, async () => {
+    const flags = ['--app-health', '/missing', '--startup-timeout', '1s']
+    const [machine] = (await Deployment.forTest(1, { env, flags })).machines
+    await machine.start().logs('GET /missing returned status 500; restarting')
+    expect(await machine.isReady()).toBe(false)
+  })
+
+  test('after the loss of its directory', NIGHTLY, async () => {
+    const [machine] = (await Deployment.forTest(1, { env })).machines
+    const { directory } = machine
+    createFiles(directory)
+    fs.chmodSync(directory, 0o750)
+    if (process.getuid?.() === 0) fs.chownSync(directory, 1234, 4321)
+    const { mode, uid, gid } = fs.statSync(directory)
+    await machine.start().serves()
+    await machine.kill()
+    fs.rmSync(directory, { recursive: true })
+    await machine.start().serves()
+    expect(fs.statSync(directory)).toMatchObject({ mode, uid, gid })
+    expect(fs.statSync(join(directory, 'note'))).toMatchObject({ uid, gid })
+  })
+
+  test('after its disk has filled up', NIGHTLY, async ({ skip }) => {
+    const deployment = await Deployment.forTest(3, { env })
+    for (const { directory } of deployment.machines) {
+      fs.mkdirSync(directory)
+      const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64m', 'tmpfs', directory])
+      skip(mounted.status !== 0, 'this user may not mount a tmpfs')
+      onTestFinished(() => void execFileSync('umount', ['--lazy', directory]))
+    }
+    const [full, other] = await deployment.start()
+    execFileSync('mount', ['-o', 'remount,size=512k', full.directory])
+    await full.logs('which has free disk space')
+    await full.logs('the program has stopped')
+    await other.write('large', 'x'.repeat(8_000))
+    expect(await full.metric('primary')).toBe(0)
+  })
+
+  test('after an upgrade that has migrated the files and crashed', async () => {
+    const deployment = await Deployment.forTest(1, { env })
+    const [machine] = deployment.machines
+    const former = { flags: ['--app-version', '1.9'] }
+    await machine.start(former).serves()
+    await deployment.program('export', deployment.path('backup'))
+    await machine.stop()
+    const broken = { MIGRATES: '1', IS_BROKEN: '1' }
+    await machine.start({ flags: ['--app-version', '1.10'], env: broken }).logs('exit code 3')
+    await machine.stop()
+
+    await machine.start(former).logs('version 1.10 of the program has used the files')
+    const restore = ['program', 'restore', deployment.path('backup')]
+    expect((await deployment.command(restore)).err).toContain('no machine can run the program')
+    expect(machine.programIds).toEqual([])
+    expect(await machine.isReady()).toBe(false)
+    await deployment.program('restore', deployment.path('backup'), '--app-version', '1.9')
+    await expect(machine.read('migrated')).rejects.toThrow('ENOENT')
+  })
+})
