@@ -52,6 +52,11 @@ export function startCpuTimer(pids: () => readonly number[]): () => number {
   }
 }
 
+/** The CPU time of a process's main thread, in milliseconds. */
+export function mainThreadCpuMs(pid: number): number {
+  return threadNanoseconds([pid]).get(String(pid))! / 1e6
+}
+
 function threadNanoseconds(pids: readonly number[]): Map<string, number> {
   const spent = new Map<string, number>()
   for (const pid of pids) {

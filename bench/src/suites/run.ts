@@ -1,20 +1,29 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { medianOf } from '@quorumlite/harness/median'
-import { anonymousBytes } from '../cluster/process-usage.ts'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import {
+  anonymousBytes,
+  childrenOf,
+  mainThreadCpuMs,
+  startCpuTimer,
+} from '../cluster/process-usage.ts'
 import { openNative } from '../peers/native-sqlite.ts'
 import { scaleSize, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 import { Deployment, type Server } from './run/supervised-service.ts'
 
 const SMALL_MB = 10
 const JOURNALS = ['rollback', 'wal'] as const
+/** Idle processes are measured for this multiple of `--seconds`. */
+const IDLE_SLICES = 10
 const UPLOAD_MB = 300
 const UPLOAD_BYTES_PER_MS = 5_000
 const UPLOAD_CHUNK_BYTES = 100_000
 
 export const runSuite: Suite = {
   name: 'run',
-  summary: 'a better-sqlite3 service under quorumlite run: requests, failovers and an upload',
+  summary:
+    'a better-sqlite3 service under quorumlite run: requests, CPU time, failovers and an upload',
   defaults: { seconds: 1, warmUpSeconds: 5 },
   install: async ({ progress }) => void (await openNative(progress)).close(),
   async run(options) {
@@ -23,6 +32,8 @@ export const runSuite: Suite = {
     const largeMb = scaleSize(1_000, options)
     const results: Result[] = []
     await using small = await Deployment.supervised(smallMb)
+    if (selects('idle CPU')) results.push(await idleCpu(small, options))
+    if (selects('CPU per read')) results.push(await cpuPerRead(smallMb, small, options))
     if (selects('requests')) {
       await using alone = await Deployment.alone(smallMb)
       const reference = 'the service alone'
@@ -93,6 +104,57 @@ async function callFor(server: Server, path: string, seconds: number): Promise<n
   do durationsMs.push(await server.call(path))
   while (performance.now() < endMs)
   return durationsMs
+}
+
+/** Compares the CPU time of the primary's main thread with that of a plain proxy. */
+async function cpuPerRead(
+  megabytes: number,
+  supervised: Deployment,
+  { seconds, warmUpSeconds, repeats, progress }: SuiteOptions,
+): Promise<Result> {
+  const name = 'CPU per read'
+  progress(name)
+  await using proxied = await Deployment.proxied(megabytes)
+  const servers = [await supervised.primary(), proxied.servers[0]!]
+  for (const server of servers) await callFor(server, '/read', warmUpSeconds)
+  const samples = servers.map((): number[] => [])
+  for (let repeat = 0; repeat < repeats; repeat++) {
+    for (const [i, server] of servers.entries()) {
+      const beforeMs = mainThreadCpuMs(server.pid)
+      const { length } = await callFor(server, '/read', seconds)
+      samples[i]!.push((mainThreadCpuMs(server.pid) - beforeMs) / length)
+    }
+  }
+  return cpuResult(name, samples, 'a plain Node proxy; at most 2.5x')
+}
+
+/** Compares the CPU time per second of three idle supervisors with that of three plain nodes. */
+async function idleCpu(
+  supervised: Deployment,
+  { seconds, warmUpSeconds, repeats, progress }: SuiteOptions,
+): Promise<Result> {
+  const name = 'idle CPU'
+  progress(name)
+  await using plain = await ProcessCluster.start(3)
+  await supervised.primary()
+  await pause(IDLE_SLICES * warmUpSeconds * 1_000)
+  const groups = [
+    supervised.servers.flatMap(({ pid }) => [pid, ...childrenOf(pid)]),
+    plain.nodes.map(({ pid }) => pid),
+  ]
+  const samples = groups.map((): number[] => [])
+  for (let repeat = 0; repeat < repeats; repeat++) {
+    const timers = groups.map((pids) => startCpuTimer(() => pids))
+    await pause(IDLE_SLICES * seconds * 1_000)
+    for (const [i, cpuSeconds] of timers.entries())
+      samples[i]!.push((1_000 * cpuSeconds()) / (IDLE_SLICES * seconds))
+  }
+  return cpuResult(name, samples, 'quorumlite start; at most 1.5x')
+}
+
+function cpuResult(name: string, samples: readonly number[][], reference: string): Result {
+  const [cpuMs = NaN, referenceMs = NaN] = samples.map(medianOf)
+  return { name, extra: { cpuMs, referenceMs, ratio: cpuMs / referenceMs }, reference }
 }
 
 /** Kills the primary right after some writes, and measures until another machine starts the service. */

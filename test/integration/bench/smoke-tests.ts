@@ -98,16 +98,19 @@ export const SMOKE_TESTS: Readonly<Record<string, SmokeTest>> = {
     ),
   },
   run: {
-    only: ['requests', 'writes with 2 MB', 'failover with 1 MB', 'upload'],
-    results: each(
-      [
-        'read',
-        ...[1, 2].flatMap((mb) => [`write with ${mb} MB, rollback`, `write with ${mb} MB, wal`]),
-        'failover with 1 MB',
-        'writes during an upload of 3 MB at 5 MB/s',
-      ],
-      ['p50Ms', 'longestMs'],
-    ),
+    only: ['CPU', 'requests', 'writes with 2 MB', 'failover with 1 MB', 'upload'],
+    results: {
+      ...each(['idle CPU', 'CPU per read'], ['cpuMs', 'referenceMs']),
+      ...each(
+        [
+          'read',
+          ...[1, 2].flatMap((mb) => [`write with ${mb} MB, rollback`, `write with ${mb} MB, wal`]),
+          'failover with 1 MB',
+          'writes during an upload of 3 MB at 5 MB/s',
+        ],
+        ['p50Ms', 'longestMs'],
+      ),
+    },
   },
   space: { results: { 'random updates': ['opsPerSecond', 'medianOfData', 'peakOfData'] } },
   vectors: {

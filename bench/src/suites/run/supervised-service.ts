@@ -16,6 +16,7 @@ import { freeAddresses } from 'quorumlite'
 import { openNative } from '../../peers/native-sqlite.ts'
 
 const SERVICE = fileURLToPath(new URL('service-process.js', import.meta.url))
+const PLAIN_PROXY = fileURLToPath(new URL('plain-proxy-process.js', import.meta.url))
 /** Copying a large database to the other machines takes minutes. */
 const TIMEOUT_MS = 3_600_000
 const ROW_BYTES = 1_000
@@ -78,6 +79,19 @@ export class Deployment implements AsyncDisposable {
     const root = await createDatabase(megabytes)
     const [address = ''] = await freeAddresses(1)
     return new Deployment(root, [new Server(address, [SERVICE, join(root, 'files-0')])])
+  }
+
+  /** The first server is a plain proxy in front of the service. */
+  static async proxied(megabytes: number): Promise<Deployment> {
+    const root = await createDatabase(megabytes)
+    const [front = '', back = ''] = await freeAddresses(2)
+    const proxy = new Server(front, [PLAIN_PROXY, portOf(back)])
+    const deployment = new Deployment(root, [
+      proxy,
+      new Server(back, [SERVICE, join(root, 'files-0')]),
+    ])
+    await Promise.all([deployment.firstToLog('the proxy listens'), deployment.primary()])
+    return deployment
   }
 
   static async supervised(megabytes: number): Promise<Deployment> {
