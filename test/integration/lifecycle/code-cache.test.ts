@@ -47,6 +47,14 @@ function replaceWithLink(path: string): void {
 }
 
 describe.runIf(process.geteuid)('the code cache', () => {
+  test('is skipped if its directory cannot be created', async () => {
+    const { bundle } = setUp()
+    fs.writeFileSync(bundle, 'exports.word = 1')
+    const { exports, saveCache } = requireCached(bundle, '/proc/missing/parent/cache')
+    await saveCache()
+    expect(exports).toEqual({ word: 1 })
+  })
+
   type Change = (paths: { directory: string; file: string }) => void
   const changes: Record<string, Change> = {
     'others can write to it': ({ file }) => fs.chmodSync(file, 0o620),

@@ -10,7 +10,7 @@ import { lstat, mkdir, readdir, rename, unlink, writeFile } from 'node:fs/promis
 import { createHash, randomUUID } from 'node:crypto'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Script } from 'node:vm'
 import { crc32 } from 'node:zlib'
@@ -89,7 +89,9 @@ function readCache(directory: string, name: string): TemporaryBuffer | undefined
 }
 
 async function writeCache(directory: string, name: string, script: Script): Promise<void> {
-  await mkdir(directory, { recursive: true, mode: 0o700 })
+  // With `recursive`, Node retries forever on a file system such as /proc.
+  for (const path of [dirname(directory), directory])
+    await mkdir(path, 0o700).catch(() => undefined)
   if (!isPrivateDirectory(directory)) return
   await deleteOldest(directory)
   const data = script.createCachedData()
