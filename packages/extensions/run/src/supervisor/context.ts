@@ -6,8 +6,16 @@ import type { Log } from '../log.ts'
 import type { Account } from '../program/account.ts'
 import type { Launcher } from '../program/launcher.ts'
 import type { Store } from '../store/store.ts'
-import type { HealthOptions } from './health-check.ts'
 import type { Monitor } from './monitor.ts'
+
+export interface HealthOptions {
+  /** A path that must respond with a status below 400. Without it, the port only has to be open. */
+  readonly path: string | undefined
+  /** How long the program may take to pass its first check. */
+  readonly startupTimeoutMs: number
+  /** How long checks may fail after that. */
+  readonly unhealthyTimeoutMs: number
+}
 
 /** What the parts of a supervisor share, once its node is running. */
 export interface Context {

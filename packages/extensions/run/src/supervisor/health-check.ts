@@ -6,15 +6,6 @@ import { AbortScope, sleep, systemClock } from '@quorumlite/runtime'
 import type { Program } from '../program/program.ts'
 import type { Context } from './context.ts'
 
-export interface HealthOptions {
-  /** A path that must respond with a status below 400. Without it, the port only has to be open. */
-  readonly path: string | undefined
-  /** How long the program may take to pass its first check. */
-  readonly startupTimeoutMs: number
-  /** How long checks may fail after that. */
-  readonly unhealthyTimeoutMs: number
-}
-
 const STARTUP_INTERVAL_MS = { tcp: 20, http: 200 }
 const STARTUP_WARNING_MS = 30_000
 const INTERVAL_MS_MAX = 3_000

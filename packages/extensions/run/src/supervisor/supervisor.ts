@@ -19,7 +19,7 @@ import {
 import { type Launcher, startLauncher } from '../program/launcher.ts'
 import { assertUnused } from '../store/import-directory.ts'
 import { Store } from '../store/store.ts'
-import type { HealthOptions } from './health-check.ts'
+import type { HealthOptions } from './context.ts'
 import { Machine } from './machine.ts'
 import type { Monitor } from './monitor.ts'
 import { SIDE_COMMAND_SOCKET } from './side-commands.ts'
