@@ -51,6 +51,7 @@ for (const manifest of globSync('{quorumlite,core/*,extensions/*}/package.json',
 
 /** A plugin that rewrites each `new URL('path', import.meta.url)` to be relative to `lib/`. */
 function keepLocations(directory) {
+  const locations = new Set()
   return {
     name: 'keep-locations',
     transform: {
@@ -61,8 +62,17 @@ function keepLocations(directory) {
             sep,
             '/',
           )
-          return moved.startsWith('.') ? moved : `./${moved}`
+          const location = moved.startsWith('.') ? moved : `./${moved}`
+          locations.add(location)
+          return location
         }),
+    },
+    // Next.js and Nuxt deploy only the files that `lib` names, and tree shaking removes the code
+    // with which one worker starts another.
+    renderChunk(code, { name }) {
+      if (name !== 'index' || locations.size === 0) return null
+      const urls = [...locations].toSorted().map((it) => `\tnew URL('${it}', import.meta.url),\n`)
+      return `${code}\nconst listDeployedFiles = () => [\n${urls.join('')}]\n`
     },
   }
 }
