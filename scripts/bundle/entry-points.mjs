@@ -71,8 +71,10 @@ function keepLocations(directory) {
     // with which one worker starts another.
     renderChunk(code, { name }) {
       if (name !== 'index' || locations.size === 0) return null
-      const urls = [...locations].toSorted().map((it) => `\tnew URL('${it}', import.meta.url),\n`)
-      return `${code}\nconst listDeployedFiles = () => [\n${urls.join('')}]\n`
+      const urls = [...locations]
+        .toSorted()
+        .map((it, i) => `\tconst file${i} = new URL('${it}', import.meta.url)\n`)
+      return `${code}\nfunction nameDeployedFiles() {\n${urls.join('')}}\n`
     },
   }
 }
