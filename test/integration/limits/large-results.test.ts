@@ -55,8 +55,9 @@ test('writes wait while their client does not read, and have outcomes after it i
 
 test('a retry at the next leader says that the write was executed', async () => {
   const leader = cluster.leader()!
-  const lastIndex = (): number =>
-    cluster.node((leader + 1) % 3).server.replica.raft.status().lastIndex
+  // Either follower's acknowledgment would let the leader respond before its crash.
+  const followers = [1, 2].map((i) => cluster.node((leader + i) % 3).server.replica.raft)
+  const lastIndex = (): number => Math.max(...followers.map((it) => it.status().lastIndex))
   await wait({ cluster }, 200)
   const before = lastIndex()
   const written = client.execute(LARGE)
