@@ -190,7 +190,7 @@ export const ROLLBACK_MUTANTS: readonly Mutant[] = [
     'entries that are committed but not applied': {
       'only applied entries are compared': [
         'node/src/replica/raft/committed-history.ts',
-        'index < log.commit',
+        'index < commit',
         'false',
       ],
     },

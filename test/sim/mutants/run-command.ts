@@ -43,7 +43,7 @@ export const RUN_COMMAND_MUTANTS: readonly Mutant[] = [
     'has a change whose event is still queued': {
       'a snapshot does not wait for queued events': [
         WATCHER,
-        'await nextTurn(systemClock)\n    await',
+        'await nextTurn(systemClock)\n  await',
         'await',
       ],
     },
@@ -60,7 +60,7 @@ export const RUN_COMMAND_MUTANTS: readonly Mutant[] = [
       ],
     },
     'has the changes that an overflow of inotify has hidden': {
-      'an overflow of inotify goes unnoticed': [WATCHER, 'this.#eventCount++', ''],
+      'an overflow of inotify goes unnoticed': [WATCHER, 'this.#eventCount++\n      if', 'if'],
     },
     'finds a write through a hard link outside': {
       'the scrubber does not mend what it finds': [
@@ -104,8 +104,8 @@ export const RUN_COMMAND_MUTANTS: readonly Mutant[] = [
     'also after a restore that was cut off': {
       'a restore that was cut off counts as complete': [
         LOCAL_COPY,
-        'await restoreSnapshot(',
-        'if (tree.entries.size === 0 || differing.length === 0) await restoreSnapshot(',
+        'await withMode(tree, snapshot, () => restoreSnapshot(',
+        'if (tree.entries.size === 0 || differing.length === 0) await withMode(tree, snapshot, () => restoreSnapshot(',
       ],
     },
     'is restored if its volume goes': {

@@ -52,7 +52,7 @@ export async function quarantine(
   const number = String((await makeRoom(parent, bytes)) + 1).padStart(6, '0')
   const destination = new Destination(join(parent, `${number}_${timestamp()}_${bytes}`))
   for (const path of copied) await copy(tree.locate(path), await destination.prepare(path))
-  await destination.sync()
+  await destination.makeDurable()
   return destination.directory
 }
 
@@ -89,7 +89,7 @@ export async function preserve(
     await copy(from, to).catch((error: unknown) =>
       fs.rm(to, { force: true }).then(() => Promise.reject(error)),
     )
-    await destination.sync()
+    await destination.makeDurable()
     await fs.unlink(from)
   }
   try {
@@ -99,7 +99,7 @@ export async function preserve(
     await removeIfEmpty(Buffer.from(destination.directory))
     throw error
   }
-  await destination.sync()
+  await destination.makeDurable()
   return destination.directory
 }
 
@@ -123,7 +123,7 @@ class Destination {
     return this.#locate(path)
   }
 
-  async sync(): Promise<void> {
+  async makeDurable(): Promise<void> {
     for (const path of this.#unsynced) await syncLocation(this.#locate(path))
     this.#unsynced.clear()
     await syncDirectory(dirname(this.directory))
