@@ -72,7 +72,7 @@ function keepLocations(directory) {
     renderChunk(code, { name }) {
       if (name !== 'index' || locations.size === 0) return null
       const urls = [...locations]
-        .toSorted()
+        .toSorted((a, b) => a.localeCompare(b))
         .map((it, i) => `\tconst file${i} = new URL('${it}', import.meta.url)\n`)
       return `${code}\nfunction nameDeployedFiles() {\n${urls.join('')}}\n`
     },
