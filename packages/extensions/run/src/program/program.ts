@@ -29,7 +29,7 @@ export class Program {
     this.#processes = processes
   }
 
-  /** A monotonic time that stands still while the program is paused. */
+  /** Monotonic time, excluding the time that the program has spent paused. */
   get unpausedMs(): number {
     return (this.#pausedAtMs ?? systemClock.nowMs()) - this.#pausedMs
   }
