@@ -7,7 +7,8 @@
 
 export CI=true TURBO_TELEMETRY_DISABLED=1 DO_NOT_TRACK=1 QUORUMLITE_SEED
 
-# A line for each check: "passed: NAME", "failed: NAME" or "not run: NAME". Vitest adds its tests.
+# A line for each check: "passed: NAME", "failed: NAME" or "not run: NAME". Vitest adds its tests,
+# and "error: ..." for what fails a run outside any test, such as an unhandled rejection.
 QUORUMLITE_RESULTS=$(mktemp)
 export QUORUMLITE_RESULTS
 BACKGROUND_OUTPUT=$(mktemp)
@@ -150,6 +151,7 @@ finish() {
   failed=$(grep -ac '^failed: ' "$QUORUMLITE_RESULTS")
   echo "== summary ($SECONDS s)"
   grep -a '^not run: ' "$QUORUMLITE_RESULTS"
+  grep -a '^error: ' "$QUORUMLITE_RESULTS"
   grep -a '^failed: ' "$QUORUMLITE_RESULTS"
   echo "$(grep -ac '^passed: ' "$QUORUMLITE_RESULTS") passed, $failed failed"
   [ "$failed" -eq 0 ]

@@ -1,5 +1,5 @@
 import { appendFileSync } from 'node:fs'
-import type { Reporter, TestCase, TestModule } from 'vitest/node'
+import type { Reporter, SerializedError, TestCase, TestModule } from 'vitest/node'
 
 const SLOWEST_FILES = 40
 
@@ -28,15 +28,33 @@ export class RunReporter implements Reporter {
     if (this.#resultsFile) appendFileSync(this.#resultsFile, outcomeLines(module).join(''))
   }
 
-  onTestRunEnd(modules: readonly TestModule[]): void {
-    if (this.#resultsFile) return printSlowest(modules)
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly SerializedError[]): void {
+    if (this.#resultsFile) {
+      appendFileSync(this.#resultsFile, unhandledErrors.map(unhandledErrorLine).join(''))
+      return printSlowest(modules)
+    }
     const lines = modules.flatMap(outcomeLines)
     process.stdout.write(lines.filter((line) => line.startsWith('not run')).join(''))
   }
 }
 
 function outcomeLines(module: TestModule): string[] {
-  return [...module.children.allTests()].filter(isMeantToRun).map(outcomeLine)
+  const tests = [...module.children.allTests()].filter(isMeantToRun)
+  // An import or a hook can fail a file without failing any of its tests.
+  const errors = [module, ...module.children.allSuites()].flatMap((suite) => suite.errors())
+  return [
+    ...tests.map(outcomeLine),
+    ...errors.map((error) => `error: ${module.relativeModuleId}: ${firstLine(error)}\n`),
+  ]
+}
+
+function unhandledErrorLine(error: SerializedError): string {
+  const file = typeof error['VITEST_TEST_PATH'] === 'string' ? error['VITEST_TEST_PATH'] : 'a test'
+  return `error: unhandled in ${file}: ${firstLine(error)}\n`
+}
+
+function firstLine({ message }: SerializedError): string {
+  return message.split('\n', 1)[0]!
 }
 
 function outcomeLine(test: TestCase): string {

@@ -62,7 +62,12 @@ test('a thread of the gateway that does not close is terminated', async () => {
 
 test('a thread of the archiver that does not end is terminated, and the archive is incomplete', async () => {
   replaceNextThread(IGNORES_COMMANDS)
-  const node = { acceptConnections() {}, emit() {}, failed: new Promise(() => undefined) }
+  const node = {
+    acceptConnections() {},
+    emit() {},
+    watchHealth: () => ({ [Symbol.dispose]() {} }),
+    failed: new Promise(() => undefined),
+  }
   const archiver = new NodeArchiver({ url: 'archive' }, { dataDir: 'data' })
   archiver.attach(node as never)
   await once(process, 'worker')
