@@ -114,6 +114,44 @@ describe('a restored single node', () => {
     await expect(cluster.run(admin.waitFor(position))).rejects.toMatchObject(ROLLED_BACK)
   })
 
+  test(`is reported exactly when a client's write was lost (seed ${SEED})`, async () => {
+    await start()
+    const random = createSeededRandom(SEED)
+    const restart = async (): Promise<void> => {
+      if (random.next() < 0.5) cluster.crash(0)
+      else await cluster.stopNode(0)
+      await cluster.startNode(0)
+    }
+    /** Another client writes in each run of the node, so the log soon is longer than it was. */
+    const moveOn = async (restarts: number): Promise<void> => {
+      for (let run = 0; run <= restarts; run++) {
+        if (run > 0) await restart()
+        const other = await connect()
+        for (let i = randomInteger(random, 0, 8); i > 0; i--)
+          await cluster.run(insert(other, 'other'))
+        await cluster.run(other.close())
+      }
+    }
+    for (let round = 0; round < 12; round++) {
+      const peer = `client-${clients.length}`
+      const client = await connect({ timeoutMs: 60_000 })
+      const restore = await takeSnapshot()
+      if (random.next() < 0.5) await restart()
+      await cluster.run(insert(client, `round ${round}`))
+      cluster.network.partition(peer, 'peer-0')
+      const isLost = round % 2 === 0
+      if (isLost) await restore()
+      await moveOn(round % 3)
+      cluster.network.heal()
+      const read = cluster.run(client.query('select 1')).then(
+        () => 'not reported',
+        (error: QuorumliteError) => error.code,
+      )
+      expect(await read, `round ${round}`).toBe(isLost ? 'TIMELINE_CHANGED' : 'not reported')
+      await cluster.run(client.close())
+    }
+  })
+
   test.for([0, 20])('ends commit streams and reloads replicas, %i commits later', async (count) => {
     await start()
     const restore = await takeSnapshot()

@@ -29,8 +29,8 @@ export const SESSION_MUTANTS: readonly Mutant[] = mutantsOfTests(
     'ends commit streams and reloads replicas': {
       'new commits hide a rollback': [
         'client/src/connections/position-tracker.ts',
-        ': log.startupIndex',
-        ': log.lastIndex',
+        '{ index: position.index, termStart }',
+        '{ index: position.index }',
       ],
     },
     'runs each write once': {

@@ -294,6 +294,11 @@ export interface LogPosition {
    * same entry.
    */
   readonly term?: number | undefined
+  /**
+   * The start of the entry's term, or of a later one. Only set in the responses of a single-node
+   * cluster. After a reconnect, the driver uses it to check whether the node was rolled back.
+   */
+  readonly termStart?: TermStart | undefined
 }
 
 export declare const LogPosition: MessageCodec<LogPosition>
@@ -1663,23 +1668,14 @@ export interface Identity {
    * shares all its other IDs. Absent for a client.
    */
   readonly runId?: string | undefined
-  /** Sent to clients by the only member of a cluster. */
-  readonly singleNodeLog?: SingleNodeLog | undefined
+  /**
+   * Sent to clients by the only member of a cluster, which has every committed entry. If a client
+   * has seen an entry that is not in this history, the node was rolled back.
+   */
+  readonly singleNodeLog?: CommittedHistory | undefined
 }
 
 export declare const Identity: MessageCodec<Identity>
-
-/**
- * The only member of a cluster has every committed entry. If a client has seen a later one, the
- * node was rolled back.
- */
-export interface SingleNodeLog {
-  /** The last index of the log when this run of the node began. */
-  readonly startupIndex: number
-  readonly lastIndex: number
-}
-
-export declare const SingleNodeLog: MessageCodec<SingleNodeLog>
 
 /** The end of the log from which a recovery has begun a new timeline. */
 export interface TimelineFork {

@@ -1539,6 +1539,7 @@ export const LogPosition = {
     if (m.timelineId != null && m.timelineId.length) w.uint32(18).bytes(m.timelineId)
     if (m.index != null && m.index !== 0) w.uint32(24).uint64(m.index)
     if (m.term != null && m.term !== 0) w.uint32(32).uint64(m.term)
+    if (m.termStart != null) TermStart.encode(m.termStart, w.uint32(42).fork(), q + 1).ldelim()
 
     return w
   },
@@ -1575,6 +1576,11 @@ export const LogPosition = {
           if (u !== 0) break
           if ((v = r.uint64()) !== 0) m.term = v
           else delete m.term
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          m.termStart = TermStart.decode(r, r.size(), undefined, q + 1, m.termStart)
           continue
         }
       }
@@ -9053,7 +9059,7 @@ export const Identity = {
     }
     if (m.runId != null && m.runId !== '') w.uint32(818).string(m.runId)
     if (m.singleNodeLog != null)
-      SingleNodeLog.encode(m.singleNodeLog, w.uint32(1202).fork(), q + 1).ldelim()
+      CommittedHistory.encode(m.singleNodeLog, w.uint32(1202).fork(), q + 1).ldelim()
 
     return w
   },
@@ -9118,58 +9124,7 @@ export const Identity = {
         }
         case 150: {
           if (u !== 2) break
-          m.singleNodeLog = SingleNodeLog.decode(r, r.size(), undefined, q + 1, m.singleNodeLog)
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-
-    return m
-  },
-}
-
-export const SingleNodeLog = {
-  create: () => ({ startupIndex: 0, lastIndex: 0 }),
-  encode: function (m, w, q) {
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.startupIndex != null && m.startupIndex !== 0) w.uint32(8).uint64(m.startupIndex)
-    if (m.lastIndex != null && m.lastIndex !== 0) w.uint32(16).uint64(m.lastIndex)
-
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || SingleNodeLog.create()
-    while (r.pos < c) {
-      var t = r.tag()
-
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          if ((v = r.uint64()) !== 0) m.startupIndex = v
-          else m.startupIndex = 0
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          if ((v = r.uint64()) !== 0) m.lastIndex = v
-          else m.lastIndex = 0
+          m.singleNodeLog = CommittedHistory.decode(r, r.size(), undefined, q + 1, m.singleNodeLog)
           continue
         }
       }

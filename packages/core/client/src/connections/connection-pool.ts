@@ -339,7 +339,7 @@ export class ConnectionPool {
     replaces?: (current: NodeConnection) => boolean,
   ): Promise<NodeConnection> {
     const { clock, positions } = this.#options
-    const seen = positions.latest
+    const { seen } = positions
     const connections = route === 'direct' ? this.#connections : this.#relayed
     const { remote, version: protocol, remoteNonce } = await this.#handshake(channel, address)
     const { nodeId } = remote

@@ -1,19 +1,28 @@
 import type { HandshakeSide } from '@quorumlite/transport'
 import {
+  isInHistory,
   isSameTimeline,
   QuorumliteError,
   timelineOf,
   type ClientRequestBody,
   type LogPosition,
+  type TermStart,
   type Timeline,
   type TimelineFork,
 } from '@quorumlite/wire'
+
+interface SeenPosition {
+  readonly position: LogPosition
+  readonly termStart: TermStart | undefined
+}
 
 /** The latest log position that this client has received, from any node. */
 export class PositionTracker {
   #latest: LogPosition | undefined
   /** The term of the node that has reported `#latest`; Infinity if it has named none. */
   #term = Infinity
+  /** The start of that term, if the node is the only member of its cluster. */
+  #termStart: TermStart | undefined
   /**
    * The TIMELINE_CHANGED error about possibly lost writes. It is kept until one call has failed
    * with it.
@@ -24,11 +33,16 @@ export class PositionTracker {
    * but the positions that `observe` returns share one array for that id until `#latest` is reset.
    */
   readonly #rolledBack = new WeakSet<LogPosition['timelineId']>()
-  /** The node of the last handshake, for as long as all handshakes were with the same node. */
-  #onlyNode: HandshakeSide | 'none' | 'several' = 'none'
+  /** The ID of the node, for as long as all handshakes were with the same node. */
+  #onlyNode: number | 'none' | 'several' = 'none'
 
   get latest(): LogPosition | undefined {
     return this.#latest
+  }
+
+  /** `latest`, with what identifies its history. Pass it to `detectRollback`. */
+  get seen(): SeenPosition | undefined {
+    return this.#latest && { position: this.#latest, termStart: this.#termStart }
   }
 
   /** Called when the client moves to a later timeline, with the identity of one of its nodes. */
@@ -46,25 +60,33 @@ export class PositionTracker {
    * Called after each handshake. Returns true if a single-node cluster has lost entries that this
    * client has seen, which is then reported like a recovery.
    *
-   * @param seen the value of `latest` before the handshake began
+   * @param seen the value of `seen` before the handshake began
    */
-  detectRollback(node: HandshakeSide, seen: LogPosition | undefined): boolean {
-    const previous = this.#onlyNode
-    const isSameNode = typeof previous === 'object' && previous.nodeId === node.nodeId
-    this.#onlyNode = isSameNode || previous === 'none' ? node : 'several'
+  detectRollback(node: HandshakeSide, seen: SeenPosition | undefined): boolean {
+    const isSameNode = this.#onlyNode === node.nodeId
+    this.#onlyNode = isSameNode || this.#onlyNode === 'none' ? node.nodeId : 'several'
     const log = node.singleNodeLog
     if (!isSameNode || !log || !seen) return false
-    const timeline = timelineOf({ clusterId: node.clusterId, timelineId: seen.timelineId })
-    // Other clients may have written since a restart, so only the log on startup is comparable.
-    const end = node.runId === previous.runId ? log.lastIndex : log.startupIndex
-    return timeline === node.timeline && this.detectLoss(seen, end)
+    const { position, termStart } = seen
+    const timeline = timelineOf({ clusterId: node.clusterId, timelineId: position.timelineId })
+    if (timeline !== node.timeline) return false
+    // Other clients may have written since the rollback, so the length of the log is not enough.
+    const history = { position: log, termStarts: log.termStarts }
+    if (isInHistory(history, { index: position.index, termStart })) return false
+    return this.#reportRollback('the cluster was rolled back', position)
   }
 
   /** Reports a rollback, and returns true, if the cluster's log ends before a position it had. */
   detectLoss(seen: LogPosition, end: number): boolean {
-    if (seen.index <= end || this.isRolledBack(seen)) return false
+    if (seen.index <= end) return false
+    return this.#reportRollback(`the cluster was rolled back to log index ${end}`, seen)
+  }
+
+  /** Returns false if this rollback has already been reported. */
+  #reportRollback(what: string, seen: LogPosition): boolean {
+    if (this.isRolledBack(seen)) return false
     this.#rolledBack.add(seen.timelineId)
-    this.#reportLoss(`the cluster was rolled back to log index ${end}`, seen)
+    this.#reportLoss(what, seen)
     return true
   }
 
@@ -115,7 +137,7 @@ export class PositionTracker {
    * frame. The copy is frozen, because results share it with this tracker.
    */
   observe(position: LogPosition): LogPosition {
-    const { timelineId, index, term = Infinity } = position
+    const { timelineId, index, term = Infinity, termStart } = position
     const latest = this.#latest
     if (latest && isSameTimeline(latest, position)) {
       if (latest.index === index) return latest
@@ -123,6 +145,7 @@ export class PositionTracker {
       if (latest.index < index) {
         this.#latest = observed
         this.#term = term
+        this.#termStart = termStart
       }
       return observed
     }
@@ -131,6 +154,7 @@ export class PositionTracker {
     // one.
     this.#latest = Object.freeze({ timelineId: timelineId.slice(), index })
     this.#term = term
+    this.#termStart = termStart
     return this.#latest
   }
 }

@@ -35,6 +35,7 @@ import {
   OWN_VERSIONS,
   QuorumliteError,
   FRAME_BYTES_MAX,
+  type CommittedHistory,
   type Proof,
   type TokenVerifier,
   type Timeline,
@@ -70,8 +71,8 @@ export interface HandshakeSide {
    * not know them.
    */
   readonly forks?: readonly TimelineFork[] | undefined
-  /** Where the log ended on startup, and where it ends now. Sent by the only member of a cluster. */
-  readonly singleNodeLog?: { readonly startupIndex: number; readonly lastIndex: number } | undefined
+  /** The terms of the whole log. Sent by the only member of a cluster. */
+  readonly singleNodeLog?: CommittedHistory | undefined
 }
 
 /** A secret, and the role of its holders, which the caller interprets. */

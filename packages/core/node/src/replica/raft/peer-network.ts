@@ -336,18 +336,25 @@ export class PeerNetwork {
   /**
    * Runs the handshake of an incoming stream. The other end has to prove the cluster secret or, if
    * `findToken` is given, a token. If it fails to, the stream is closed and the promise rejects.
+   *
+   * @param singleNodeLog called after the proof, so it covers all that the client had seen before
    */
   async admit(
     channel: Channel,
     findToken?: FindToken,
-    singleNodeLog?: HandshakeSide['singleNodeLog'],
+    singleNodeLog?: () => HandshakeSide['singleNodeLog'],
   ): Promise<HandshakeResult> {
     const { transport, self, key, clock, random } = this.#options
     return acceptHandshake(channel, {
       clock,
       random,
       localPeer: transport.peerId,
-      side: { ...self, singleNodeLog },
+      side: {
+        ...self,
+        get singleNodeLog() {
+          return singleNodeLog?.()
+        },
+      },
       findToken,
       // A caller that checks tokens reports failures itself, with their reason.
       onWrongProof: findToken ? undefined : this.#options.onWrongProof,

@@ -111,8 +111,9 @@ export class ReadConsistency {
 
   /** The log position with this index, as clients keep it. */
   positionAt(index: number): LogPosition {
-    const { state, term } = this.#options
-    return { timelineId: state.timelineId, index, term: term() }
+    const { state, term, isAlone } = this.#options
+    const termStart = isAlone() && index <= state.appliedIndex ? state.termStarts.at(-1) : undefined
+    return { timelineId: state.timelineId, index, term: term(), termStart }
   }
 
   /** @throws QuorumliteError TIMELINE_CHANGED if the position belongs to a different timeline */

@@ -4,7 +4,14 @@ import {
   type FindToken,
   JOIN_PROTOCOL,
 } from '@quorumlite/transport'
-import { MAC_BYTES, QuorumliteError, type TokenState, type TokenVerifier } from '@quorumlite/wire'
+import {
+  type CommittedHistory,
+  MAC_BYTES,
+  QuorumliteError,
+  type TokenState,
+  type TokenVerifier,
+} from '@quorumlite/wire'
+import { committedHistory } from '../../replica/raft/committed-history.ts'
 import type { PeerNetwork } from '../../replica/raft/peer-network.ts'
 import { LINEARIZABLE } from '../../replica/reads/read-consistency.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -29,8 +36,6 @@ const DECOY: TokenVerifier = {
  */
 export class Authenticator {
   readonly #replica: Replica
-  /** The last index of the log before this node served any client. */
-  readonly #startupIndex: number
   readonly #network: PeerNetwork
   readonly #logins: LoginRegistry
   readonly #audit: AuditLog
@@ -44,7 +49,6 @@ export class Authenticator {
     connections: Quota,
   ) {
     this.#replica = replica
-    this.#startupIndex = replica.raft.lastIndex
     this.#network = network
     this.#logins = logins
     this.#audit = audit
@@ -75,10 +79,7 @@ export class Authenticator {
       return result
     }
     try {
-      const { raft, members } = this.#replica
-      const log = { startupIndex: this.#startupIndex, lastIndex: raft.lastIndex }
-      const singleNodeLog = members.all().length === 1 ? log : undefined
-      const { tokenId } = await this.#network.admit(channel, findToken, singleNodeLog)
+      const { tokenId } = await this.#network.admit(channel, findToken, () => this.#singleNodeLog())
       const login = this.#logIn(channel, tokenId)
       if (login && forwardedFor)
         login.forwarded = { address: forwardedFor, atMs: this.#replica.clock.wallMs() }
@@ -92,6 +93,12 @@ export class Authenticator {
       )
       return undefined
     }
+  }
+
+  /** The only member commits every entry in its log, even if it has just restarted. */
+  #singleNodeLog(): CommittedHistory | undefined {
+    const { raft, state, members } = this.#replica
+    return members.all().length === 1 ? committedHistory(state, raft, raft.lastIndex) : undefined
   }
 
   #logIn(channel: Channel, tokenId: string | undefined): Login | undefined {

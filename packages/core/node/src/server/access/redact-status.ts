@@ -78,7 +78,10 @@ const redactFleet = allowing<FleetState>({
 
 export const redactList: Redaction<DatabaseList> = allowing<DatabaseList>({
   ...shown(['databasePagesMax', 'clusterVersion']),
-  position: allowing(shown(['timelineId', 'index', 'term'])),
+  position: allowing({
+    ...shown(['timelineId', 'index', 'term']),
+    termStart: allowing(shown(['index', 'timeMs'])),
+  }),
   databases: redactDatabases,
   fleet: redactFleet,
   load: 'hidden',
