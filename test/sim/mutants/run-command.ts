@@ -18,6 +18,13 @@ export const RUN_COMMAND_MUTANTS: readonly Mutant[] = [
         '',
       ],
     },
+    'does not store default attributes': {
+      'a former secondary of release 0.6 stores its default mode': [
+        WRITER,
+        'isUnknown ? null : root',
+        'root',
+      ],
+    },
     'shows nothing of what was sent ahead': {
       'blocks that are sent ahead are published': [
         WRITER,
@@ -45,6 +52,13 @@ export const RUN_COMMAND_MUTANTS: readonly Mutant[] = [
         WATCHER,
         'await nextTurn(systemClock)\n  await',
         'await',
+      ],
+    },
+    'was created with O_TMPFILE': {
+      'a file without its original name is no longer watched': [
+        WATCHER,
+        '!this.#knownUnlinked.has(inode)',
+        'inode',
       ],
     },
     'a WAL': {
@@ -113,6 +127,27 @@ export const RUN_COMMAND_MUTANTS: readonly Mutant[] = [
         'run/src/directory/tree.ts',
         'of this.#volumes)',
         'of [])',
+      ],
+    },
+  }),
+  ...mutantsOfTests('test/integration/run/snapshots/restore.test.ts', {
+    'excluded files that cannot be moved': {
+      'a failed move of excluded files leaves its directories': [
+        'run/src/directory/quarantine.ts',
+        'await removeIfEmpty(Buffer.from(destination.directory))',
+        '',
+      ],
+    },
+  }),
+  ...mutantsOfProcessTests('test/integration/run/supervisors/invariants.test.ts', {
+    "do not fit on a secondary's only disk": {
+      "a secondary fills its node's disk": [LOCAL_COPY, 'if (endangersNode)', 'if (false)'],
+    },
+    'archived files from a newer version': {
+      'a restore from the archive forgets the version of the files': [
+        'run/src/operations/restore-directory.ts',
+        'newerOf(present.appVersion, writtenBy)',
+        'newerOf(present.appVersion, undefined)',
       ],
     },
   }),

@@ -11,6 +11,8 @@ import { listUnlinkedFiles } from '../../../../packages/extensions/run/src/progr
 import { createTempDirectory, type Primary, useMachines, writeAt } from './machines.ts'
 import { FRAME_BYTES, walOf } from './wal-file.ts'
 
+const O_TMPFILE = 0o20000000 | fs.constants.O_DIRECTORY
+
 const start = useMachines()
 
 describe('a snapshot', () => {
@@ -63,6 +65,23 @@ describe('a snapshot', () => {
     inode = `${dev}:${ino}`
     fs.linkSync(temporary, primary.at('final'))
     fs.unlinkSync(temporary)
+    for (const text of ['first', 'second']) {
+      await expectReplicated()
+      await primary.snapshotter.releaseWatches()
+      fs.writeSync(fd, text)
+    }
+    await expectReplicated()
+    fs.closeSync(fd)
+  })
+
+  test('has writes to a file that was created with O_TMPFILE', async () => {
+    let unlinked = new Set<string>()
+    const writers = { pause: vi.fn(), resume: vi.fn(), listUnlinked: () => unlinked }
+    const { primary, expectReplicated } = await start({ writers })
+    const fd = fs.openSync(primary.directory, O_TMPFILE | fs.constants.O_RDWR, 0o600)
+    // Node has no linkat() that follows the link in /proc.
+    execFileSync('ln', ['--logical', `/proc/${process.pid}/fd/${fd}`, primary.at('final')])
+    unlinked = listUnlinkedFiles([process.pid])
     for (const text of ['first', 'second']) {
       await expectReplicated()
       await primary.snapshotter.releaseWatches()

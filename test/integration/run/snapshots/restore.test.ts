@@ -2,12 +2,13 @@
 
 import * as fs from 'node:fs'
 import { basename, join } from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import type { EntryRecord } from '../../../../packages/extensions/run/src/directory/records.ts'
 import { findDiffering } from '../../../../packages/extensions/run/src/directory/restore.ts'
 import { readTree } from '../../../../packages/extensions/run/src/directory/scan.ts'
 import {
   planQuarantine,
+  preserve,
   quarantine,
 } from '../../../../packages/extensions/run/src/directory/quarantine.ts'
 import { withSnapshot } from '../../../../packages/extensions/run/src/store/snapshot-reader.ts'
@@ -164,4 +165,23 @@ describe('files that are quarantined', () => {
     for (let i = 0; i < 20; i++) await quarantine(tree, plan, parent)
     expect(numbers()).toEqual(Array.from({ length: 20 }, (_, i) => 3 + i))
   })
+})
+
+test('excluded files that cannot be moved stay in place, and leave no empty directories', async ({
+  skip,
+}) => {
+  const { primary } = await start({ excludes: ['*.local'] })
+  // A move to another volume needs room for a copy.
+  const parent = fs.mkdtempSync('/dev/shm/quorumlite-')
+  onTestFinished(() => fs.rmSync(parent, { recursive: true }))
+  skip(fs.statSync(parent).dev === fs.statSync(primary.directory).dev, 'there is only one volume')
+  const path = 'a/b/film.local'
+  const { blocks, bsize } = fs.statfsSync(parent)
+  primary.write(path)
+  fs.truncateSync(primary.at(path), blocks * bsize)
+  await expect(preserve(primary.snapshotter.tree, [path], parent)).rejects.toMatchObject({
+    code: 'DISK_LOW',
+  })
+  expect(fs.readdirSync(parent)).toEqual([])
+  expect(fs.statSync(primary.at(path)).size).toBe(blocks * bsize)
 })

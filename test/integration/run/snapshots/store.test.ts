@@ -34,6 +34,18 @@ describe('a primary', () => {
     expect(secondary.paths()).toEqual([])
   })
 
+  test('does not store default attributes for a directory from release 0.6', async () => {
+    const { store, primary } = await start()
+    const owner = { uid: process.geteuid!(), gid: process.getegid!() }
+    const publish = async (mode: number): Promise<number | undefined> => {
+      await primary.writer.publish([], { ...owner, mode })
+      return (await store.read()).root?.mode
+    }
+    expect(await publish(0o755)).toBeUndefined()
+    expect(await publish(0o700)).toBe(0o700)
+    expect(await publish(0o755)).toBe(0o755)
+  })
+
   test('is the first of two machines that claim', async () => {
     const { store } = await start()
     const seen = await store.read()

@@ -4,8 +4,9 @@
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { NODE_RESERVE_BYTES } from '../../../../packages/extensions/run/src/directory/file-system.ts'
 import { CAN_RUN, Deployment } from './support/deployment.ts'
 import { createFiles, listFiles, longPath, readQuarantined } from './support/files.ts'
 import { canRunUnder, type Machine, type StartOptions, WITHOUT_ROOT } from './support/machine.ts'
@@ -19,6 +20,14 @@ async function startOne(options: StartOptions = {}) {
   const [machine] = deployment.machines
   await machine.start(options).serves()
   return { deployment, machine }
+}
+
+/** Mounts a tmpfs for the rest of the test, and returns false if this user may not. */
+function mountTmpfs(directory: string, size: string): boolean {
+  fs.mkdirSync(directory)
+  const { status } = spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${size}`, 'tmpfs', directory])
+  if (status === 0) onTestFinished(() => void execFileSync('umount', ['--lazy', directory]))
+  return status === 0
 }
 
 function untilReady(machine: Machine, isReady = true): Promise<void> {
@@ -94,6 +103,31 @@ describe.runIf(CAN_RUN)('the node keeps running', () => {
     expect(await machine.read(longest)).toBe('kept')
   })
 
+  test("if the files do not fit on a secondary's only disk", NIGHTLY, async ({ skip }) => {
+    const deployment = await Deployment.forTest(3, { env })
+    const [primary, small] = await deployment.start()
+    await small.stop()
+    const disk = deployment.path('disk')
+    skip(!mountTmpfs(disk, '1g'), 'this user may not mount a tmpfs')
+    for (const directory of [small.directory, small.dataDir]) {
+      const moved = join(disk, basename(directory))
+      execFileSync('cp', ['-a', directory, moved])
+      execFileSync('mount', ['--bind', moved, directory])
+      onTestFinished(() => void execFileSync('umount', ['--lazy', directory]))
+    }
+    await deployment.start()
+    const { blocks, bfree, bsize } = fs.statfsSync(disk)
+    const sizeBytes = (blocks - bfree) * bsize + NODE_RESERVE_BYTES - 2 ** 20
+    execFileSync('mount', ['-o', `remount,size=${sizeBytes}`, disk])
+
+    await primary.write('note', 'waits')
+    await small.logs('The restore has paused, so that the node can keep running')
+    execFileSync('mount', ['-o', 'remount,size=1g', disk])
+    await deployment.settled()
+    await deployment.program('move', small.name)
+    expect(await small.read('note')).toBe('waits')
+  })
+
   test('with a second database that is not replicated', NIGHTLY, async () => {
     const options = { flags: ['--exclude', 'cache/'] }
     const { machine } = await startOne(options)
@@ -144,12 +178,8 @@ describe.runIf(CAN_RUN)('a machine is ready only if the program can serve', () =
 
   test('after its disk has filled up', NIGHTLY, async ({ skip }) => {
     const deployment = await Deployment.forTest(3, { env })
-    for (const { directory } of deployment.machines) {
-      fs.mkdirSync(directory)
-      const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64m', 'tmpfs', directory])
-      skip(mounted.status !== 0, 'this user may not mount a tmpfs')
-      onTestFinished(() => void execFileSync('umount', ['--lazy', directory]))
-    }
+    for (const { directory } of deployment.machines)
+      skip(!mountTmpfs(directory, '64m'), 'this user may not mount a tmpfs')
     const [full, other] = await deployment.start()
     execFileSync('mount', ['-o', 'remount,size=512k', full.directory])
     await full.logs('which has free disk space')
@@ -176,5 +206,20 @@ describe.runIf(CAN_RUN)('a machine is ready only if the program can serve', () =
     expect(await machine.isReady()).toBe(false)
     await deployment.program('restore', deployment.path('backup'), '--app-version', '1.9')
     await expect(machine.read('migrated')).rejects.toThrow('ENOENT')
+  })
+
+  test('after a restore of archived files from a newer version', NIGHTLY, async () => {
+    const newer = await Deployment.forTest(1, { env })
+    const archive = newer.path('archive')
+    const flags = ['--archive', archive, '--app-version', '2']
+    await newer.machines[0].start({ flags }).serves()
+    await newer.machines[0].write('migrated')
+    expect(await newer.machines[0].stop()).toBe(0)
+
+    const { deployment, machine } = await startOne({ flags: ['--app-version', '1'] })
+    const { err } = await deployment.command(['program', 'restore', '--archive', archive])
+    expect(err).toContain('no machine can run the program')
+    await machine.logs('version 2 of the program has used the files')
+    expect(machine.programIds).toHaveLength(1)
   })
 })
