@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { connect, freeAddresses, open, type OpenOptions, type Quorumlite } from 'quorumlite'
 import { openArchive } from 'quorumlite/archive'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { probeCluster } from '../../../packages/extensions/archive/src/write/timeline-context.ts'
 import { directoryForTest } from '../../support/directories.ts'
 import {
   type ArchiveOptions,
@@ -300,6 +301,23 @@ describe('a node that stops', () => {
       expect(await service.restored()).toContain(last)
     },
   )
+
+  test("reports another client's missing write, although it has archived its own", async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    onTestFinished(() => warn.mockRestore())
+    const service = new Service()
+    const s3 = await service.useS3()
+    const listen = await freeAddresses(1)
+    const ql = await service.start({ closeTimeoutMs: 500 }, { listen })
+    await insert(ql, 1)
+    await expect.poll(() => service.restored()).toEqual([1])
+    await using client = await connect({ addresses: listen, secret })
+    // This writes a checkpoint that covers all that the node's own process has seen.
+    await probeCluster(client, {})
+    s3.fault = ({ method }) => (method === 'PUT' ? '500' : undefined)
+    await client.execute('insert into t values (2)')
+    expect((await ql.close()).archiveError).toMatchObject({ code: 'ARCHIVE_INCOMPLETE' })
+  })
 
   test('warns if the store fails, and the next run adds what was missing', async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()

@@ -230,12 +230,10 @@ async function archiveWhileLeading(
 function lastDrain(client: Client, nodeId: number, { drainMs, position }: ServiceStop): DrainPlan {
   const isSpare = client.members.some((member) => member.nodeId === nodeId && member.spare)
   if (isSpare) return { drainMs }
-  const requirement = position
-    ? ({ consistency: 'session', position } as const)
-    : ({ consistency: 'stale' } as const)
   return {
     drainMs,
-    source: { ...requirement, readFrom: nodeId },
+    source: { consistency: 'stale', readFrom: nodeId },
+    minimum: position,
     mayLoseLeader: client.members.length > 1,
   }
 }

@@ -2,9 +2,9 @@
 // acknowledged writes. It decides that by reading the store, so the result is also right if another
 // archiver has written them, or if this one cannot run because the cluster has no leader any more.
 
-import type { Client, PageStreamOptions } from '@quorumlite/client'
+import type { Catalog, Client, PageStreamOptions } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
+import { isSameTimeline, type LogPosition, QuorumliteError } from '@quorumlite/wire'
 import { isDamage } from '../api/archive-error.ts'
 import { describeMoment } from '../api/parse-time.ts'
 import type { ArchiveCatalog, CatalogEntry } from '../objects/catalog.ts'
@@ -28,6 +28,8 @@ export interface DrainPlan {
    * acknowledged.
    */
   readonly source?: PageStreamOptions | undefined
+  /** The archive also has to reach this position, even if `source` is behind it. */
+  readonly minimum?: LogPosition | undefined
   /**
    * Set if the other nodes may be stopping, too. The drain then waits for no round that the last
    * commits do not need, since a round cannot end without a leader.
@@ -98,12 +100,13 @@ class Drain {
     this.#archiver = archiver
   }
 
-  async run({ source, mayLoseLeader, onComplete }: DrainPlan): Promise<void> {
-    const { client, store, signal, changes, writers, error } = this.#archiver
+  async run(plan: DrainPlan): Promise<void> {
+    const { mayLoseLeader, onComplete } = plan
+    const { store, signal, changes, writers, error } = this.#archiver
     // The commits that the log writer has received are uploaded even if the cluster no longer
     // answers.
     writers()?.log.expediteFlush()
-    const present = await probeCluster(client, { ...source, signal })
+    const present = await this.#findTarget(plan)
     const { index } = present.position
     const end = writers()?.log.end
     const after = end ? `after ${describeMoment(end)} and ` : ''
@@ -148,6 +151,19 @@ class Drain {
     const why = cause instanceof Error ? `: ${cause.message}` : ''
     const message = `the archive at ${this.#archiver.store.urlOf('')} ${this.#lack}${why}`
     throw new QuorumliteError('ARCHIVE_INCOMPLETE', message, cause ? { cause } : {})
+  }
+
+  /**
+   * A session read alone is not enough. It accepts any checkpoint that has reached its position,
+   * and that checkpoint may lack the later writes of other clients.
+   */
+  async #findTarget({ source, minimum }: DrainPlan): Promise<Catalog> {
+    const { client, signal } = this.#archiver
+    const present = await probeCluster(client, { ...source, signal })
+    const { position } = present
+    if (!minimum || (isSameTimeline(position, minimum) && position.index >= minimum.index))
+      return present
+    return probeCluster(client, { ...source, consistency: 'session', position: minimum, signal })
   }
 
   async #hasFiles(layout: Layout, catalog: ArchiveCatalog): Promise<boolean> {
