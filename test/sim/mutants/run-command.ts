@@ -144,6 +144,11 @@ export const RUN_COMMAND_MUTANTS: readonly Mutant[] = [
       "a secondary fills its node's disk": [LOCAL_COPY, 'if (endangersNode)', 'if (false)'],
     },
     'archived files from a newer version': {
+      'an old version is allowed to run on newer files': [
+        'run/src/operations/restore-directory.ts',
+        'isOlder(appVersion, writtenBy) && !force',
+        'false',
+      ],
       'a restore from the archive forgets the version of the files': [
         'run/src/operations/restore-directory.ts',
         'newerOf(present.appVersion, writtenBy)',

@@ -50,6 +50,7 @@ describe.runIf(CAN_RUN)('a file that the cluster has not stored', () => {
     await machine.write('media/photo')
     await machine.stop()
     await machine.start().serves()
+    await machine.logs('they may be out of date: media/photo')
     await deployment.program('export', deployment.path('copy'))
     expect(listFiles(deployment.path('copy'))).toContain('media/photo')
   })
@@ -90,7 +91,7 @@ describe.runIf(CAN_RUN)('a file that the cluster has not stored', () => {
 
 describe.runIf(CAN_RUN)('the node keeps running', () => {
   test.runIf(canRunUnder(WITHOUT_ROOT))('with files that cannot be read', async () => {
-    const { machine } = await startOne({ wrapper: WITHOUT_ROOT })
+    const { deployment, machine } = await startOne({ wrapper: WITHOUT_ROOT })
     const longest = longPath(machine.directory, 4_094)
     await machine.write(longest, 'kept')
     await expect(machine.request('/unreadable/private')).rejects.toThrow('502')
@@ -101,6 +102,13 @@ describe.runIf(CAN_RUN)('the node keeps running', () => {
     await expect(machine.write(longPath(machine.directory, 4_500))).rejects.toThrow('502')
     await machine.logs('the absolute path is longer than 4095 bytes')
     expect(await machine.read(longest)).toBe('kept')
+
+    // Such a path must not prevent backups either.
+    const fitting = `${machine.directory.slice(0, -1)}__`
+    await deployment.program('export', fitting)
+    expect(fs.readFileSync(join(fitting, longest), 'utf8')).toBe('kept')
+    const { err } = await deployment.command(['program', 'export', `${fitting}_`])
+    expect(err).toContain(`at most ${fitting.length} bytes long`)
   })
 
   test("if the files do not fit on a secondary's only disk", NIGHTLY, async ({ skip }) => {
@@ -149,6 +157,9 @@ describe.runIf(CAN_RUN)('a machine is ready only if the program can serve', () =
     await untilReady(machine)
     machine.request(`/${fault}`).catch(() => undefined)
     await untilReady(machine, false)
+    const isServing = await machine.metric('serving')
+    // The program may have been restarted in the meantime.
+    if (machine.programIds.length === 1) expect(isServing).toBe(0)
     await machine.logs(`--unhealthy-timeout (3 s): ${reason}`)
     await untilReady(machine)
     expect(await machine.request('/check')).toBe('ok')
@@ -220,6 +231,24 @@ describe.runIf(CAN_RUN)('a machine is ready only if the program can serve', () =
     const { err } = await deployment.command(['program', 'restore', '--archive', archive])
     expect(err).toContain('no machine can run the program')
     await machine.logs('version 2 of the program has used the files')
+
+    // An export records the version as well.
+    const copy = deployment.path('copy')
+    await deployment.program('export', copy)
+    for (const source of [['--archive', archive], [copy]]) {
+      const refused = await deployment.command([
+        'program',
+        'restore',
+        ...source,
+        '--app-version',
+        '1',
+      ])
+      expect(refused.err).toContain('version 2 of the program has used these files')
+    }
     expect(machine.programIds).toHaveLength(1)
+
+    await deployment.program('restore', copy, '--app-version', '1', '--force')
+    expect(await machine.read('migrated')).toBe('text')
+    expect(listFiles(machine.directory)).not.toContain('.quorumlite-app-version')
   })
 })

@@ -111,25 +111,30 @@ export const define: DefineCommand = (command, io, setExitCode) => {
       'the version of the program that wrote the restored files; allows that version to run again after an upgrade',
       appVersion,
     )
+    .option(
+      '--force',
+      'allow --app-version to be older than the version that has used the restored files',
+    )
     .argument('[DIR]', 'directory to restore from; must not be in use by any program')
-    .action(async (given, { appVersion: version, ...flags }) => {
+    .action(async (given, { appVersion: version, force, ...flags }) => {
       if ((given === undefined) === (archiveOf(flags) === undefined))
         throw usage('pass either DIR or --archive URL')
+      if (force && version === undefined) throw usage('--force requires --app-version')
       await using client = await connectToProgram(parent.opts())
-      const restore = (directory: string, writtenBy?: string) =>
+      const restore = (directory: string) =>
         restoreDirectory(client, directory, {
           ...progressOf(io, 'storing'),
           appVersion: version,
-          writtenBy,
+          force,
         })
       const { token, ...size } = await (given === undefined
         ? withPastDirectory(flags, io, restore)
         : restore(given))
       io.err(`restored ${describeSize(size)} to the cluster; waiting for the program to start`)
-      const { nodeId } = await waitUntilServing(client, token, io.signal)
+      const { nodeId, name } = await waitUntilServing(client, token, io.signal)
       print(
         { ...size, primary: nodeId },
-        `the program is running with the restored files on node ${nodeId}`,
+        `the program is running with the restored files on node ${nodeId} (${printable(name)})`,
       )
     })
 }
@@ -176,12 +181,12 @@ async function exportPast(
 async function withPastDirectory<Result>(
   flags: PastFlags,
   io: CommandIo,
-  use: (directory: string, writtenBy?: string) => Promise<Result>,
+  use: (directory: string) => Promise<Result>,
 ): Promise<Result> {
   const scratch = await mkdtemp(join(tmpdir(), 'quorumlite-past-'))
   try {
-    const exported = await exportPast(flags, join(scratch, 'files'), io)
-    return await use(join(scratch, 'files'), exported.appVersion)
+    await exportPast(flags, join(scratch, 'files'), io)
+    return await use(join(scratch, 'files'))
   } finally {
     await rm(scratch, { recursive: true, force: true })
   }

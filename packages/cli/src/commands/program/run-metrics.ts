@@ -24,8 +24,8 @@ export function createMonitor(registry: MetricRegistry, namesFiles: boolean): Mo
     ['primary', '1 if this machine is the primary.', () => monitor.isPrimary],
     [
       'serving',
-      '1 if the program is accepting connections on this machine.',
-      () => monitor.state === 'serving',
+      '1 if the program is running on this machine, and passed its last health check.',
+      () => monitor.state === 'serving' && monitor.isHealthy,
     ],
     [
       'secondary',

@@ -159,7 +159,7 @@ function declareRunOptions(command: Command) {
     )
     .option(
       '--app-version <VERSION>',
-      "the program's version, such as 5.1.2; once it has run, machines with an older version cannot become the primary",
+      "the program's version, as numbers separated by dots, such as 5.1.2; once it has run, machines with an older version cannot become the primary",
       appVersion,
     )
     .option(

@@ -1,12 +1,27 @@
-import { existsSync, mkdtempSync, readdirSync, renameSync, rmdirSync, rmSync } from 'node:fs'
-import { dirname, resolve } from 'node:path'
+import { randomBytes } from 'node:crypto'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
 import type { Database } from '@quorumlite/client'
 import { syncDirectory } from '@quorumlite/runtime'
 import { QuorumliteError, toFileError } from '@quorumlite/wire'
+import { APP_VERSION_FILE } from '../directory/exclusions.ts'
+import { LOCATION_BYTES_MAX, syncLocation } from '../directory/file-system.ts'
+import { describePaths, type Path } from '../directory/records.ts'
 import { type RestoreOptions, restoreSnapshot } from '../directory/restore.ts'
 import { createTree, type TreeSize } from '../directory/tree.ts'
 import { SnapshotReader, withSnapshot } from '../store/snapshot-reader.ts'
 import { readState, type StoreReader } from '../store/store.ts'
+
+const TEMPORARY_SUFFIX_BYTES = '.tmp-XXXXXX'.length
 
 interface ExportResult extends TreeSize {
   /** The newest version of the program that may have written the files. */
@@ -58,18 +73,47 @@ async function write(
         hint: 'Specify a directory that does not exist yet.',
       })
     }
-    temporary = mkdtempSync(`${directory}.tmp-`)
+    const whole = await snapshot.whole()
+    temporary = createTemporary(directory, [...whole.entries.keys()])
     const tree = await createTree(temporary, snapshot.state)
-    await restoreSnapshot(tree, await snapshot.whole(), options)
+    await restoreSnapshot(tree, whole, options)
+    const { appVersion } = snapshot.state
+    if (appVersion) await writeAppVersion(temporary, appVersion)
     await tree.makeDurable()
     // Windows cannot rename a directory over an empty one.
     if (process.platform === 'win32' && existsSync(directory)) rmdirSync(directory)
     renameSync(temporary, directory)
     await syncDirectory(dirname(directory))
-    const { appVersion } = snapshot.state
     return { ...tree.size(), ...(appVersion && { appVersion }) }
   } catch (error) {
     if (temporary) rmSync(temporary, { recursive: true, force: true })
     throw toFileError(directory, error)
   }
+}
+
+/** Creates a sibling of `directory` whose name leaves room for the longest of the paths. */
+function createTemporary(directory: string, paths: readonly Path[]): string {
+  const longest = paths.reduce((a, b) => (b.length > a.length ? b : a), '')
+  const directoryBytesMax = LOCATION_BYTES_MAX - `/${longest}`.length
+  const spareBytes = directoryBytesMax - Buffer.byteLength(directory)
+  if (spareBytes < 0) {
+    const message = `this path would be longer than ${LOCATION_BYTES_MAX} bytes in ${directory}: ${describePaths([longest])}`
+    throw new QuorumliteError('INVALID_ARGUMENT', message, {
+      hint: `Run 'quorumlite program export' with a directory whose absolute path is at most ${directoryBytesMax} bytes long.`,
+    })
+  }
+  if (spareBytes >= TEMPORARY_SUFFIX_BYTES) return mkdtempSync(`${directory}.tmp-`)
+  const nameBytes = Buffer.byteLength(basename(directory))
+  const name = randomBytes(nameBytes).toString('hex').slice(0, nameBytes)
+  const temporary = join(dirname(directory), name)
+  mkdirSync(temporary, { mode: 0o700 })
+  return temporary
+}
+
+async function writeAppVersion(directory: string, appVersion: string): Promise<void> {
+  const file = join(directory, APP_VERSION_FILE)
+  // A hostile record could have put a symbolic link here.
+  rmSync(file, { recursive: true, force: true })
+  writeFileSync(file, `${appVersion}\n`, { flag: 'wx' })
+  await syncLocation(Buffer.from(file))
 }

@@ -1,21 +1,26 @@
-import { realpathSync, statSync } from 'node:fs'
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Client } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
+import { APP_VERSION_FILE } from '../directory/exclusions.ts'
 import type { RestoreOptions } from '../directory/restore.ts'
 import { readTree } from '../directory/scan.ts'
 import { createTree, type TreeSize } from '../directory/tree.ts'
 import { assertUnused, importDirectory } from '../store/import-directory.ts'
 import { replacedError } from '../store/snapshot-writer.ts'
 import { RUN_DATABASE, Store } from '../store/store.ts'
-import { isOlder } from '../supervisor/eligibility.ts'
+import { isAppVersion, isOlder } from '../supervisor/eligibility.ts'
 import { assertNoLinkedDatabase } from '../supervisor/setup-check.ts'
 import { assertLinux } from '../supervisor/supervisor.ts'
 
 interface RestoreDirectoryOptions extends RestoreOptions {
-  /** Replaces the cluster's program version, even with an older one. */
+  /**
+   * Replaces the cluster's program version, even with an older one. By default, that version is
+   * raised to the one that the export records.
+   */
   readonly appVersion?: string | undefined
-  /** The version that wrote the files. By default, the cluster's version is raised to it. */
-  readonly writtenBy?: string | undefined
+  /** Allows `appVersion` to be older than the version that has used the files. */
+  readonly force?: boolean | undefined
 }
 
 /**
@@ -24,18 +29,26 @@ interface RestoreDirectoryOptions extends RestoreOptions {
  * off changes nothing. The commit fences the primary, and each machine quarantines its differing files.
  *
  * @returns also the token after which `waitUntilServing` finds the program on the new files
- * @throws QuorumliteError INVALID_ARGUMENT if the directory has no files; DIRECTORY_REFUSED
+ * @throws QuorumliteError INVALID_ARGUMENT if the directory has no files, or is too new for
+ * `appVersion`; DIRECTORY_REFUSED
  */
 export async function restoreDirectory(
   client: Client,
   given: string,
-  { signal, onProgress, appVersion, writtenBy }: RestoreDirectoryOptions,
+  { signal, onProgress, appVersion, force }: RestoreDirectoryOptions,
 ): Promise<TreeSize & { readonly token: string }> {
   assertLinux()
   const present = await new Store(client).read()
   if (!statSync(given, { throwIfNoEntry: false })?.isDirectory()) throw withoutFiles(given)
   const directory = realpathSync(given)
   assertUnused(directory)
+  const writtenBy = readAppVersion(directory)
+  if (appVersion !== undefined && writtenBy && isOlder(appVersion, writtenBy) && !force) {
+    const message = `version ${writtenBy} of the program has used these files, and may have migrated them, so version ${appVersion} cannot run on them`
+    throw new QuorumliteError('INVALID_ARGUMENT', message, {
+      hint: `Nothing was changed. Restore the files from before the upgrade. If you are sure that version ${appVersion} can use these files, add --force.`,
+    })
+  }
   const scanned = await readTree(directory, present, signal)
   const size = scanned.size()
   if (size.files === 0) throw withoutFiles(given)
@@ -66,6 +79,16 @@ export async function restoreDirectory(
     // If this fails, the next restore drops the database.
     await client.dropDatabase(staging.db.name).catch(() => undefined)
   }
+}
+
+function readAppVersion(directory: string): string | undefined {
+  const file = join(directory, APP_VERSION_FILE)
+  if (!existsSync(file)) return undefined
+  const version = readFileSync(file, 'utf8').trim()
+  if (isAppVersion(version)) return version
+  throw new QuorumliteError('INVALID_ARGUMENT', `${file} does not contain a version number`, {
+    hint: 'Nothing was changed. Write the version of the program that has used the files to it, such as 5.1.2.',
+  })
 }
 
 function newerOf(version: string | null, other: string | undefined): string | undefined {

@@ -46,7 +46,11 @@ export function whyOutdated(
 ): string | undefined {
   if (appVersion === null || (own !== undefined && !isOlder(own, appVersion))) return undefined
   const local = own === undefined ? 'no --app-version' : `--app-version ${own}`
-  return `version ${appVersion} of the program has used the files, but this machine has ${local}. Upgrade the program on this machine`
+  return `version ${appVersion} of the program has used the files, but this machine has ${local}. Upgrade the program on this machine, or roll back with 'quorumlite program restore --app-version'`
+}
+
+export function isAppVersion(text: string): boolean {
+  return /^\d+(\.\d+)*$/.test(text)
 }
 
 /** Compares numbers that are separated by dots. A missing number counts as 0. */

@@ -234,7 +234,7 @@ export class LocalCopy {
     const plan = await planQuarantine(tree, differing, parent)
     if (note && !note.stop) this.#assertExpendable(tree, plan.skipped, note, whole)
     if (plan.copied.length > 0) {
-      const message = `these files differ from the cluster's copy, which is normal after a crash or restore, and were quarantined in ${await quarantine(tree, plan, parent)}`
+      const message = `these files differ from the cluster's copy, which is normal after a crash, a restore or a change to --exclude, and were quarantined in ${await quarantine(tree, plan, parent)}`
       log('warn', `${message}: ${describePaths(plan.copied)}`)
     }
     if (plan.skipped.length > 0) {
@@ -325,7 +325,7 @@ function assertNoneWasExcluded(differing: readonly Path[], { directory, excludes
   if (paths.length === 0) return
   const message = `${directory} contains files that are no longer excluded, but that the cluster has not stored: ${describePaths(paths)}`
   throw new QuorumliteError('DIRECTORY_REFUSED', message, {
-    hint: "Nothing was changed. Move the files out of --dir. To replicate them, then copy them into the primary's directory with 'quorumlite program exec -- cp -a SOURCE DESTINATION'.",
+    hint: "Nothing was changed. Move the files out of --dir. If the program needs them, transfer them to the primary's machine, and run 'quorumlite program exec -- cp -a SOURCE DESTINATION' there.",
   })
 }
 

@@ -40,6 +40,8 @@ export class Monitor {
   problem: string | undefined
   /** A lasting condition of this machine, such as a full disk or an outdated program. */
   limitation: string | undefined
+  /** Whether the program passed its last health check. Meaningful only in the state `serving`. */
+  isHealthy = false
   hasSpace = false
   digest: string | undefined
   readonly counts: Counts = {

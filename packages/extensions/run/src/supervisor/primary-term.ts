@@ -167,9 +167,15 @@ export class PrimaryTerm implements Writers {
       'warn',
       `changing the --exclude patterns from ${before} to this machine's patterns: ${after}`,
     )
+    const stored = new Set(tree.entries.keys())
     tree.exclusions = new Exclusions(excludes)
     snapshotter.suspect(ROOT)
     await replication.confirm()
+    const imported = [...tree.entries].filter(([path, { file }]) => file && !stored.has(path))
+    if (imported.length === 0) return
+    const message =
+      "imported this machine's copies of files that were excluded until now. If another machine has run the program since they were excluded, they may be out of date"
+    log('warn', `${message}: ${describePaths(imported.map(([path]) => path))}`)
   }
 
   async #keepRunning(snapshotter: Snapshotter, replication: Replication): Promise<void> {

@@ -107,6 +107,7 @@ export class ProgramRun {
     this.setup.checkOwners()
     this.#serving = gate.serve(() => this.#confirmOutput(program))
     monitor.state = 'serving'
+    monitor.isHealthy = true
     monitor.problem = undefined
     log('info', 'ready: the program serves requests on this machine')
     await Promise.all([this.#keepChecking(health, signal), this.#keepInspecting(program, signal)])
@@ -120,6 +121,7 @@ export class ProgramRun {
       if (problem !== monitor.problem)
         log(problem ? 'warn' : 'info', problem ?? 'the program is healthy again')
       monitor.problem = problem
+      monitor.isHealthy = !problem
       this.#serving?.setHealthy(!problem)
       if (!problem) this.healthyMs = systemClock.nowMs() - startMs
     }
