@@ -2,6 +2,7 @@
 
 import * as fs from 'node:fs'
 import { basename, join } from 'node:path'
+import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { EntryRecord } from '../../../../packages/extensions/run/src/directory/records.ts'
 import { findDiffering } from '../../../../packages/extensions/run/src/directory/restore.ts'
@@ -172,8 +173,8 @@ test('excluded files that cannot be moved stay in place, and leave no empty dire
 }) => {
   const { primary } = await start({ excludes: ['*.local'] })
   // A move to another volume needs room for a copy.
-  const parent = fs.mkdtempSync('/dev/shm/quorumlite-')
-  onTestFinished(() => fs.rmSync(parent, { recursive: true }))
+  const parent = makeDirectory('quorumlite-preserved', '/dev/shm')
+  onTestFinished(() => removeDirectory(parent))
   skip(fs.statSync(parent).dev === fs.statSync(primary.directory).dev, 'there is only one volume')
   const path = 'a/b/film.local'
   const { blocks, bsize } = fs.statfsSync(parent)
