@@ -54,7 +54,10 @@ export const RUN_COMMAND_MUTANTS: readonly Mutant[] = [
         'await',
       ],
     },
-    'was created with O_TMPFILE': {
+    'has a write through a temporary link': {
+      'a write through a name that is gone is ignored': [WATCHER, 'this.#markUnlinkedWrites()', ''],
+    },
+    'has writes through an unlinked name': {
       'a file without its original name is no longer watched': [
         WATCHER,
         '!this.#knownUnlinked.has(inode)',
