@@ -44,6 +44,13 @@ export function testWrites(on: DatabaseHarness): void {
     await expect(db.execute(insert, [1], options)).rejects.toMatchObject(error)
     await expect(db.batch([{ sql: insert, params: [2] }], options)).rejects.toMatchObject(error)
     await expect(db.executeMany(insert, [[3]], options)).rejects.toMatchObject(error)
+    const shared = { ...options, integers: 'number', chunkRows: 1 } as const
+    await db.transaction(async (tx) => {
+      await expect(tx.execute(insert, [5], shared)).rejects.toMatchObject(error)
+      await expect(tx.query(insert, [6], shared)).rejects.toMatchObject(error)
+      await expect(tx.executeMany(insert, [[7]], shared)).rejects.toMatchObject(error)
+    })
+    await db.transaction((tx) => tx.query('select v from t', [], shared), shared)
     options.readOnly = false
     await db.execute(insert, [4], options)
     expect(await rowsOf(db, 'select v from t')).toEqual([[4]])

@@ -24,6 +24,18 @@ export function checkWriteConflicts(
     )
 }
 
+/** @throws OptionError if the caller expects a statement of a read-write transaction not to write */
+export function checkStatementConflicts(
+  options: object & Pick<BeginOptions, 'readOnly'>,
+  transaction: { readonly readOnly: boolean },
+): void {
+  if (options.readOnly && !transaction.readOnly)
+    throw new OptionError(
+      'readOnly',
+      'applies to a whole transaction, not to a single statement. Pass it to transaction() or begin()',
+    )
+}
+
 /** @throws OptionError if the options ask for different kinds of read-write transactions */
 export function checkConcurrencyConflicts({ long, concurrent, pipelined }: BeginOptions): void {
   if (concurrent && long)

@@ -11,6 +11,7 @@ import {
 import assert from 'node:assert'
 import { callError } from '../api/call-error.ts'
 import { checkCallOptions } from '../api/check-options.ts'
+import { checkStatementConflicts } from '../api/conflicting-options.ts'
 import type { ExecuteManyOptions, RowOptions } from '../api/options.ts'
 import type {
   ExecuteManyResult,
@@ -48,6 +49,7 @@ export interface LevelContext {
   readonly paramsInErrors: boolean
   readonly tracer: CallTracer
   readonly pragmas: string
+  readonly readOnly: boolean
   /** The deadline of the whole transaction. */
   readonly scope: Deadline
 }
@@ -118,6 +120,7 @@ export abstract class TransactionLevel implements Transaction {
     // The nested transaction keeps other statements waiting, and undoes all chunks if one fails.
     return this.transaction(async () => {
       try {
+        if (options) checkStatementConflicts(options, this.#context)
         checkUnused(rows)
         const { rowCount, changes } = await executeMany(
           sql,
@@ -189,6 +192,7 @@ export abstract class TransactionLevel implements Transaction {
       if (options !== undefined) {
         checkCallOptions(options)
         checkAttachedAtBegin(options, this.#context.attach)
+        checkStatementConflicts(options, this.#context)
       }
       // Encoded now, because the caller may change the parameters while the statement waits.
       const encoded = encodeStatement(input, params, options?.columnTypes)
