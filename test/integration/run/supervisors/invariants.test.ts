@@ -165,6 +165,18 @@ describe.runIf(CAN_RUN)('a machine is ready only if the program can serve', () =
     expect(await machine.request('/check')).toBe('ok')
   })
 
+  test('and its status says so', async () => {
+    const { deployment, machine } = await startOne({ flags: ['--unhealthy-timeout', '1h'] })
+    await untilReady(machine)
+    machine.request('/unlisten').catch(() => undefined)
+    const status = async (): Promise<string> =>
+      (await deployment.command(['program', 'status'])).out
+    await expect.poll(status).toMatch(new RegExp(`${machine.name}\\W+unhealthy`))
+    expect((await deployment.command(['program', 'move', machine.name])).err).toContain(
+      '(state: unhealthy)',
+    )
+  })
+
   test('after the startup timeout', NIGHTLY, async () => {
     const flags = ['--app-health', '/missing', '--startup-timeout', '1s']
     const [machine] = (await Deployment.forTest(1, { env, flags })).machines

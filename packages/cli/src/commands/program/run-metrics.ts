@@ -25,7 +25,7 @@ export function createMonitor(registry: MetricRegistry, namesFiles: boolean): Mo
     [
       'serving',
       '1 if the program is running on this machine, and passed its last health check.',
-      () => monitor.state === 'serving' && monitor.isHealthy,
+      () => monitor.state === 'serving',
     ],
     [
       'secondary',

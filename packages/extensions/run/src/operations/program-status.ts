@@ -46,7 +46,8 @@ export async function readProgramStatus(
     if (!report) continue
     // A report follows a claim with some delay.
     let reported = report.state
-    if (reported === 'serving' && nodeId !== primary) reported = 'checking'
+    const isRunning = reported === 'serving' || reported === 'unhealthy'
+    if (isRunning && nodeId !== primary) reported = 'checking'
     if (reported === 'secondary' && nodeId === primary) reported = 'starting'
     const state = status || reported === 'stopped' ? reported : 'unreachable'
     machines.push({ nodeId, name, state })

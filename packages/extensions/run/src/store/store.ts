@@ -95,6 +95,7 @@ export interface MachineReport {
     | 'ineligible'
     | 'starting'
     | 'serving'
+    | 'unhealthy'
     | 'stopping'
     | 'stopped'
   /** The digest of its directory, before the first import. */

@@ -40,8 +40,6 @@ export class Monitor {
   problem: string | undefined
   /** A lasting condition of this machine, such as a full disk or an outdated program. */
   limitation: string | undefined
-  /** Whether the program passed its last health check. Meaningful only in the state `serving`. */
-  isHealthy = false
   hasSpace = false
   digest: string | undefined
   readonly counts: Counts = {
@@ -62,7 +60,7 @@ export class Monitor {
   }
 
   get isPrimary(): boolean {
-    return ['starting', 'serving', 'stopping'].includes(this.state)
+    return ['starting', 'serving', 'unhealthy', 'stopping'].includes(this.state)
   }
 
   recordWait(durationMs: number): void {

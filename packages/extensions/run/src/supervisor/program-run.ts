@@ -107,7 +107,6 @@ export class ProgramRun {
     this.setup.checkOwners()
     this.#serving = gate.serve(() => this.#confirmOutput(program))
     monitor.state = 'serving'
-    monitor.isHealthy = true
     monitor.problem = undefined
     log('info', 'ready: the program serves requests on this machine')
     await Promise.all([this.#keepChecking(health, signal), this.#keepInspecting(program, signal)])
@@ -121,7 +120,7 @@ export class ProgramRun {
       if (problem !== monitor.problem)
         log(problem ? 'warn' : 'info', problem ?? 'the program is healthy again')
       monitor.problem = problem
-      monitor.isHealthy = !problem
+      monitor.state = problem ? 'unhealthy' : 'serving'
       this.#serving?.setHealthy(!problem)
       if (!problem) this.healthyMs = systemClock.nowMs() - startMs
     }
