@@ -1,12 +1,12 @@
 export function openTransaction(database, options) {
   const run = (work, readOnly) =>
-    database.transaction((tx) => work(operationsOn(tx)), { ...options, readOnly })
+    database.transaction((tx) => work(operationsOn(tx)), transactionOptions(options, readOnly))
   return toTool(database, options, run)
 }
 
 export function openBegin(database, options) {
   return toTool(database, options, async (work, readOnly) => {
-    const tx = await database.begin({ ...options, readOnly })
+    const tx = await database.begin(transactionOptions(options, readOnly))
     try {
       const result = await work(operationsOn(tx))
       await tx.commit()
@@ -15,6 +15,11 @@ export function openBegin(database, options) {
       await tx[Symbol.asyncDispose]()
     }
   })
+}
+
+/** An adapter drops these two defaults for a read-only transaction. A direct call rejects them. */
+function transactionOptions(options, readOnly) {
+  return readOnly ? { ...options, readOnly, long: false, concurrent: false } : options
 }
 
 function toTool(database, options, run) {
