@@ -210,18 +210,22 @@ describe('an export', () => {
   })
 
   test('with a slow reader does not delay a writer', async () => {
-    // Counts log entries, disk writes and messages to the SQL worker, for the same writes with and
-    // without the export.
+    // Counts log entries and journal syncs for the same writes, with and without the export. Other
+    // syncs, such as the rollback recorder's, are periodic and off the commit path.
     const cost = async (): Promise<object> => {
       await settleTime()
       const { replica } = cluster.node(leader).server
       const { disk } = cluster.machines[leader]!
-      const before = { syncs: disk.counters.syncs, lastIndex: replica.raft.status().lastIndex }
+      const indexBefore = replica.raft.status().lastIndex
+      let syncs = 0
+      disk.onStep = ({ kind, part }) => {
+        if (kind === 'sync' && part === 'journal') syncs++
+      }
       for (let i = 0; i < 30; i++) {
         await run(client.execute('update event set text = ? where id = 7', [`${i}`]))
       }
-      const { lastIndex } = replica.raft.status()
-      return { syncs: disk.counters.syncs - before.syncs, entries: lastIndex - before.lastIndex }
+      disk.onStep = undefined
+      return { syncs, entries: replica.raft.status().lastIndex - indexBefore }
     }
     const alone = await cost()
     expect(alone).toEqual({ syncs: 30, entries: 30 })
