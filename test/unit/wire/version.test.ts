@@ -1,5 +1,5 @@
 import { thrownBy } from '@quorumlite/harness/errors'
-import { negotiate, OWN_VERSIONS, PROTOCOL_VERSION } from '@quorumlite/wire'
+import { negotiate, OWN_VERSIONS, PROTOCOL_VERSION, requireClusterVersion } from '@quorumlite/wire'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
@@ -48,4 +48,12 @@ describe('negotiate', () => {
   ])('refuses the invalid range $versionMin to $version', (remote) => {
     expect(thrownBy(() => negotiate(remote)).code).toBe('MALFORMED')
   })
+})
+
+test('requireClusterVersion rejects a feature until the cluster has reached its version', () => {
+  const error = thrownBy(() => requireClusterVersion({ clusterVersion: 5 }, 6, 'a new feature'))
+  expect(error.code).toBe('UPGRADE_REQUIRED')
+  expect(error.message).toContain('version 6 is required for a new feature')
+  for (const clusterVersion of [6, 7])
+    expect(() => requireClusterVersion({ clusterVersion }, 6, 'a new feature')).not.toThrow()
 })
