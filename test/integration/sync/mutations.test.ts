@@ -225,6 +225,12 @@ describe('a statement that ends the whole transaction', () => {
 
       service.permissions.clear()
       await service.until(() => ann.status.error?.code === 'MUTATION_FAILED')
+      // A long outage of the service's own code does not reject the mutation yet.
+      await service.db.execute('update sync_device set failures = 4000')
+      await service.until(
+        async () =>
+          (await service.db.query('select 1 from sync_device where failures > 4001')).length,
+      )
       await service.db.execute('update sync_device set failures = 5000')
       const outcomes = await Promise.all(queued.map(({ settled }) => settled))
       expect(outcomes).toMatchObject([

@@ -5,9 +5,8 @@ import { type Mutant, mutantsOfTests } from './mutant.ts'
 const COPY = 'sync/src/device/local-copy.ts'
 const HANDLER = 'sync/src/server/create-sync-handler.ts'
 
-export const SYNC_MUTANTS: readonly Mutant[] = mutantsOfTests(
-  'test/integration/sync/random.test.ts',
-  {
+export const SYNC_MUTANTS: readonly Mutant[] = [
+  ...mutantsOfTests('test/integration/sync/random.test.ts', {
     'devices of a cluster converge': {
       'a doubled push claims a number again': [
         'sync/src/server/sync-tables.ts',
@@ -48,11 +47,15 @@ export const SYNC_MUTANTS: readonly Mutant[] = mutantsOfTests(
         'this.#isConsistent ? { cursor } :',
         'true ? { cursor } :',
       ],
+    },
+  }),
+  ...mutantsOfTests('test/integration/sync/mutations.test.ts', {
+    'is skipped in a rebase, and rejected by the server': {
       'a fault of the server soon rejects a mutation': [
         'sync/src/server/handle-push.ts',
         'FAILURES_MAX = 5000',
         'FAILURES_MAX = 5',
       ],
     },
-  },
-)
+  }),
+]
