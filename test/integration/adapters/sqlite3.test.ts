@@ -96,6 +96,50 @@ test('runs statements in order, and rolls back when it is closed', async () => {
   expect((await cluster.db.execute('delete from book')).changes).toBe(2)
 })
 
+test('runs statements in order in `parallelize` too', async () => {
+  const { connection, all } = connect()
+  connection.parallelize(() => {
+    connection.run('insert into book values (2)').run('update book set author_id = author_id + 1')
+  })
+  expect(await all('select sum(author_id) as n from book')).toEqual([{ n: 7 }])
+})
+
+test('maps rows by their first column', async () => {
+  const { connection } = connect()
+  const map = (sql: string) =>
+    new Promise((resolve) => connection.map(sql, [1], (error, rows) => resolve(error ?? rows)))
+  expect(await map('select id, name from author where id = ?')).toEqual({ 1: 'Ada' })
+  expect(await map('select name, id, ? as n from author')).toEqual({
+    Ada: { name: 'Ada', id: 1, n: 1 },
+  })
+  expect(await map('select ? from missing')).toMatchObject({ code: 'SQLITE_ERROR' })
+})
+
+test('returns one cached connection for a file, and calls back each time', async () => {
+  const { cached } = createSqlite3(cluster.db)
+  const opened: unknown[] = []
+  const open = () => new cached.Database('main', (error) => opened.push(error))
+  expect(open()).toBe(open())
+  await expect.poll(() => opened).toEqual([null, null])
+})
+
+test('refuses extensions, and accepts `interrupt` only while it is open', async () => {
+  const { connection, all } = connect()
+  // The types leave out these methods of node-sqlite3, because they have no effect.
+  const untyped = connection as unknown as {
+    interrupt(): unknown
+    loadExtension(file: string, callback: (error: Error) => void): unknown
+  }
+  expect(await new Promise((resolve) => untyped.loadExtension('vec0', resolve))).toMatchObject({
+    code: 'SQLITE_ERROR',
+    message: expect.stringContaining('loading extensions is not supported'),
+  })
+  await all('select 1')
+  expect(untyped.interrupt()).toBe(connection)
+  await promisify(connection.close.bind(connection))()
+  expect(() => untyped.interrupt()).toThrow('Database is not open')
+})
+
 test('runs a prepared statement with each set of parameters, and reports whether it compiles', async () => {
   const { connection } = connect()
   const seen: unknown[] = []

@@ -38,7 +38,7 @@ export async function change(client: Client, random: SeededRandom): Promise<void
     write(insert('randomblob(150000)')),
     // Pages of zeros have a hash, unlike holes.
     write(insert('zeroblob(20000)')),
-    // Pages that are freed before they are written remain holes.
+    // These pages are allocated and freed in the same transaction.
     write(insert('randomblob(30000)'), 'delete from t where id = last_insert_rowid()'),
     write('update t set v = randomblob(length(v)) where id % 3 = 0'),
     write('delete from t where id % 2 = 0 or length(v) > 100000'),

@@ -139,6 +139,34 @@ test('fleet cancel says where the database stays', async () => {
   expect(cancelMove).toHaveBeenCalledWith('big', expect.anything())
 })
 
+test('fleet plan lists the moves and the obstacles', async () => {
+  // The balancer plans moves only for clusters with a high utilization.
+  const plan = vi.spyOn(FleetClient.prototype, 'plan').mockResolvedValue({
+    moves: [{ database: 'big', from: 'c1', to: 'c2', reason: 'c1 is full' }],
+    obstacles: ['shop is pinned'],
+  })
+  onTestFinished(() => plan.mockRestore())
+  expect(await at('c1', 'fleet', 'plan')).toMatch(/^big +c1 +c2 +c1 is full\n! shop is pinned$/m)
+})
+
+test('fleet drain shows what it is waiting for', async () => {
+  // A real drain takes more than a minute.
+  const drain = vi.spyOn(FleetClient.prototype, 'drain').mockImplementation(async (_, options) => {
+    options?.onProgress?.({ databases: 2, obstacles: ['c1 is\x1b full'] })
+    options?.onProgress?.({ databases: 0, obstacles: [] })
+  })
+  onTestFinished(() => drain.mockRestore())
+  const progress: string[] = []
+  const io = { progress: (line: string) => void progress.push(line) }
+  const { out } = await quorumliteWith(io, 'fleet', ...connection('c1'), 'drain', 'c2')
+  expect(out).toBe('c2 is drained')
+  expect(progress).toEqual([
+    expect.stringMatching(/^2 databases left; c1 is.* full$/),
+    'all databases moved; waiting for the remaining clients',
+  ])
+  expect(progress.join()).not.toContain('\x1b')
+})
+
 test('two clusters are not dissolved', async () => {
   await expect(at('c1', 'fleet', 'dissolve')).rejects.toThrow(/drain/i)
 })

@@ -166,6 +166,9 @@ test('activity names a node that has not answered', async () => {
   const { out } = await run('activity')
   expect(out).toMatch(/^! could not query node 2: it is.* silent$/m)
   expect(out).not.toContain('\x1b')
+  expect(JSON.parse((await run('activity', '--json')).out).unanswered).toEqual([
+    { nodeId: 2, error: { code: 'TIMEOUT', message: 'it is\x1b silent' } },
+  ])
 })
 
 test('top ends at the key q, and takes the keyboard out of raw mode', async () => {

@@ -1,4 +1,5 @@
 import type { Client } from '@quorumlite/client'
+import { clusterOf } from '@quorumlite/cluster'
 import { createSeededRandom, sleep, whenAborted, withResolvers } from '@quorumlite/runtime'
 import { type Exclusivity, runExclusively } from 'quorumlite'
 import { expect, onTestFinished, test } from 'vitest'
@@ -79,6 +80,26 @@ test('a signal ends the wait, and wrong arguments are refused', async () => {
   await expect(runExclusively(clients[1]!, 'job', () => 1, { leaseMs: 1 })).rejects.toThrow(
     /leaseMs/,
   )
+})
+
+test('the wait outlasts an outage of all nodes', async () => {
+  const { cluster } = await startCluster(SEED, 1)
+  const client = await cluster.connect({ timeoutMs: 1_000 })
+  const nodes = cluster.running()
+  for (const i of nodes) cluster.crash(i)
+  const outcome = runExclusively(client, 'job', () => 'done', LEASE).catch((error: Error) => error)
+  await cluster.clock.advance(60_000)
+  for (const i of nodes) await cluster.startNode(i)
+  expect(await cluster.run(outcome)).toBe('done')
+})
+
+test('the wait ends with an error that is not retryable', async () => {
+  const { cluster, clients } = await startCluster(SEED, 1)
+  const { access } = clusterOf(clients[0]!)
+  await cluster.run(access.grant('reader', 'read', 'main'))
+  const { token } = await cluster.run(access.createToken('reader'))
+  const reader = await cluster.connect({ secret: undefined, token })
+  expect(await cluster.run(hold(reader).ended)).toMatchObject({ code: 'PERMISSION_DENIED' })
 })
 
 test('an undo keeps the present holder, and does not revive a former one, also under another name', async () => {

@@ -113,6 +113,28 @@ test('a backup, the retirement of a key and a decryption cover all clusters', as
   expect(await restore(await archives.openArchive(plain, { clock }), 'a')).toBe(sha256)
 })
 
+test('an ambiguous archive of one cluster does not hide the latest state in another one', async () => {
+  const { world, fleet, run, create, s3, clock, restore, write } = await setUp()
+  const backUp = () => run(backupFleet(fleet, s3.url, { ...s3.options, clock: world.clock }))
+  for (const name of ['moved', 'stayed']) await create(name, 'c2')
+  await backUp()
+  await run(fleet.move('moved', 'c1'))
+  const { sha256 } = await write('moved')
+  await backUp()
+
+  const other = await startFleet({ seed: 2 })
+  const unrelated = new FakeS3(other.world.clock)
+  const options = { ...unrelated.options, clock: other.world.clock }
+  await other.run(backupFleet(other.fleet, unrelated.url, options))
+  const copy = s3.copy()
+  for (const key of unrelated.keys(/^clusters\/c2\/[\da-f]{32}/))
+    copy.objects.set(key, unrelated.objects.get(key)!)
+
+  const archive = await archives.openArchive(copy.url, { ...copy.options, clock })
+  expect(await restore(archive, 'moved')).toBe(sha256)
+  await expect(restore(archive, 'stayed')).rejects.toMatchObject({ code: 'ARCHIVE_AMBIGUOUS' })
+})
+
 test('the archive of a drained cluster is deleted when it is older than keep', async () => {
   const { world, fleet, run, create, s3, write } = await setUp()
   const stop = new AbortController()

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { ServedFleet } from '../../support/served-fleet.ts'
 import { startFleet } from './start-fleet.ts'
 
 test('the metrics of the target show a move, and for how long it has been stuck', async () => {
@@ -32,4 +33,13 @@ test('the metrics of the target show a move, and for how long it has been stuck'
   expect(await read('c2', 'move_idle_seconds')).toEqual({ copying: 0, switching: 0 })
   expect(await read('c2', 'copies')).toMatchObject({ active: 1, arriving: 0 })
   expect(await read('c1', 'copies')).toMatchObject({ released: 1 })
+})
+
+test("an instance in a fleet has its own node's metrics", async () => {
+  await using world = await ServedFleet.start(2)
+  await world.create('shop', 'c2')
+  const metricsOf = (cluster: string) => world.nodes.get(cluster)!.metrics('prometheus')
+  // The home has 'main' and the fleet's directory.
+  expect(await metricsOf('c1')).toMatch(/^quorumlite_fleet_copies\{state="active"\} 2$/m)
+  expect(await metricsOf('c2')).toMatch(/^quorumlite_fleet_copies\{state="active"\} 1$/m)
 })

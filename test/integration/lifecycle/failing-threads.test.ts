@@ -3,10 +3,13 @@
 import { once } from 'node:events'
 import { MessagePort, Worker } from 'node:worker_threads'
 import { startWorker, systemClock } from '@quorumlite/runtime'
+import { openStorage } from '@quorumlite/storage'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { NodeArchiver } from '../../../packages/quorumlite/src/archive/node-archiver.ts'
 import { serveNodeGateway } from '../../../packages/quorumlite/src/gateway/node-gateway.ts'
 import { startThread } from '../../../packages/core/sql/src/reader/start-reader-thread.ts'
+import { directoryForTest } from '../../support/directories.ts'
+import { entry } from '../../unit/storage/model.ts'
 import { send, startGateway } from '../http/gateway-fixture.ts'
 
 vi.mock('@quorumlite/runtime', async (importOriginal) => {
@@ -37,8 +40,39 @@ function startGatewayThread(script: string): ReturnType<typeof serveNodeGateway>
   return serveNodeGateway({ listen: '127.0.0.1:0' }, {})
 }
 
+function startArchiver(emit: (event: unknown) => void = () => undefined): NodeArchiver {
+  const node = {
+    acceptConnections() {},
+    emit,
+    watchHealth: () => ({ [Symbol.dispose]() {} }),
+    failed: new Promise(() => undefined),
+  }
+  const archiver = new NodeArchiver({ url: 'archive' }, { dataDir: 'data' })
+  archiver.attach(node as never)
+  return archiver
+}
+
 test('a thread for SQLite that throws ends with that error', async () => {
   expect((await startThread(toEntry(THROWS), {}).ended).message).toBe('a file is missing')
+})
+
+test('a thread of the journal that throws fails its write, and another one takes its place', async () => {
+  const location = directoryForTest('journal')
+  const append = { hardState: { term: 1, vote: 1, commit: 0 }, entries: [entry(1, 1, 0)] }
+  const storage = await openStorage({ location })
+  vi.spyOn(Worker.prototype, 'postMessage').mockImplementationOnce(function (this: Worker) {
+    // The thread throws, because it expects an array.
+    this.postMessage(null)
+  })
+  await expect(storage.replica.append(append)).rejects.toMatchObject({
+    code: 'NODE_FAILED',
+    message: expect.stringMatching(/the journal thread exited: .*not iterable/),
+  })
+  await storage.close()
+  const reopened = await openStorage({ location })
+  onTestFinished(() => reopened.close())
+  await reopened.replica.append(append)
+  expect(reopened.replica.lastIndex()).toBe(1)
 })
 
 test('a thread of the gateway that cannot be loaded fails the start, with the cause', async () => {
@@ -60,16 +94,22 @@ test('a thread of the gateway that does not close is terminated', async () => {
   await expect(closed).resolves.toBeUndefined()
 })
 
+test('a thread of the archiver that throws is reported, and starts again', async () => {
+  replaceNextThread(THROWS)
+  replaceNextThread("parentPort.on('message', ({ notify }) => notify === 'stop' && process.exit())")
+  const events: unknown[] = []
+  const archiver = startArchiver((event) => events.push(event))
+  await once(process, 'worker')
+  await once(process, 'worker')
+  await archiver.abort()
+  expect(events).toEqual([
+    { kind: 'archiveFailed', message: 'the archiver failed and is restarting: a file is missing' },
+  ])
+})
+
 test('a thread of the archiver that does not end is terminated, and the archive is incomplete', async () => {
   replaceNextThread(IGNORES_COMMANDS)
-  const node = {
-    acceptConnections() {},
-    emit() {},
-    watchHealth: () => ({ [Symbol.dispose]() {} }),
-    failed: new Promise(() => undefined),
-  }
-  const archiver = new NodeArchiver({ url: 'archive' }, { dataDir: 'data' })
-  archiver.attach(node as never)
+  const archiver = startArchiver()
   await once(process, 'worker')
   const setTimer = vi.spyOn(systemClock, 'setTimer')
   const aborted = archiver.abort()

@@ -6,6 +6,7 @@ import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-di
 import { recover, setDataAside } from '@quorumlite/node'
 import { freeAddresses, generateSecret, open, type OpenOptions, type Quorumlite } from 'quorumlite'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { describeStatus } from '../../../packages/cli/src/reports/status-details.ts'
 import { summarizeStatus } from '../../../packages/cli/src/reports/status-summary.ts'
 
 let directory: string
@@ -56,6 +57,7 @@ test('the copy of an expiry is deleted, and that of a recovery stays and is show
   await expect.poll(copiesInStatus).toEqual([kept])
   const summary = summarizeStatus(await leader.cluster.status())
   expect(summary).toMatch(/^node \d+ has quarantined data on disk$/m)
+  expect(describeStatus(await leader.cluster.status())).toContain(`has quarantined data in ${kept}`)
   await rm(kept, { recursive: true })
   await expect.poll(copiesInStatus).toEqual([])
   await leader.cluster.purge()

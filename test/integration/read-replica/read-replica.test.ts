@@ -70,6 +70,22 @@ test('it has the API of db.local, with functions, and reports its progress', asy
   await expect(replica.sync()).rejects.toEqual(withCode('CLOSED'))
 })
 
+test('its progress is complete if it opens during a VACUUM, whose draft has holes', async () => {
+  const { cluster, client, write, open } = await setUp(1, {
+    transactionPagesMax: 12,
+    fragmentBytesMax: 9 << 10,
+  })
+  const { position } = await write(rows(1_000, 500))
+  const vacuum = client.execute('vacuum')
+  const { state } = cluster.node(0).server.replica
+  await cluster.until(() => state.appliedIndex > position.index + 2, 'the first pages of the draft')
+  const progress: { bytes: number; bytesTotal: number }[] = []
+  await using replica = await open({ onProgress: (it) => progress.push(it) })
+  expect(progress.at(-1)!.bytes).toBe(progress[0]!.bytesTotal)
+  await cluster.run(replica.waitFor((await cluster.run(vacuum)).position))
+  expect(replica.get(COUNT)).toEqual({ n: 1_001 })
+})
+
 test('closing frees its memory, also if the replica and its statements are kept', async () => {
   const { open } = await setUp()
   const replica = await open()
@@ -228,6 +244,20 @@ test.each([
   vi.spyOn(DatabaseCopy.prototype, 'load').mockRejectedValue(new PageStoreError(cause, 'injected'))
   const message = "the read replica of 'main' could not be loaded: injected"
   await expect(open()).rejects.toMatchObject({ code, message })
+})
+
+test('it ends if the memory runs out while it loads all pages again', async () => {
+  const { cluster, write, open } = await setUp()
+  await using replica = await open()
+  vi.spyOn(DatabaseCopy.prototype, 'apply').mockImplementationOnce(() => {
+    throw new PageStoreError('DIVERGED', 'injected')
+  })
+  vi.spyOn(DatabaseCopy.prototype, 'load').mockRejectedValueOnce(
+    new PageStoreError('NO_MEMORY', 'injected'),
+  )
+  await write('insert into t values (2)')
+  expect(await cluster.run(replica.failed)).toEqual(withCode('MEMORY_LOW'))
+  expect(() => replica.get(COUNT)).toThrow(withCode('MEMORY_LOW'))
 })
 
 test('a database above bytesMax is refused, and ends a replica when it grows', async () => {

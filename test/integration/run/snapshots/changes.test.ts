@@ -4,7 +4,9 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
-import { describe, expect, test, vi } from 'vitest'
+import { systemClock } from '@quorumlite/runtime'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { ChangeWatcher } from '../../../../packages/extensions/run/src/directory/change-watcher.ts'
 import { readTree } from '../../../../packages/extensions/run/src/directory/scan.ts'
 import { scrub } from '../../../../packages/extensions/run/src/directory/scrub.ts'
 import { listUnlinkedFiles } from '../../../../packages/extensions/run/src/program/inspection.ts'
@@ -12,6 +14,7 @@ import { createTempDirectory, type Primary, useMachines, writeAt } from './machi
 import { FRAME_BYTES, walOf } from './wal-file.ts'
 
 const O_TMPFILE = 0o20000000 | fs.constants.O_DIRECTORY
+const NOBODY = 65_534
 
 const start = useMachines()
 
@@ -120,6 +123,54 @@ describe('a snapshot', () => {
     expect(fs.statSync(secondary.at('photo'))).toMatchObject({ ino, birthtimeMs })
   })
 
+  test('reads an old file in a renamed directory only if it was written before its watch', async () => {
+    const writers = { pause: vi.fn(), resume: vi.fn(), listUnlinked: () => new Set<string>() }
+    const { primary, expectReplicated } = await start({ writers })
+    // A scan relies on the stamp of a file only if its last change was some seconds ago.
+    const clock = vi.spyOn(systemClock, 'wallMs').mockImplementation(() => Date.now() + 60_000)
+    onTestFinished(() => clock.mockRestore())
+    primary.write('first/a')
+    await expectReplicated()
+    fs.renameSync(primary.at('first'), primary.at('second'))
+    await expectReplicated()
+    expect(primary.bytes.compared).toBe(0)
+
+    await primary.snapshotter.releaseWatches()
+    const watch = vi.spyOn(ChangeWatcher.prototype, 'watchNewFile')
+    onTestFinished(() => watch.mockRestore())
+    watch.mockImplementationOnce(function (this: ChangeWatcher, path, inode) {
+      const outside = join(createTempDirectory(), 'link')
+      fs.linkSync(primary.at(path), outside)
+      fs.appendFileSync(outside, 'without an event')
+      return this.watchNewFile(path, inode)
+    })
+    fs.renameSync(primary.at('second'), primary.at('third'))
+    await expectReplicated()
+    expect(primary.bytes.changed).toBeGreaterThan(0)
+  })
+
+  test('has empty files without any permissions', async () => {
+    if (process.geteuid?.() === 0) {
+      // The node loads some modules at their first use, and that user may be unable to read them.
+      await (await start()).replicate()
+      process.seteuid?.(NOBODY)
+      onTestFinished(() => process.seteuid?.(0))
+    }
+    const { store, primary, secondary, replicate } = await start()
+    primary.write('emptied')
+    await replicate()
+    for (const path of ['emptied', 'new']) {
+      primary.write(path, '')
+      fs.chmodSync(primary.at(path), 0)
+    }
+    await replicate()
+    for (const path of ['emptied', 'new'])
+      expect(fs.statSync(secondary.at(path))).toMatchObject({ size: 0, mode: fs.constants.S_IFREG })
+    await primary.collectAllGarbage()
+    expect(await store.db.query('select id from block')).toEqual([])
+    await secondary.promote()
+  })
+
   test('reads nothing through a link that has replaced a directory', async () => {
     const { primary, expectReplicated } = await start()
     primary.write('uploads/a')
@@ -143,7 +194,7 @@ describe('a snapshot', () => {
     expect(secondary.paths()).toEqual(['a'])
   })
 
-  test('fails if a bind mount in the directory is gone', async ({ skip, onTestFinished }) => {
+  test('fails if a bind mount in the directory is gone', async ({ skip }) => {
     const root = makeDirectory('mount')
     const [volume, mountPoint] = [join(root, 'volume'), join(root, 'data', 'my uploads')]
     const unmount = (): unknown => spawnSync('umount', [mountPoint])

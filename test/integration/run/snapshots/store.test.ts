@@ -4,10 +4,13 @@ import * as fs from 'node:fs'
 import { buffer } from 'node:stream/consumers'
 import type { SqlStatement } from '@quorumlite/client'
 import { describe, expect, test, vi } from 'vitest'
+import { createTree } from '../../../../packages/extensions/run/src/directory/tree.ts'
+import { importDirectory } from '../../../../packages/extensions/run/src/store/import-directory.ts'
 import { withSnapshot } from '../../../../packages/extensions/run/src/store/snapshot-reader.ts'
 import {
   REMOVAL_KEPT_IDS,
   type SnapshotPosition,
+  Store,
 } from '../../../../packages/extensions/run/src/store/store.ts'
 import { claim, type Machines, signal, Secondary, useMachines } from './machines.ts'
 
@@ -21,6 +24,43 @@ async function backUp({ client, store }: Machines): Promise<() => Promise<unknow
   const file = await buffer(store.db.export())
   return () => client.importDatabase(store.db.name, file)
 }
+
+/** Returns a store that has never been claimed. */
+async function createStore({ client, store }: Machines): Promise<Store> {
+  const created = new Store(client, `${store.db.name}-new`)
+  await created.create()
+  return created
+}
+
+describe('a new store', () => {
+  test('is claimed by one of two machines that both add the newer columns', async () => {
+    const store = await createStore(await start())
+    const seen = await store.read()
+    const claims = await Promise.all(
+      [1, 2].map((nodeId) => store.claim(seen, { nodeId, appVersion: '1.0' })),
+    )
+    expect(claims.filter(Boolean)).toMatchObject([{ appVersion: '1.0' }])
+  })
+
+  test('imports nothing of a directory whose files keep changing', async () => {
+    const machines = await start()
+    const { primary } = machines
+    const store = await createStore(machines)
+    const claimed = (await store.claim(await store.read(), { nodeId: 1 }))!
+    let version = 0
+    const write = (): void => primary.write('busy', String(version++))
+    write()
+    const tree = await createTree(primary.directory, claimed)
+    const onCompared = (): void => void (version < 100 && write())
+    await expect(
+      importDirectory(store, claimed, tree, null, { signal, onCompared }),
+    ).rejects.toMatchObject({
+      code: 'DIRECTORY_REFUSED',
+      message: expect.stringContaining('keep changing: busy'),
+    })
+    expect(await store.read()).toMatchObject({ published: 0 })
+  })
+})
 
 describe('a primary', () => {
   test('commits and confirms nothing after another claim', async () => {

@@ -68,6 +68,22 @@ describe.runIf(CAN_RUN)('a file that the cluster has not stored', () => {
     await expect.poll(() => secondary.metric('secondary')).toBe(1)
   })
 
+  test('stays on a new primary if it is too large to quarantine', NIGHTLY, async () => {
+    const deployment = await Deployment.forTest(3, { env })
+    const [primary, secondary] = await deployment.start()
+    const note = join(secondary.directory, 'note')
+    await primary.write('note', 'first')
+    await expect.poll(() => fs.existsSync(note) && fs.readFileSync(note, 'utf8')).toBe('first')
+    fs.truncateSync(note, 1.1e9)
+    const move = deployment.command(['program', 'move', secondary.name])
+    await secondary.logs('are too large to quarantine: note')
+    expect(secondary.log).toContain('was modified while the program was not running')
+    expect(fs.statSync(note).size).toBe(1.1e9)
+    fs.rmSync(note)
+    await move
+    expect(await secondary.read('note')).toBe('first')
+  })
+
   test('stays in place if another machine stops excluding it', NIGHTLY, async () => {
     const deployment = await Deployment.forTest(3, { env })
     for (const machine of deployment.machines) machine.start({ flags: ['--exclude', 'media/'] })

@@ -92,6 +92,16 @@ describe.runIf(CAN_RUN)('an operator', () => {
     expect(await secondary.request('/list/2')).toBe('1')
   })
 
+  test('learns that a command was not run because its supervisor has stopped', async () => {
+    await secondary.stop()
+    const { code, err } = await exec(secondary, 'touch unsupervised')
+    expect(code).not.toBe(0)
+    expect(err).toContain(
+      `could not connect to a supervisor for data directory ${secondary.dataDir}`,
+    )
+    expect(existsSync(join(secondary.directory, 'unsupervised'))).toBe(false)
+  })
+
   test('learns that a command was killed because the program has moved', async () => {
     const running = exec(primary, 'echo $$ > pid; exec sleep 300')
     const readId = (): number => Number(readFileSync(join(primary.directory, 'pid'), 'utf8'))

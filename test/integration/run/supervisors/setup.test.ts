@@ -2,14 +2,43 @@
 //
 // @module-tag linux
 
+import { spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
+import { makeDirectory } from '@quorumlite/harness/temporary-directory'
 import { describe, expect, test } from 'vitest'
 import { FakeS3 } from '../../../support/fake-s3.ts'
 import { serveS3 } from '../../../support/serve-s3.ts'
 import { CAN_RUN, Deployment } from './support/deployment.ts'
 import { createFiles, listFiles } from './support/files.ts'
 import { canRunUnder, SERVICE, type StartOptions } from './support/machine.ts'
+
+const HAS_PYTHON = spawnSync('python3', ['-V']).status === 0
+
+/** Starts a service whose child process first changes `note` to 'First' through mmap. */
+async function startWithMapping(ending: 'exit' | 'keep running') {
+  const deployment = await Deployment.forTest(1)
+  const [machine] = deployment.machines
+  createFiles(machine.directory)
+  const python = `import mmap, os
+mapping = mmap.mmap(os.open('note', os.O_RDWR), 0)
+mapping[0] = ord('F')
+${ending === 'exit' ? '' : "input('mapped')"}`
+  const service = deployment.path('mapping.cjs')
+  fs.writeFileSync(
+    service,
+    `require('node:child_process')
+      .spawn('python3', ['-c', ${JSON.stringify(python)}], { cwd: process.argv[2] })
+      .stdout.once('readable', () => require(${JSON.stringify(SERVICE)}))`,
+  )
+  await machine.start({ service }).serves()
+  const readStored = async (): Promise<string> => {
+    const copy = makeDirectory('copy', deployment.path('.'))
+    await deployment.program('export', copy)
+    return fs.readFileSync(join(copy, 'note'), 'utf8')
+  }
+  return { machine, readStored }
+}
 
 describe.runIf(CAN_RUN)('the set-up', () => {
   test('is refused with files of the node in the directory, also through a link', async () => {
@@ -44,6 +73,39 @@ describe.runIf(CAN_RUN)('the set-up', () => {
     const flags = ['--exclude', '*.db']
     await expectKilled({ flags, env: { DATABASE: outside } }, isOutside)
     await expectKilled({ flags, env: { DATABASE: 'other.db' } }, 'which is excluded')
+  })
+
+  test('is refused if a link leads to an existing database, or to its directory', async () => {
+    const deployment = await Deployment.forTest(1)
+    const [machine] = deployment.machines
+    const [link, outside] = [join(machine.directory, 'link'), deployment.path('outside')]
+    const database = join(outside, 'app.db')
+    createFiles(outside)
+    fs.mkdirSync(machine.directory)
+    for (const target of [database, outside]) {
+      fs.symlinkSync(target, link)
+      await machine.start().failsWith(`the symlink link points to the database ${database},`)
+      fs.unlinkSync(link)
+    }
+    fs.symlinkSync(join(outside, 'uploads'), link)
+    await machine.start().serves()
+    expect(machine.log).toContain('the targets of these symlinks are not replicated: link')
+  })
+
+  test.runIf(HAS_PYTHON)('is reported if the program keeps a file mapped for writing', async () => {
+    const { machine, readStored } = await startWithMapping('keep running')
+    expect(machine.log).toContain('the program writes to note through mmap')
+    await expect.poll(readStored).toBe('First')
+  })
+
+  test.runIf(HAS_PYTHON)('is reported if a file has changed without an event', async () => {
+    const { machine, readStored } = await startWithMapping('exit')
+    // If the program starts slowly, only the second pass of the scrubber finds the change.
+    await expect
+      .poll(() => machine.log, { timeout: 180_000 })
+      .toContain('note changed without a file system notification')
+    expect(await machine.metric('missed_changes_total')).toBe(1)
+    await expect.poll(readStored).toBe('First')
   })
 
   test('is refused if another supervisor has the directory, or the port of the program', async () => {

@@ -2,10 +2,12 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type IncomingHttpHeaders } from 'node:http'
 import { createServer as createTcpServer, type Server, type Socket } from 'node:net'
+import { setImmediate } from 'node:timers/promises'
 import { systemClock } from '@quorumlite/runtime'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import type { GateOptions } from '../../../../packages/extensions/run/src/gate/gate.ts'
+import { ProgramSocket } from '../../../../packages/extensions/run/src/gate/program-socket.ts'
 import { Commits, exchange, listen, RawClient, startGate, until } from './gates.ts'
 
 const OK = 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok'
@@ -282,3 +284,24 @@ describe('HTTP', () => {
     },
   )
 })
+
+test(
+  'an answer stays readable after a batch of writes has failed',
+  { tags: ['linux'] },
+  async () => {
+    const program = createTcpServer((peer) => peer.write(OK, () => peer.destroy()))
+    const socket = new ProgramSocket().pause()
+    onTestFinished(() => void socket.destroy())
+    await once(socket.connect(await listen(program), '127.0.0.1'), 'connect')
+    while (!socket.hasWriteFailed && !socket.destroyed) {
+      socket.cork()
+      socket.write('first')
+      const written = new Promise((resolve) => socket.write('second', resolve))
+      socket.uncork()
+      await written
+      await setImmediate()
+    }
+    expect(socket.destroyed).toBe(false)
+    expect(String(await once(socket.resume(), 'data'))).toBe(OK)
+  },
+)
