@@ -43,6 +43,8 @@ test.each([
   ['rollback', [1_060_000_703]],
   // The simulator required a leader to have an old entry that only a later term had committed.
   ['core', [1_060_059_192]],
+  // The simulator restored a second disk before the first had regained its committed, unapplied entries.
+  ['core-rollback', [173_531_378]],
 ] as const)('the %s layer is clean with the seeds %j', async (name, seeds) => {
   const layer = await loadLayer(name)
   for (const seed of seeds) expect((await layer.run(seed)).failure, `seed ${seed}`).toBeUndefined()

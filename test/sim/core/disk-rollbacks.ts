@@ -12,8 +12,8 @@ export class DiskRollbacks {
   readonly #cluster: SimulatedCluster
   readonly #membership: MembershipChanges
   readonly #images = new Map<Machine, DiskImage[]>()
-  /** The last restored machine, and the number of committed entries at that time. */
-  #last: { readonly machine: Machine; readonly committedCount: number } | undefined
+  /** The last restored machine, and the index that it has to apply before the next restore. */
+  #last: { readonly machine: Machine; readonly catchUpIndex: number } | undefined
 
   constructor(cluster: SimulatedCluster, membership: MembershipChanges) {
     this.#cluster = cluster
@@ -25,10 +25,10 @@ export class DiskRollbacks {
     if (this.#last === undefined) {
       return false
     }
-    const { machine, committedCount } = this.#last
+    const { machine, catchUpIndex } = this.#last
     const { state, rollbackState, raw } = machine.node
     const isTrusted = raw.trust === LogTrust.trusted && !rollbackState.isRolledBack
-    return !machine.isUp || !isTrusted || state.index < committedCount
+    return !machine.isUp || !isTrusted || state.index < catchUpIndex
   }
 
   takeImage(machine: Machine): void {
@@ -48,10 +48,13 @@ export class DiskRollbacks {
     if (machine.isUp) {
       cluster.crash(machine)
     }
+    // `committedCount` only covers applied entries. Any other entry of the lost log may be committed
+    // too, and a second restore could then erase its last copy.
+    const catchUpIndex = Math.max(invariants.committedCount, machine.node.storage.lastIndex())
     invariants.beforeRollback(machine.node)
     machine.node.restoreDisk(image)
     machine.restoredAtMs = cluster.queue.nowMs
-    this.#last = { machine, committedCount: invariants.committedCount }
+    this.#last = { machine, catchUpIndex }
     if (random.chance(0.5)) {
       cluster.crashAll()
     }
