@@ -48,6 +48,22 @@ test('a commit has the time of its leader, and changes of settings are announced
   expect(rest.map(({ kind }) => kind)).toEqual(['settings', 'settings', 'settings', 'settings'])
 })
 
+test('a draft that its leader never finishes is reported as discarded', async () => {
+  const limits = { fragmentBytesMax: 9 << 10, transactionPagesMax: 12 }
+  const { cluster, client, caughtUp } = await setUp(3, limits)
+  const after = client.position
+  const leader = await cluster.awaitLeader()
+  const { state } = cluster.node((leader + 1) % 3).server.replica
+  const written = client.execute('insert into t values (randomblob(1000000))')
+  const listDrafts = () => state.databases.encodeDrafts().drafts
+  await cluster.until(() => listDrafts().length > 0, 'draft')
+  const draftIds = listDrafts().map(({ id }) => id)
+  cluster.crash(leader)
+  await cluster.run(written)
+  const events = await caughtUp(client.commits({ after }))
+  expect(events.filter(({ kind }) => kind === 'discarded')).toMatchObject([{ draftIds }])
+})
+
 test('the time stands still for a clock that is a little behind, and heals after one that was far ahead', async () => {
   const { cluster, client, insert, caughtUp } = await setUp(1)
   const after = client.position

@@ -27,9 +27,7 @@ export const PAGE_STREAM_MUTANTS: readonly Mutant[] = [
         '',
       ],
     },
-  }),
-  ...mutantsOfTests('test/integration/page-streams/random-copies.test.ts', {
-    'copies equal the replicas': {
+    'a draft that its leader never finishes': {
       'a stream of commits omits the end of a draft': [
         'node/src/replica/apply/commit-history.ts',
         'if (ended?.length)',
