@@ -223,6 +223,18 @@ describe('the local copy of a node with threads', () => {
     expect(local.query('SELECT v FROM t')).toEqual([{ v: 'new' }])
   })
 
+  test.each<[string, () => unknown[]]>([
+    ['query', () => local.query('SELECT v FROM t')],
+    ['iterate', () => [...local.prepare('SELECT v FROM t').iterate()]],
+    ['snapshot', () => local.snapshot(() => local.query('SELECT v FROM t'))],
+  ])('%s never reads a dropped database that a checkpoint still pins', async (_, read) => {
+    use(await openThreaded())
+    expect(read()).toEqual([])
+    pages.replace({ isPinned: true })
+    pages.listener.onPublished(1)
+    expect(read()).toEqual([{ v: 'new' }])
+  })
+
   test('interrupts a query that blocks the thread for too long', async () => {
     use(await openThreaded({ timeLimitMs: 1 }))
     const endless =

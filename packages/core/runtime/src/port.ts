@@ -8,6 +8,11 @@ export interface Port<Out, In> {
    * to the other thread instead of cloned.
    */
   post(message: Out, transfer?: readonly ArrayBuffer[]): void
+  /**
+   * Sends the posted messages now. Only a port between threads has this method, which orders the
+   * messages before a later write to shared memory.
+   */
+  flush?(): void
   /** Sets the listener for batches of messages. Call it once, before messages can arrive. */
   onBatch(listener: (batch: readonly In[]) => void): void
   /** `listener` is called once if the other end is closed, or its thread ended or failed. */

@@ -93,7 +93,7 @@ class ThreadPort<Out, In> implements Port<Out, In> {
     if (this.#closed) return
     this.#outgoing.push(message)
     this.#transfers.push(transfer ?? NOTHING)
-    if (this.#outgoing.length === 1) this.#clock.setImmediate(() => this.#flush())
+    if (this.#outgoing.length === 1) this.#clock.setImmediate(() => this.flush())
   }
 
   onBatch(listener: (batch: readonly In[]) => void): void {
@@ -115,12 +115,12 @@ class ThreadPort<Out, In> implements Port<Out, In> {
 
   close(): void {
     if (this.#closed) return
-    this.#flush()
+    this.flush()
     this.#closed = true
     if ('close' in this.#end) this.#end.close()
   }
 
-  #flush(): void {
+  flush(): void {
     if (this.#closed || this.#outgoing.length === 0) return
     const batch = this.#outgoing
     const transfers = this.#transfers

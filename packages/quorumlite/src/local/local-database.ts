@@ -244,12 +244,16 @@ class NodeLocalDatabase implements ConnectedLocalDatabase {
   }
 
   read<T>(sql: string, work: (connection: Connection) => T): T {
-    if (this.#connection?.closed && !this.#isInSnapshot) this.#connection = undefined
-    return this.#run(sql, () => work((this.#connection ??= this.#databases.connect(this.#name))))
+    return this.#run(sql, () => {
+      if (this.#connection?.closed && !this.#isInSnapshot) this.#connection = undefined
+      return work((this.#connection ??= this.#databases.connect(this.#name)))
+    })
   }
 
   #run<T>(sql: string, attempt: () => T): T {
     this.#assertReadable()
+    // This closes the connections to a dropped database, which is readable while a checkpoint pins it.
+    if (this.#reads === 0 && !this.#isInSnapshot) this.#databases.idOf?.(this.#name)
     this.#reads++
     try {
       return this.#retryReplaced(sql, attempt)

@@ -52,14 +52,15 @@ export class Pages {
     )
   }
 
-  drop(): void {
+  /** A store that a checkpoint has pinned stays readable after its database was dropped. */
+  drop({ isPinned = false } = {}): void {
     this.listener.onStore(1, 'main', undefined)
-    this.store[Symbol.dispose]()
+    if (!isPinned) this.store[Symbol.dispose]()
   }
 
   /** Replaces the database, as a snapshot does. */
-  replace(): void {
-    this.drop()
+  replace({ isPinned = false } = {}): void {
+    this.drop({ isPinned })
     this.store = this.#create()
     this.writer = this.#openWriter()
     this.commit("CREATE TABLE t (id, v, w); INSERT INTO t VALUES (1, 'new', 'column')")
@@ -94,11 +95,12 @@ export async function openThreaded(
   const engine = await createEngine({ memory: createMemory({ shared: true }) })
   const { port1, port2 } = new MessageChannel()
   const port = createThreadPort<HostThreadReport, AddressCommand>(port1, systemClock)
+  const publications = new Publications()
   const pages = new Pages(
     engine,
-    connectHostThread(port, engine, new VersionHistory(), new Publications(), () => undefined),
+    connectHostThread(port, engine, new VersionHistory(), publications, () => undefined),
   )
-  const databases = await openSharedMemoryDatabases(port2, limits)
+  const databases = await openSharedMemoryDatabases(port2, limits, publications)
   const close = (): void => {
     databases.close()
     port1.close()

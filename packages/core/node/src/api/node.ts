@@ -181,7 +181,7 @@ export interface LocalDatabases {
   touch?(database: string, owner: ConnectionOwner): void
   /**
    * The id of the copy that the node serves under this name now, if any. An open connection does
-   * not notice that its database has moved.
+   * not notice by itself that its database was dropped or has moved, so call this before each read.
    */
   idOf?(database: string): number | undefined
   close(): void

@@ -182,6 +182,8 @@ export function connectHostThread(
       port.post(addressOf(...store))
     },
     onPublished: (index) => {
+      // Once a drop is published, a synchronous read must be able to receive its report.
+      port.flush?.()
       if (publications.publish(index)) port.post({ kind: 'published' })
     },
   }

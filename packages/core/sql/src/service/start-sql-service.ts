@@ -219,6 +219,10 @@ class ReusablePort<Out, In> implements Port<Out, In> {
     this.#port.post(message, transfer)
   }
 
+  flush(): void {
+    this.#port.flush?.()
+  }
+
   onBatch(listener: (batch: readonly In[]) => void): void {
     this.#onBatch = listener
   }
