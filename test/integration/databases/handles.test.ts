@@ -34,9 +34,11 @@ const PROGRAM = `
   const bytesBefore = process.memoryUsage().external
   for (let i = 0; i < 60; i++) await cycle('tenant-' + i)
   await ql.db.local.waitFor()
-  await new Promise(setImmediate).then(() => gc())
+  const kept = () => Object.keys(handles).filter((name) => handles[name].deref())
+  // V8 retains the objects that a background compilation refers to, until that has finished.
+  for (let i = 0; i < 1000 && kept().length > 1; i++) await new Promise(setImmediate).then(() => gc())
   console.log(JSON.stringify({
-    kept: Object.keys(handles).filter((name) => handles[name].deref()),
+    kept: kept(),
     grownMib: Math.max(0, Math.floor((process.memoryUsage().external - bytesBefore) / 2 ** 22) * 4),
     setting: (await new Promise(setImmediate).then(() => ql.database('changed').execute('pragma foreign_keys'))).rows,
   }))

@@ -96,8 +96,11 @@ test('closing frees its memory, also if the replica and its statements are kept'
   spy.mockRestore()
   await replica.close()
   setFlagsFromString('--expose-gc')
-  await setImmediate()
-  runInNewContext('gc()')
+  // V8 retains the objects that a background compilation refers to, until that has finished.
+  for (let i = 0; i < 1_000 && memory.deref(); i++) {
+    await setImmediate()
+    runInNewContext('gc()')
+  }
   expect(memory.deref()).toBeUndefined()
   expect(() => statement.get()).toThrow(withCode('CLOSED'))
 })
