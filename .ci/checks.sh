@@ -8,7 +8,7 @@
 export CI=true TURBO_TELEMETRY_DISABLED=1 DO_NOT_TRACK=1 QUORUMLITE_SEED
 
 # A line for each check: "passed: NAME", "failed: NAME" or "not run: NAME". Vitest adds its tests,
-# and "error: ..." for what fails a run outside any test, such as an unhandled rejection.
+# and "error: ..." for each error, including those outside any test, such as an unhandled rejection.
 QUORUMLITE_RESULTS=$(mktemp)
 export QUORUMLITE_RESULTS
 BACKGROUND_OUTPUT=$(mktemp)

@@ -2,6 +2,7 @@ import { appendFileSync } from 'node:fs'
 import type { Reporter, SerializedError, TestCase, TestModule } from 'vitest/node'
 
 const SLOWEST_FILES = 40
+const ERROR_CHARACTERS_MAX = 800
 
 /**
  * Prints the seed of a run, and the tests that did not run. Under .ci/checks.sh, which prints both
@@ -44,8 +45,17 @@ function outcomeLines(module: TestModule): string[] {
   const errors = [module, ...module.children.allSuites()].flatMap((suite) => suite.errors())
   return [
     ...tests.map(outcomeLine),
+    ...tests.flatMap(failureLines),
     ...errors.map((error) => `error: ${module.relativeModuleId}: ${firstLine(error)}\n`),
   ]
+}
+
+/** A long log is often cut to its end, so the summary has to say why a test failed. */
+function failureLines(test: TestCase): string[] {
+  return (test.result().errors ?? []).map((error) => {
+    const text = `${error.message} ${error.diff ?? ''}`.replaceAll(/\s+/g, ' ')
+    return `error: ${test.module.relativeModuleId}: ${text.slice(0, ERROR_CHARACTERS_MAX)}\n`
+  })
 }
 
 function unhandledErrorLine(error: SerializedError): string {
