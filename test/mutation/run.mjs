@@ -23,7 +23,7 @@ const TEST_INPUTS = '{support,transcripts}/*'
 const SHARED_CASES = 'test/conformance/database-*.ts'
 const NOTICED_PERCENT_MIN = 90
 const RESULTS = 'build/mutation'
-/** A test hangs after this processor time, plus ten times what it needs without a mutant. */
+/** A test hangs after this CPU time, plus ten times what it needs without a mutant. */
 const HANG_MS = 12_000
 /** Cheap tests of a file run together up to this time, because each run evaluates the file again. */
 const BATCH_MS = 500

@@ -10,7 +10,7 @@ import { TestRunner } from 'vitest'
 /** A test hangs if its process has nothing to do for this many seconds. */
 const IDLE_SECONDS_MAX = 15
 
-/** Ends a process in an endless loop. It counts processor time, which a busy machine does not add to. */
+/** Ends a process in an endless loop. It counts CPU time, which a busy machine does not add to. */
 const WATCHDOG = `
   const { workerData: limitMs } = require('node:worker_threads')
   setInterval(() => {

@@ -14,7 +14,7 @@ export const FIGURES = {
   disk: 'Disk, MiB',
   descriptors: 'Open descriptors',
   latency: 'Median latency, ms',
-  reference: 'Processor time of a fixed computation, ms',
+  reference: 'CPU time of a fixed computation, ms',
 } as const
 export type Figure = keyof typeof FIGURES
 
@@ -101,7 +101,7 @@ export function linesOf(samples: readonly Sample[], figure: Figure): string[] {
 }
 
 /**
- * Returns the processor time of a fixed computation, in milliseconds. The speed of a virtual machine
+ * Returns the CPU time of a fixed computation, in milliseconds. The speed of a virtual machine
  * changes with the load of its neighbours, and this tells whether a change of the latency is theirs.
  */
 function measureMachine(): number {

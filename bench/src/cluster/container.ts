@@ -1,4 +1,4 @@
-// Limits processes as a container runtime does: with a cgroup for memory and processor time.
+// Limits processes as a container runtime does: with a cgroup for memory and CPU time.
 
 import {
   accessSync,
@@ -40,7 +40,7 @@ export class Container {
     this.limitCores(cores)
   }
 
-  /** Changes the limit of the processor time, or lifts it. */
+  /** Changes the limit of the CPU time, or lifts it. */
   limitCores(cores: number | undefined): void {
     const quotaUs = cores === undefined ? undefined : Math.round(cores * PERIOD_US)
     if (IS_VERSION_2) this.#set('cpu', { 'cpu.max': `${quotaUs ?? 'max'} ${PERIOD_US}` })

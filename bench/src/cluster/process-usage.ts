@@ -29,7 +29,7 @@ export function resetPeakResidentBytes(pid: number): void {
 const TICKS_PER_SECOND = 100
 
 /**
- * Processor time of all threads, including the kernel; NaN without /proc, so that other results can
+ * CPU time of all threads, including the kernel; NaN without /proc, so that other results can
  * be measured.
  */
 export function cpuSeconds(pid: number): number {
@@ -40,7 +40,7 @@ export function cpuSeconds(pid: number): number {
 }
 
 /**
- * Returns a function for the processor time in seconds since this call. It counts nanoseconds,
+ * Returns a function for the CPU time in seconds since this call. It counts nanoseconds,
  * where `cpuSeconds` counts hundredths, but it misses threads that have ended meanwhile.
  */
 export function startCpuTimer(pids: () => readonly number[]): () => number {

@@ -20,7 +20,7 @@ export interface LoadSummary {
   readonly maxMs: number
 }
 
-/** Includes the processor time of the load's process. */
+/** Includes the CPU time of the load's process. */
 export interface ProcessSummary extends LoadSummary {
   /** User and system time of all its threads. */
   readonly cpuMicrosPerOp: number

@@ -11,7 +11,7 @@ export interface Conditions {
   readonly processes?: number
   /** The time that each read of LevelDB takes during a slice. */
   readonly readMs?: number
-  /** The processor time that each node's process may use during a slice. */
+  /** The CPU time that each node's process may use during a slice. */
   readonly cores?: number
   /** All processes restart before each slice. */
   readonly restarts?: true

@@ -10,7 +10,7 @@ export type Figure =
 /** The result of one slice. */
 export interface Sample {
   readonly value: number
-  /** For rates: the processor time of servers and client for one operation. */
+  /** For rates: the CPU time of servers and client for one operation. */
   readonly cpuSecondsPerOp?: number
   /** For rates: what each process with callers has measured. */
   readonly slices?: readonly Slice[]

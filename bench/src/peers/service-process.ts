@@ -47,7 +47,7 @@ const commands: Commands = {
     const { callers, background = [], warmUp = [], operationsPerCall = 1 } = workload
     if (isWarmUp && warmUp.length > 0) await measureCalls(warmUp, seconds)
     const delay = monitorEventLoopDelay({ resolution: LOOP_TIMER_MS })
-    // The timer costs processor time, which would distort the loads of a single caller.
+    // The timer costs CPU time, which would distort the loads of a single caller.
     if (measuresLoop) delay.enable()
     // The histogram sees a delay only if its timer has run before it and after it.
     await pause(2 * LOOP_TIMER_MS)

@@ -26,7 +26,7 @@ export interface Slice {
   /** The time between two runs of a timer of 1 ms, which shows the delay of the event loop. */
   readonly loopP99Ms: number
   readonly loopMaxMs: number
-  /** The processor time of all threads, divided by the duration. */
+  /** The CPU time of all threads, divided by the duration. */
   readonly cores: number
 }
 

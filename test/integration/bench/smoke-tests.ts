@@ -24,7 +24,7 @@ const PEER_LOADS = [
   'pause after a frozen leader (ms)',
   "web requests in a second process on a follower's machine",
   'inserts, 16 connections',
-  'processor time when idle (ms/s)',
+  'CPU time when idle (ms/s)',
   'bulk rows, 1,000 in each commit',
   'point reads, 1 caller',
   'results of 10,000 rows',

@@ -1,5 +1,5 @@
 // Measures in virtual time how the rate of writes grows with the number of clusters. Each write
-// keeps the SQL worker of its leader busy, and nothing else takes processor time. So the result
+// keeps the SQL worker of its leader busy, and nothing else takes CPU time. So the result
 // shows that clusters do not wait for each other. It says nothing about the speed of a machine.
 
 import { InlineFleet } from '../../support/inline-fleet.ts'

@@ -22,7 +22,7 @@ export interface FleetPlan extends Omit<FullPlan, 'nodes' | 'scenarios'> {
   readonly fillsDisk: boolean
 }
 
-/** Most of the processor time of a seed goes to its nodes, so few seeds have many. */
+/** Most of the CPU time of a seed goes to its nodes, so few seeds have many. */
 const LAYOUTS = [
   [1, 1],
   [1, 1],

@@ -89,7 +89,7 @@ const WEIGHTS: Partial<Record<Fault, number>> = {
 /** A seed of the full layer needs so many acknowledged writes, so that there is enough to check. */
 const ACKNOWLEDGED_MIN = 200
 
-/** Factor for the clients' think time. After enough writes, a seed spends its processor time on faults instead of more writes. */
+/** Factor for the clients' think time. After enough writes, a seed spends its CPU time on faults instead of more writes. */
 export function thinkTimeFactor(acknowledged: number): number {
   return acknowledged < ACKNOWLEDGED_MIN ? 1 : 16
 }

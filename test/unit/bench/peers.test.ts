@@ -110,7 +110,7 @@ function compare(name: string, baseline: Baseline, ours: number[], theirs: numbe
 }
 
 const RATE = 'inserts, 1 caller'
-const COST = 'processor time when idle'
+const COST = 'CPU time when idle'
 
 test('a ratio is that of the medians, with the range of the rounds', () => {
   expect(toResult(compare(RATE, 'etcd', [1, 8, 4], [4, 2, 2]))).toEqual({

@@ -298,7 +298,7 @@ export const LOADS: readonly Load[] = [
     embedded: 'follower',
   },
   {
-    name: 'processor time when idle',
+    name: 'CPU time when idle',
     bars: { PostgreSQL: null, etcd: 2 },
     cost: 'idle',
     unit: 'ms/s',

@@ -133,7 +133,7 @@ const cases = {
 
   /** The function pauses once, without using the processor, as a container does that has used its share. */
   isPausedInWrite() {
-    // The signal stops all threads. If only this one waited, the others would use processor time.
+    // The signal stops all threads. If only this one waited, the others would use CPU time.
     const module = `import { execSync } from 'node:child_process'
       import { threadId } from 'node:worker_threads'
       let hasPaused = false

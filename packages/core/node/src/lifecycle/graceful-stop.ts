@@ -19,7 +19,7 @@ const INSIST_MS = 2_000
 /**
  * A former leader keeps running for this time while its successor begins. It redirects clients, and
  * counts towards the majority of the first commits. If both nodes share a machine, its shutdown
- * would also take processor time while all writes are waiting.
+ * would also take CPU time while all writes are waiting.
  */
 const HANDOVER_MS = 100
 /** How long clients get to read their last responses. */
