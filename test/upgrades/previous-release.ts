@@ -85,7 +85,12 @@ export function optionsFor<Durations extends Record<`${string}Ms`, number>>(
   isPrevious: boolean,
   durations: Durations,
 ): Durations {
-  if (!isPrevious) return durations
+  if (!isPrevious || !versionOf(buildPreviousRelease()!).startsWith('0.6.')) return durations
   const entries = Object.entries(durations).map(([name, ms]) => [name.replace(/Ms$/, ''), ms])
   return Object.fromEntries(entries) as Durations
+}
+
+function versionOf(checkout: string): string {
+  const manifest = readFileSync(fileOf(checkout, 'quorumlite', 'package.json'), 'utf8')
+  return (JSON.parse(manifest) as { version: string }).version
 }
