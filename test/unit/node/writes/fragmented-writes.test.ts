@@ -93,8 +93,8 @@ describe('a commit that is larger than an entry', () => {
     kind: 'fragment',
     value: { database: 1, term, commitId: 9, ordinal, pages: new Uint8Array(50) },
   })
-  const foreignEnd = (fragments: number): EntryBody => {
-    const body = foreignCommit(0) as Extract<EntryBody, { kind: 'commit' }>
+  const foreignEnd = (fragments: number, baseSequence = 0): EntryBody => {
+    const body = foreignCommit(baseSequence) as Extract<EntryBody, { kind: 'commit' }>
     return { kind: 'commit', value: { ...body.value, fragments, commitId: 9 } }
   }
 
@@ -118,6 +118,25 @@ describe('a commit that is larger than an entry', () => {
     foreign({ kind: 'keepSessions', value: { sessions: [], lowWatermarks: [] } }, 2)
     expect(kinds()).toEqual(['stageFragment', 'discardStagedCommit'])
   })
+
+  // A long write of the new epoch may be using the page store's only staging area.
+  test.each([
+    { outcome: 'rejected', baseSequence: 7, expected: [] },
+    {
+      outcome: 'committed',
+      baseSequence: 0,
+      expected: ['abortSpeculation', 'stageFragment', 'stageFragment', 'applyStagedCommit'],
+    },
+  ])(
+    'of an aborted epoch is not staged while the leader can run writes: $outcome',
+    ({ baseSequence, expected }) => {
+      foreign(foreignFragment(0))
+      foreign(foreignFragment(1))
+      expect(kinds()).toEqual([])
+      foreign(foreignEnd(2, baseSequence))
+      expect(kinds()).toEqual(expected)
+    },
+  )
 
   test('is staged from the log if its leader steps down before the last fragment', () => {
     begin()

@@ -60,8 +60,9 @@ export class PageApplier {
         if (epochs.term > 0) this.#abort(result.database.id)
         return queue.push(result)
       case 'fragment':
-        // The SQL worker has the pages of its own commits already.
-        if (!isOwn) queue.push(result)
+        // A store has one staging area, which a leader's long writes use. So a leader does not even
+        // stage the fragments of an aborted epoch. If they commit, they are read from the log.
+        if (epochs.term === 0) queue.push(result)
         return
       case 'created':
       case 'copied':
