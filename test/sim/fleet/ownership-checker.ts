@@ -90,6 +90,12 @@ export class OwnershipChecker {
     for (const name of names.filter((it, i) => names.indexOf(it) !== i))
       this.#report(`two clusters serve '${name}'`, name)
     this.#checkPermissions()
+    // The confirmed clusters keep moving databases while another one is unconfirmed.
+    for (const { id, state: placement, peer, identity, generation, checksum } of view.copies) {
+      const wasFrozen = old?.copies.find((it) => it.id === id)?.state === 'frozen'
+      if (wasFrozen && placement === 'released' && peer !== undefined)
+        this.#released.set(`${identity} ${generation}`, checksum)
+    }
     // A cluster that is recovered goes back, and the controller then changes its placements.
     if (!this.areAllConfirmed) return
     const sealed = this.copies.filter((it) => it.state === 'sealed').map(({ name }) => name)
@@ -108,7 +114,6 @@ export class OwnershipChecker {
       this.#report(`the ${before.state} copy of '${name}' in ${cluster} has changed`, name)
     if (state === before.state) return
     this.#coverage.count(`${before.state} becomes ${state}`)
-    if (state === 'released') this.#released.set(`${identity} ${generation}`, checksum)
     if (before.state !== 'sealed' || state !== 'active') return
     const expected = this.#released.get(`${identity} ${generation - 1}`)
     if (checksum === expected) return

@@ -201,10 +201,11 @@ class FleetRun {
     const moves = (): number => coverage.get('sealed becomes active')
     const [movesBefore, writesBefore] = [moves(), this.#workload.acknowledged]
     const writesMin = Math.max(writesBefore + 1, ACKNOWLEDGED_MIN)
-    await this.#until(
-      () => moves() >= Math.max(movesBefore + 1, 2) && this.#workload.acknowledged >= writesMin,
-      'move and write after the faults',
-    )
+    await this.#poll('move and write after the faults', async () => {
+      // A node can still be shutting down after a disk error when the faults end.
+      for (const each of this.#context.machines.values()) await this.#restart(each)
+      return moves() >= Math.max(movesBefore + 1, 2) && this.#workload.acknowledged >= writesMin
+    })
     const onLossy = (): void => {
       this.#fleetWorkload.mayForget = true
       owners.forgetRevocations()
