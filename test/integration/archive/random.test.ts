@@ -111,7 +111,15 @@ async function run(
   // Requests that time out can delay all rounds for longer than `keepMs`.
   const awaitsRetention = (): boolean =>
     keepMs !== Infinity && !hasDeletedAllKinds(s3) && cluster.clock.nowMs() < endMs + 120_000
-  const isShort = (): boolean => samples.length < 2 * POSITIONS || cluster.clock.nowMs() < endMs
+  // If every node restarts while the uploads stall, the samples of that period fall into a gap.
+  let reportedGaps = 0
+  let samplesBeforeGap = 0
+  const isShort = (): boolean => {
+    const gaps = archivers.reduce((sum, { status }) => sum + status.gaps, 0)
+    if (gaps > reportedGaps) samplesBeforeGap = samples.length
+    reportedGaps = gaps
+    return samples.length - samplesBeforeGap < 2 * POSITIONS || cluster.clock.nowMs() < endMs
+  }
   for (let step = 0; step <= FIRST_CRASH_STEP || isShort() || awaitsRetention(); step++) {
     const tenants = [random.pick(TENANTS), random.pick(TENANTS)].map((it) => writeTenant(it, step))
     const copied = step % 30 === 0 && client.copyDatabase(random.pick(TENANTS), random.pick(NAMES))
