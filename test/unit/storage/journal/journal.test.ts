@@ -11,6 +11,10 @@ import { createSimulatedDisk, type SimulatedDisk } from '@quorumlite/testing'
 import { openStorage, type ReplicaStorage, type NodeStorage } from '@quorumlite/storage'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 
+import {
+  addRecordChecksums,
+  segmentSeed,
+} from '../../../../packages/core/storage/src/journal/journal-record.ts'
 import { recordOffsets } from '../../../support/node-journal.ts'
 import { flipBit, createHistoryImages, verdictOn } from '../sample-history.ts'
 import { entry, lastIndexOf, type Model } from '../model.ts'
@@ -236,6 +240,22 @@ describe('segments', () => {
     await expect(openStorage({ ...disk.open(), segmentBytes: 4096 })).rejects.toMatchObject({
       code: 'STORAGE_DAMAGED',
     })
+  })
+
+  it('may contain stale data that matches a header checksum by chance', async () => {
+    const disk = createDisk()
+    const storage = await openStorage({ ...disk.open(), ...SMALL })
+    await appendUpTo(storage.replica, 2)
+    await storage.close()
+    const header = Buffer.alloc(80, 0xff)
+    header.writeUInt32LE(1, 4)
+    header.writeUInt32LE(header.length, 8)
+    addRecordChecksums(header, segmentSeed(storage.storageId, 1))
+    // Only the header checksum matches, and not the one of the whole record.
+    header.writeUInt32LE(0, 0)
+    disk.journal.get(1)!.bytes.set(header, 2048)
+    await using again = await openStorage({ ...disk.open(), ...SMALL })
+    expect(again.replica.lastIndex()).toBe(2)
   })
 
   it('are reused when their records are not needed any more', async () => {

@@ -139,9 +139,12 @@ export function recordAt(
     return undefined
   }
   const end = offset + view.getUint32(OFFSET.length, true)
-  if (end > segment.length || readU64(view, OFFSET.number) < numberMin) return undefined
+  if (end > segment.length) return undefined
+  // Recovery tests thousands of offsets in the stale data of a reused file, so a header checksum
+  // occasionally matches by chance. Fields are decoded only after both checksums have matched.
   const bytes = segment.subarray(offset, end)
-  return crc32(bytes.subarray(OFFSET.format), seed) === view.getUint32(0, true) ? bytes : undefined
+  if (crc32(bytes.subarray(OFFSET.format), seed) !== view.getUint32(0, true)) return undefined
+  return readU64(view, OFFSET.number) >= numberMin ? bytes : undefined
 }
 
 /** Whether `bytes` is a sequence of records with valid headers. The last one may be incomplete. */
