@@ -78,12 +78,16 @@ async function sendRaftMessages(cluster: InlineCluster, random: Random): Promise
     // A malformed frame closes the connection of its sender, and the cluster needs those of its members.
     const isDamaged = random.next() < (from === UNKNOWN_NODE ? 0.5 : 0.002)
     const { term, leader, lastIndex, commit } = receiver.raft
+    // An earlier frame may have marked a member as rolled back. This one clears the mark, so the
+    // leader may commit entries that a quorum had already acknowledged.
+    const acknowledged = receiver.raft.status().peers.map(({ match }) => match)
+    const quorumIndex = acknowledged.toSorted((a, b) => a - b)[1] ?? 0
     receiver.messages.onFrame(from, isDamaged ? damage(random, frame) : frame)
     expect(receiver.raft.status(), JSON.stringify(message)).toMatchObject({
       term,
       leader,
       lastIndex,
-      commit,
+      commit: expect.toBeOneOf([commit, Math.max(commit, quorumIndex)]),
     })
     await cluster.clock.advance(0.2)
   }
