@@ -92,6 +92,7 @@ async function run({ suite, only, json, ...settings }: Arguments): Promise<void>
       offered.add(name)
       return matches(name)
     },
+    hasFilter: only !== undefined,
     progress: progress.show,
     remark: (words) => void remarks.push(words),
     addVersion: (what, version) => void (versions[what] = version),

@@ -36,6 +36,8 @@ export interface SuiteOptions {
   readonly roundTripMs: number
   /** Whether `--only` selects this measurement. A suite asks before each one. */
   readonly selects: (name: string) => boolean
+  /** Whether `--only` was passed. */
+  readonly hasFilter: boolean
   /** Shows what is running now. */
   readonly progress: (words: string) => void
   /** Adds a sentence below the table, for example if something was skipped. */

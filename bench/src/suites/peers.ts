@@ -44,9 +44,9 @@ export const peers: Suite = {
       await installOrms(progress, base)
   },
   async run(options) {
-    const loads = LOADS.filter(({ name }) => options.selects(name)).map((load) =>
-      withBarsFor(load, options.roundTripMs),
-    )
+    const loads = LOADS.filter(({ name }) => options.selects(name))
+      .filter((load) => options.hasFilter || !('isOptIn' in load))
+      .map((load) => withBarsFor(load, options.roundTripMs))
     if (loads.length === 0) return []
     if (process.platform !== 'linux') throw new Error('peers needs Linux: it reads /proc')
     for (const circumstance of options.circumstances) {

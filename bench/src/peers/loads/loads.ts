@@ -47,6 +47,8 @@ export interface RateLoad {
   /** One call is measured on fresh servers, without a warm-up. */
   readonly isFirst?: true
   readonly usesOrm?: true
+  /** Runs only if `--only` selects it, because its results are misleading in a run of all loads. */
+  readonly isOptIn?: true
   /** The load also runs in each circumstance of `--with`. */
   readonly takesCircumstances?: true
   /** A sentence for the report. */
@@ -114,6 +116,12 @@ const DISTANT_LOADS: readonly RateLoad[] = [
     embedded: 'all',
   },
   {
+    name: 'save with rare long waits, 48 callers',
+    bars: { PostgreSQL: null, base: 0.95 },
+    workload: save({ callers: 48, rareWait: { every: 100, ms: 100 } }),
+    embedded: 'all',
+  },
+  {
     name: 'save with a slow query, 15 callers',
     bars: { PostgreSQL: null, base: 0.95 },
     workload: save({ callers: 15, hasSlowQuery: true }),
@@ -166,8 +174,8 @@ const DISTANT_LOADS: readonly RateLoad[] = [
   })),
 ]
 
-const CLIENTS = { processes: 3, pageCacheMib: 512 } as const
-const GUESTS = { processes: 6, embedded: 'pairs' } as const
+const CLIENTS = { processes: 3, pageCacheMib: 512, isOptIn: true } as const
+const GUESTS = { processes: 6, embedded: 'pairs', isOptIn: true } as const
 
 /**
  * `base` is meant to be 0.6.0. The tables of all loads share a database, which has to fit into the

@@ -1,6 +1,7 @@
 // The transactions that applications send through an ORM, without any option.
 
 import { randomInt } from 'node:crypto'
+import { setTimeout as pause } from 'node:timers/promises'
 import { parseSql, SqlSession } from '@quorumlite/client/internal'
 import type { Execute, SqlClient } from '../clients/client.ts'
 import { QuorumliteClient } from '../clients/quorumlite-client.ts'
@@ -28,10 +29,12 @@ export interface SaveOptions {
   /** The time of the application between two statements. */
   readonly pauseMs?: number
   readonly hasSlowQuery?: true
+  /** One in `every` transactions waits for `ms` after its first write, as if for another service. */
+  readonly rareWait?: { readonly every: number; readonly ms: number }
 }
 
 /** A select, three inserts whose keys the database generates, and a select of the new row. */
-export function save({ callers, pauseMs, hasSlowQuery }: SaveOptions): StartWorkload {
+export function save({ callers, pauseMs, hasSlowQuery, rareWait }: SaveOptions): StartWorkload {
   return async (context) => {
     const { table, dataBytes } = context
     const client = await connectSql(context)
@@ -47,6 +50,7 @@ export function save({ callers, pauseMs, hasSlowQuery }: SaveOptions): StartWork
         [customer, process],
       )
       if (hasSlowQuery) await execute(SLOW_QUERY)
+      if (rareWait && order!.id % rareWait.every === 0) await pause(rareWait.ms)
       for (const amount of [1, 2])
         await execute(`INSERT INTO ${table}_item(parent,amount) VALUES(?,?) RETURNING id`, [
           order!.id,
