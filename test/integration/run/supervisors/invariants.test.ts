@@ -152,6 +152,16 @@ describe.runIf(CAN_RUN)('the node keeps running', () => {
     expect(await small.read('note')).toBe('waits')
   })
 
+  test('with a program that keeps crashing, whose backoff survives a step-down', async () => {
+    const [machine] = (await Deployment.forTest(1, { env: { ...env, IS_BROKEN: '1' } })).machines
+    const delaysMs = (): number[] =>
+      Array.from(machine.log.matchAll(/restarting in (\d+) ms/g), ([, ms]) => Number(ms))
+    await machine.start().logs('stepping down after 3 consecutive failures')
+    await expect.poll(() => delaysMs().slice(0, 3)).toHaveLength(3)
+    expect(delaysMs().slice(0, 3)).toEqual([500, 1_000, 4_000])
+    expect(await machine.stop()).toBe(0)
+  })
+
   test('with a second database that is not replicated', NIGHTLY, async () => {
     const options = { flags: ['--exclude', 'cache/'] }
     const { machine } = await startOne(options)

@@ -11,6 +11,7 @@ import { STOP_GRACE_MS } from './program-run.ts'
 import { sendSideMessage } from './side-commands.ts'
 import { PrimaryElection } from './primary-election.ts'
 import { PrimaryTerm } from './primary-term.ts'
+import { RestartBackoff } from './restart-backoff.ts'
 
 /** The cluster's database is unusable. After any other error the supervisor stays, for its vote. */
 const FATAL_CODES: ReadonlySet<ErrorCode> = new Set([
@@ -47,6 +48,7 @@ export class Machine {
   readonly #membership: Membership
   readonly #copy: LocalCopy
   readonly #election: PrimaryElection
+  readonly #restartBackoff = new RestartBackoff()
   #isImported = false
   /** Whether the directory has been verified once. */
   #hasStarted = false
@@ -207,7 +209,7 @@ export class Machine {
     this.#ownToken = claimed.token
     this.#state = claimed
     this.#context.gate.forwardTo(undefined)
-    this.#primaryTerm = new PrimaryTerm(this.#context, claimed, this.#copy)
+    this.#primaryTerm = new PrimaryTerm(this.#context, claimed, this.#copy, this.#restartBackoff)
     monitor.state = 'starting'
     monitor.problem = undefined
     // Commits are faster on the leader. Nothing depends on that, so one attempt is enough.

@@ -1,4 +1,4 @@
-import { AbortScope, backoffMs, onAbort, sleep, systemClock } from '@quorumlite/runtime'
+import { AbortScope, onAbort, sleep, systemClock } from '@quorumlite/runtime'
 import type { Channel } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { Exclusions } from '../directory/exclusions.ts'
@@ -12,12 +12,12 @@ import { readDiskState } from './eligibility.ts'
 import { type LocalCopy, strayChangeError } from './local-copy.ts'
 import { ProgramRun } from './program-run.ts'
 import { Replication } from './replication.ts'
+import type { RestartBackoff } from './restart-backoff.ts'
 import { SideCommands } from './side-commands.ts'
 
 /** After this many short runs in a row, the program is tried on another machine. */
 const CRASHES_MAX = 3
 const SHORT_RUN_MS = 60_000
-const RESTART_BACKOFF = { firstMs: 500, maxMs: 5_000 }
 /** If files still change after a pause of this time and this many scans, another process writes. */
 const LONG_PAUSE_MS = 5_000
 const LONG_PAUSE_SCANS = 5
@@ -30,6 +30,7 @@ export class PrimaryTerm implements Writers {
   readonly #context: Context
   readonly #claimed: StoreState
   readonly #copy: LocalCopy
+  readonly #backoff: RestartBackoff
   readonly #sideCommands = new SideCommands()
   /** Aborts, with the cause, when this machine can no longer commit. */
   readonly #failure = new AbortController()
@@ -40,10 +41,11 @@ export class PrimaryTerm implements Writers {
   #run: ProgramRun | undefined
   #pause: { readonly sinceMs: number; scans: number; isReported: boolean } | undefined
 
-  constructor(context: Context, claimed: StoreState, copy: LocalCopy) {
+  constructor(context: Context, claimed: StoreState, copy: LocalCopy, backoff: RestartBackoff) {
     this.#context = context
     this.#claimed = claimed
     this.#copy = copy
+    this.#backoff = backoff
     this.#stopping = new AbortScope(context.signal, this.#failure.signal)
   }
 
@@ -186,6 +188,7 @@ export class PrimaryTerm implements Writers {
       const problem = await this.#run.run(signal, this.#failure.signal)
       if (problem === undefined) return
       crashes = this.#run.healthyMs < SHORT_RUN_MS ? crashes + 1 : 1
+      const pauseMs = this.#backoff.recordFailure(systemClock.nowMs())
       monitor.problem = problem
       // A `program exec` command may be repairing the program.
       if (crashes >= CRASHES_MAX && this.#sideCommands.isEmpty)
@@ -193,7 +196,6 @@ export class PrimaryTerm implements Writers {
           'error',
           `${monitor.problem}; stepping down after ${crashes} consecutive failures so that another machine can try`,
         )
-      const pauseMs = backoffMs(crashes, RESTART_BACKOFF)
       log('warn', `${monitor.problem}; restarting in ${pauseMs} ms`)
       await sleep(systemClock, pauseMs, signal)
     }
