@@ -42,6 +42,10 @@ test('a restored home fences no cluster for an old move', { tags: ['nightly'] },
   runSeed(712310093),
 )
 
+// A database moves between c3 and c1 three times. Then c3 is restored, and c1 is replaced by an
+// empty cluster, which must not be fenced again because of the first move.
+test('a replaced cluster is not fenced for an old move', () => runSeed(270105325))
+
 async function runSeed(seed: number): Promise<void> {
   const random = new SeededRandom(seed)
   const large = random.chance(0.15) ? random.pick(CLUSTERS) : ''

@@ -106,13 +106,14 @@ export class HistoryWatch {
       it.identity === missing.identity &&
       it.generation + 1 === missing.generation
     if (!copies.some(isSource)) return
-    // A cluster that has passed the database on has not lost its arrival. It is the row that is
-    // outdated: a restored home has rebuilt it from the source of an earlier move.
+    // A newer released copy in any cluster shows that the row is outdated: a restored home has
+    // rebuilt it from the source of an earlier move. Replacing the cluster would not reactivate
+    // that source, so the cluster would be fenced again after every replacement.
     const wasPassedOn = ({ placement: it }: Copy): boolean =>
       it.state === 'released' &&
       it.identity === missing.identity &&
-      it.generation === missing.generation
-    if (owner.copies.some(wasPassedOn)) return
+      it.generation >= missing.generation
+    if (copies.some(wasPassedOn)) return
     const reason = `it is missing database '${missing.name}', which was just moved there`
     await this.#fence(await listWithTermTime(owner.link, deadline), reason, deadline)
   }
