@@ -51,7 +51,7 @@ const HELD = { args: [...ARGS, '--limit', `clusterVersionMax=${PREVIOUS_VERSION}
  * For each cluster version that the previous release lacks, a call that needs it, or null if the
  * version adds no such call.
  */
-const FEATURES: Record<number, (() => Promise<unknown>) | null> = { 6: null }
+const FEATURES: Record<number, (() => Promise<unknown>) | null> = { 7: null }
 
 let cluster: ProcessCluster
 let client: Client

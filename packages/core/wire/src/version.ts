@@ -3,9 +3,9 @@ import type { ClientRequestBody, WriteOperation } from './messages/client-reques
 import type { FleetChange } from './messages/fleet.ts'
 
 /** The highest protocol version of this code. */
-export const PROTOCOL_VERSION = 7
-/** The lowest one that it accepts from a peer. */
-export const PROTOCOL_VERSION_MIN = 6
+export const PROTOCOL_VERSION = 8
+/** The lowest one that it accepts from a peer: that of the previous release. */
+export const PROTOCOL_VERSION_MIN = 7
 
 /** The formats that all members of a cluster have to understand. */
 export interface ClusterFormats {
@@ -22,6 +22,7 @@ export const CLUSTER_VERSION_MIN = 5
 const CLUSTER_FORMATS: readonly ClusterFormats[] = [
   { protocol: 6, stateFormat: 7 },
   { protocol: 7, stateFormat: 8 },
+  { protocol: 8, stateFormat: 9 },
 ]
 
 /** The highest cluster version of this code. */
@@ -145,4 +146,4 @@ export function requireKnownRequest(
 type RequestKind = ClientRequestBody['kind'] | WriteOperation['kind'] | FleetChange['kind']
 
 /** The protocol version that introduced each request which `PROTOCOL_VERSION_MIN` does not have. */
-const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = { fetchPages: 7 }
+const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {}
