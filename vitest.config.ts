@@ -5,7 +5,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { needsOwnProcess } from './test/support/own-process.ts'
 import { RunReporter } from './test/support/run-reporter.ts'
 
-process.env['QUORUMLITE_SEED'] ||= String(randomInt(1, 1e9))
+process.env['QL_SEED'] ||= String(randomInt(1, 1e9))
 
 /** `npm test` runs all unit tests but these, which take more than a second, and the nightly ones. */
 const SLOW_UNIT_TESTS = [

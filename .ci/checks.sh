@@ -3,16 +3,16 @@
 #
 # The caller lists its parts in DEFAULT_PARTS and OPTIONAL_PARTS, and defines a function for each:
 # the part `quick` calls `run_quick`, and the shard `slow-2` calls `run_slow 2`. Before `prepare`, it
-# sets QUORUMLITE_SEED, and LIMIT_SECONDS for the whole run.
+# sets QL_SEED, and LIMIT_SECONDS for the whole run.
 
-export CI=true TURBO_TELEMETRY_DISABLED=1 DO_NOT_TRACK=1 QUORUMLITE_SEED
+export CI=true TURBO_TELEMETRY_DISABLED=1 DO_NOT_TRACK=1 QL_SEED
 
 # A line for each check: "passed: NAME", "failed: NAME" or "not run: NAME". Vitest adds its tests,
 # and "error: ..." for each error, including those outside any test, such as an unhandled rejection.
-QUORUMLITE_RESULTS=$(mktemp)
-export QUORUMLITE_RESULTS
+QL_RESULTS=$(mktemp)
+export QL_RESULTS
 BACKGROUND_OUTPUT=$(mktemp)
-trap 'rm -f "$QUORUMLITE_RESULTS" "$BACKGROUND_OUTPUT"' EXIT
+trap 'rm -f "$QL_RESULTS" "$BACKGROUND_OUTPUT"' EXIT
 
 # select_parts ARGUMENT...: sets PARTS from the command line, or prints the usage and exits.
 select_parts() {
@@ -47,7 +47,7 @@ in_background() {
   ) >>"$BACKGROUND_OUTPUT" 2>&1 &
 }
 
-record() { echo "$*" >>"$QUORUMLITE_RESULTS"; }
+record() { echo "$*" >>"$QL_RESULTS"; }
 
 # check NAME COMMAND...: the exit code 77 means that this machine cannot run the check.
 check() {
@@ -70,7 +70,7 @@ check() {
 }
 
 simulate() { # simulate NAME OPTION...
-  check "$1" npm run --silent sim -- --seed "$QUORUMLITE_SEED" "${@:2}"
+  check "$1" npm run --silent sim -- --seed "$QL_SEED" "${@:2}"
 }
 
 APT=(env DEBIAN_FRONTEND=noninteractive apt-get -y -qq)
@@ -134,26 +134,26 @@ install_deployment_tools() {
 
 # Installs what the checks need, or ends the run.
 prepare() {
-  echo "QUORUMLITE_SEED=$QUORUMLITE_SEED repeats this run."
+  echo "QL_SEED=$QL_SEED repeats this run."
   if ! { install_tools && check "npm ci" npm ci --no-audit --no-fund; }; then
     record "not run: all other checks"
     finish
   fi
   # An optional sample database.
   if [ -f ../shared/data/chinook.sqlite ]; then
-    QUORUMLITE_CHINOOK=$(cd ../shared/data && pwd)
-    export QUORUMLITE_CHINOOK
+    QL_CHINOOK=$(cd ../shared/data && pwd)
+    export QL_CHINOOK
   fi
 }
 
 finish() {
   local failed
-  failed=$(grep -ac '^failed: ' "$QUORUMLITE_RESULTS")
+  failed=$(grep -ac '^failed: ' "$QL_RESULTS")
   echo "== summary ($SECONDS s)"
-  grep -a '^not run: ' "$QUORUMLITE_RESULTS"
-  grep -a '^error: ' "$QUORUMLITE_RESULTS"
-  grep -a '^failed: ' "$QUORUMLITE_RESULTS"
-  echo "$(grep -ac '^passed: ' "$QUORUMLITE_RESULTS") passed, $failed failed"
+  grep -a '^not run: ' "$QL_RESULTS"
+  grep -a '^error: ' "$QL_RESULTS"
+  grep -a '^failed: ' "$QL_RESULTS"
+  echo "$(grep -ac '^passed: ' "$QL_RESULTS") passed, $failed failed"
   [ "$failed" -eq 0 ]
   exit
 }

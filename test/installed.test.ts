@@ -16,7 +16,7 @@ const env = Object.fromEntries(
 )
 
 // These checks run copies of the packages, which `npm run coverage` does not count.
-test.skipIf(env['QUORUMLITE_COVERAGE']).each([
+test.skipIf(env['QL_COVERAGE']).each([
   ['bundlers, test runners and package managers can use the packages', 'test/consumers/run.mjs'],
   ['the adapters work with their tools from npm, as on better-sqlite3', 'test/adapters/run.mjs'],
 ])(

@@ -5,8 +5,8 @@
 #
 # Usage: with-round-trip.sh MICROSECONDS COMMAND...
 set -eu
-if [ -z "${QUORUMLITE_BENCH_HAS_ROUND_TRIP:-}" ]; then
-  QUORUMLITE_BENCH_HAS_ROUND_TRIP=1 exec unshare --net bash "$0" "$@"
+if [ -z "${QL_BENCH_HAS_ROUND_TRIP:-}" ]; then
+  QL_BENCH_HAS_ROUND_TRIP=1 exec unshare --net bash "$0" "$@"
 fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -66,7 +66,7 @@ async function main(args: readonly string[]): Promise<number> {
       return EXIT_USAGE
     }
     console.error(`bench: ${explain(error)}`)
-    if (process.env['QUORUMLITE_BENCH_TRACE']) console.error(error)
+    if (process.env['QL_BENCH_TRACE']) console.error(error)
     return EXIT_FAILURE
   }
 }

@@ -7,7 +7,7 @@ import { UsageError } from './arguments.ts'
 const SCRIPT = fileURLToPath(new URL('../round-trip/with-round-trip.sh', import.meta.url))
 
 /** Whether this process is the one in the namespace. */
-export const HAS_ROUND_TRIP: boolean = process.env['QUORUMLITE_BENCH_HAS_ROUND_TRIP'] === '1'
+export const HAS_ROUND_TRIP: boolean = process.env['QL_BENCH_HAS_ROUND_TRIP'] === '1'
 
 /** Runs the command line of this process in the namespace, and returns its exit code. */
 export async function runWithRoundTrip(roundTripMs: number): Promise<number> {

@@ -7,7 +7,7 @@ import { searchOptions } from './search.ts'
 import { apiSidebar, pagesSidebar } from './sidebar.ts'
 
 /** The path below which the site is served, such as `/quorumlite/` on GitHub Pages. */
-const base = process.env['QUORUMLITE_SITE_BASE'] ?? '/'
+const base = process.env['QL_SITE_BASE'] ?? '/'
 
 export default defineConfig({
   title: 'quorumlite',

@@ -11,7 +11,7 @@ import { MODULES_CONDITION, PACKAGES, writeBundle } from './write-bundle.mjs'
 
 const COMPILED = /packages[\\/]core[\\/]\w+[\\/]dist[\\/]/
 /** `npm run coverage` needs source maps. Generating them does not change the bundles. */
-const needsMaps = Boolean(process.env.QUORUMLITE_COVERAGE)
+const needsMaps = Boolean(process.env.QL_COVERAGE)
 
 const { values, positionals } = parseArgs({
   options: { commonjs: { type: 'boolean' } },

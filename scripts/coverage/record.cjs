@@ -13,7 +13,7 @@ const { gzipSync } = require('node:zlib')
 const INTERVAL_MS = 200
 const BUILT_FILE = /^file:.*\/packages\/(?:[\w-]+\/){1,2}(dist|bundle\/[\w-]+)\//
 
-const directory = process.env['QUORUMLITE_COVERAGE']
+const directory = process.env['QL_COVERAGE']
 // Vitest measures its own processes, and tools such as npm are of no interest. The process of
 // `node --test` has no inspector, and runs the tests in child processes.
 const isTool =

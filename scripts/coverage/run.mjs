@@ -11,9 +11,9 @@ const records = join(process.cwd(), 'coverage/records')
 rmSync('coverage', { recursive: true, force: true })
 mkdirSync(records, { recursive: true })
 mkdirSync('coverage/maps')
-const env = { ...process.env, QUORUMLITE_COVERAGE: records }
+const env = { ...process.env, QL_COVERAGE: records }
 
-// QUORUMLITE_COVERAGE enables source maps for the worker bundles. Move the maps out of the packages
+// QL_COVERAGE enables source maps for the worker bundles. Move the maps out of the packages
 // so that they are not published.
 const bundled = ['--workspace', 'packages/core/node', '--workspace', 'packages/core/sql']
 execFileSync('npm', ['run', '--silent', 'bundle', ...bundled], { env, stdio: 'inherit' })

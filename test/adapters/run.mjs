@@ -27,7 +27,7 @@ const source = join(import.meta.dirname, projectName)
 const project = makeDirectory('adapters')
 const env = {
   ...process.env,
-  QUORUMLITE_SEED: process.env.QUORUMLITE_SEED || String(randomInt(1, 1e9)),
+  QL_SEED: process.env.QL_SEED || String(randomInt(1, 1e9)),
   // With a path for its native schema engine, Prisma downloads none. `generate` does not use it.
   PRISMA_SCHEMA_ENGINE_BINARY: process.execPath,
   CHECKPOINT_DISABLE: '1',
@@ -49,7 +49,7 @@ try {
     writeTarball(project),
   )
   exposeWorkspaces('runtime', 'transport')
-  console.log(`QUORUMLITE_SEED=${env.QUORUMLITE_SEED} repeats this run.`)
+  console.log(`QL_SEED=${env.QL_SEED} repeats this run.`)
   TESTS_OF_PROJECT[projectName]()
 } finally {
   // Deleting the installed packages takes a minute on some disks, so the run does not wait for it.

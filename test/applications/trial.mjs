@@ -34,7 +34,7 @@ try {
 
 async function end(code) {
   await Promise.all([...cluster.machines, control].map((machine) => machine.kill()))
-  if (code !== 0 || process.env.QUORUMLITE_KEEP_LOGS) report(`the logs are in ${scratch}`)
+  if (code !== 0 || process.env.QL_KEEP_LOGS) report(`the logs are in ${scratch}`)
   else removeDirectory(scratch)
   process.exit(code)
 }

@@ -30,7 +30,7 @@ export class ConsoleTab implements AsyncDisposable {
 
   private constructor(page: Page, url: string) {
     this.page = page
-    page.setDefaultTimeout(Number(process.env['QUORUMLITE_BROWSER_TIMEOUT_MS'] ?? 60_000))
+    page.setDefaultTimeout(Number(process.env['QL_BROWSER_TIMEOUT_MS'] ?? 60_000))
     page.on('pageerror', (error) => this.errors.push(String(error.stack)))
     page.on('dialog', (dialog) => this.errors.push(`${dialog.type()}: ${dialog.message()}`))
     page.on('console', (message) => {

@@ -24,14 +24,14 @@ export const VARIANTS = [
 /**
  * Says whether the programs are on the PATH, so that a test can be skipped without them.
  *
- * @throws if one is missing and QUORUMLITE_REQUIRE_DEPLOYMENT_TOOLS is set, as in .ci/nightly
+ * @throws if one is missing and QL_REQUIRE_DEPLOYMENT_TOOLS is set, as in .ci/nightly
  */
 export function areInstalled(...programs: string[]): boolean {
   const directories = (process.env['PATH'] ?? '').split(delimiter)
   const missing = programs.filter(
     (name) => !directories.some((each) => existsSync(join(each, name))),
   )
-  if (missing.length > 0 && process.env['QUORUMLITE_REQUIRE_DEPLOYMENT_TOOLS'])
+  if (missing.length > 0 && process.env['QL_REQUIRE_DEPLOYMENT_TOOLS'])
     throw new Error(`The PATH lacks ${missing.join(', ')}. See install_deployment_tools in .ci.`)
   return missing.length === 0
 }

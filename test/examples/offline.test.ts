@@ -1,5 +1,5 @@
 // The story of examples/offline in Chromium, and behind nginx in Firefox too. With
-// QUORUMLITE_PICTURES=docs, it regenerates docs/offline.png.
+// QL_PICTURES=docs, it regenerates docs/offline.png.
 //
 // @module-tag posix
 
@@ -56,7 +56,7 @@ test.runIf(CHROMIUM)('two windows book one seat offline, and one is told why not
     await tab.see('80 credits')
   }
   await bob.audit()
-  const pictures = process.env['QUORUMLITE_PICTURES']
+  const pictures = process.env['QL_PICTURES']
   if (pictures) await takePicture(browser, [ann, bob], join(pictures, 'offline.png'))
 
   await bob.page.reload()

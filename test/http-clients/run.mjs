@@ -4,7 +4,7 @@
 // with pip, Go, nginx, and their registries.
 //
 // Usage: node test/http-clients/run.mjs [CHECK...]. Default: all checks.
-// QUORUMLITE_CLIENTS_DIR names a directory in which the clients stay installed.
+// QL_CLIENTS_DIR names a directory in which the clients stay installed.
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
@@ -25,11 +25,11 @@ import { serveGateway } from 'quorumlite/http'
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 
 const NOT_RUN = 77
-const kept = process.env.QUORUMLITE_CLIENTS_DIR
+const kept = process.env.QL_CLIENTS_DIR
 const project = kept ?? makeDirectory('clients')
 const env = {
   ...process.env,
-  QUORUMLITE_SEED: process.env.QUORUMLITE_SEED || String(randomInt(1, 1e9)),
+  QL_SEED: process.env.QL_SEED || String(randomInt(1, 1e9)),
   PYTHONPATH: join(project, 'python_modules'),
   PIP_ROOT_USER_ACTION: 'ignore',
   // Optimization and the C compiler take most of the time of a first build.
@@ -101,7 +101,7 @@ async function main() {
   cpSync(join(import.meta.dirname, 'project'), project, { recursive: true })
   cpSync(join(import.meta.dirname, '../support/scale.mjs'), join(project, 'scale.mjs'))
   await Promise.all(commands.map((command) => run(...command)))
-  console.log(`QUORUMLITE_SEED=${env.QUORUMLITE_SEED} repeats this run.`)
+  console.log(`QL_SEED=${env.QL_SEED} repeats this run.`)
   const cluster = await ProcessCluster.start(3, () => ({ args: ['--http', '127.0.0.1:0'] }))
   try {
     const client = await cluster.connect()

@@ -34,7 +34,7 @@ export default class ServingRunner extends TestRunner {
     this.#endOnHang()
     for (const event of ['uncaughtException', 'unhandledRejection'])
       process.on(event, (error) => this.#answer.errors.push(`${event}: ${error}`))
-    const socket = connect(Number(process.env.QUORUMLITE_MUTATION_PORT), '127.0.0.1')
+    const socket = connect(Number(process.env.QL_MUTATION_PORT), '127.0.0.1')
     for await (const line of createInterface(socket))
       socket.write(`${JSON.stringify(await this.#serve(JSON.parse(line)))}\n`)
     process.kill(process.pid, 'SIGKILL')

@@ -26,7 +26,7 @@ export class TestProcess {
       watch: false,
       runner: join(import.meta.dirname, 'serving-runner.mjs'),
       setupFiles: ['test/support/setup.ts'],
-      env: { QUORUMLITE_SEED: '1', QUORUMLITE_MUTATION_PORT: String(server.address().port) },
+      env: { QL_SEED: '1', QL_MUTATION_PORT: String(server.address().port) },
       tags: [{ name: 'nightly' }],
       strictTags: false,
       tagsFilter: ['!nightly'],

@@ -3,7 +3,7 @@
 // registry. For `windows` and `arm64`, .ci/nightly lists the system packages.
 //
 // Usage: node test/runtimes/run.mjs RUNTIME...
-// QUORUMLITE_RUNTIMES_DIR names a directory in which the runtimes stay installed.
+// QL_RUNTIMES_DIR names a directory in which the runtimes stay installed.
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
@@ -94,7 +94,7 @@ if (chosen.length === 0 || !chosen.every((name) => name in RUNTIMES)) {
   process.exit(2)
 }
 
-const kept = process.env.QUORUMLITE_RUNTIMES_DIR
+const kept = process.env.QL_RUNTIMES_DIR
 const root = kept ?? makeDirectory('runtimes')
 try {
   const tarball = writeTarball(root)

@@ -6,15 +6,15 @@ const ERROR_CHARACTERS_MAX = 800
 
 /**
  * Prints the seed of a run, and the tests that did not run. Under .ci/checks.sh, which prints both
- * for all checks together, it appends a line for each test to the file QUORUMLITE_RESULTS instead,
+ * for all checks together, it appends a line for each test to the file QL_RESULTS instead,
  * and prints the files that took longest.
  */
 export class RunReporter implements Reporter {
-  readonly #resultsFile = process.env['QUORUMLITE_RESULTS']
+  readonly #resultsFile = process.env['QL_RESULTS']
 
   onTestRunStart(): void {
     if (this.#resultsFile) return
-    console.log(`QUORUMLITE_SEED=${process.env['QUORUMLITE_SEED']} repeats this run.`)
+    console.log(`QL_SEED=${process.env['QL_SEED']} repeats this run.`)
   }
 
   /** Vitest prints errors only at the end, so a run of hours that is cut off would report nothing. */

@@ -4,11 +4,9 @@
 /** The scale at which .ci/nightly runs the tests. The default is 1. */
 const NIGHTLY_SCALE = 100
 
-const SCALE = Number(process.env['QUORUMLITE_SCALE'] || 1)
+const SCALE = Number(process.env['QL_SCALE'] || 1)
 if (!Number.isFinite(SCALE) || SCALE < 1) {
-  throw new Error(
-    `QUORUMLITE_SCALE must be a number of at least 1, but is '${process.env['QUORUMLITE_SCALE']}'`,
-  )
+  throw new Error(`QL_SCALE must be a number of at least 1, but is '${process.env['QL_SCALE']}'`)
 }
 
 /**

@@ -1,9 +1,9 @@
 // Every random choice of the tests follows from one seed. vitest.config.ts draws it, unless
-// QUORUMLITE_SEED is set.
+// QL_SEED is set.
 
 import { scaledStride } from './scale.mjs'
 
-export const SEED = Number(process.env['QUORUMLITE_SEED'])
+export const SEED = Number(process.env['QL_SEED'])
 
 /** For a test that runs several times. */
 export function seeds(count: number): number[] {

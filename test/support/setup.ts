@@ -12,16 +12,8 @@ fc.configureGlobal({ seed: SEED })
 afterAll(() => void vi.restoreAllMocks())
 
 // A command in a test must not find a real cluster through the variables of the developer's shell.
-for (const name of [
-  'PEERS',
-  'FLEET_PEERS',
-  'ARCHIVE',
-  'DATA',
-  'SECRET_FILE',
-  'TOKEN',
-  'TOKEN_FILE',
-])
-  delete process.env[`QUORUMLITE_${name}`]
+for (const name of Object.keys(process.env))
+  if (/^QUORUMLITE_(?!THREAD_OPTIONS$)/.test(name)) delete process.env[name]
 
 // A test without credentials must not ask the metadata service of a cloud for some.
 process.env['AWS_EC2_METADATA_DISABLED'] = 'true'

@@ -21,11 +21,11 @@ const run = (cwd: string, command: string, ...args: string[]): string =>
 const git = (...args: string[]): string => run(ROOT, 'git', ...args)
 
 /**
- * Returns a built checkout of the previous release: QUORUMLITE_PREVIOUS_BUILD, or one in the user's
+ * Returns a built checkout of the previous release: QL_PREVIOUS_BUILD, or one in the user's
  * cache, which the first call builds. Undefined if the git history does not reach back to it.
  */
 export function buildPreviousRelease(): string | undefined {
-  const built = process.env['QUORUMLITE_PREVIOUS_BUILD']
+  const built = process.env['QL_PREVIOUS_BUILD']
   if (built) return resolve(built)
   if (spawnSync('git', ['cat-file', '-e', BASE_RELEASE], { cwd: ROOT }).status !== 0) return
   const commit = findPreviousRelease()

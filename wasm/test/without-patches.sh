@@ -35,7 +35,7 @@ expect_outcome() {
   name=$(sed -n 's/^Test-Name: //p' "$root/$2")
   : > results.txt
   if [ -n "$file" ] && [ -n "$name" ]; then
-    QUORUMLITE_RESULTS=$copy/results.txt node node_modules/vitest/vitest.mjs run "$file" -t "$name" --no-cache > vitest.log 2>&1 || true
+    QL_RESULTS=$copy/results.txt node node_modules/vitest/vitest.mjs run "$file" -t "$name" --no-cache > vitest.log 2>&1 || true
   fi
   if grep -q '^passed: ' results.txt; then outcome=passed; fi
   if grep -q '^failed: ' results.txt; then outcome=failed; fi

@@ -25,7 +25,7 @@ import {
 import { TOOLS } from './tools/index.js'
 import { scaled } from './scale.mjs'
 
-const SEED = Number(process.env.QUORUMLITE_SEED)
+const SEED = Number(process.env.QL_SEED)
 const PROGRAMS_PER_CALLER = scaled(3, { nightly: 500 })
 const CALLER_COUNT = 8
 const COUNTER_IDS = [1, 2, 3]

@@ -24,17 +24,17 @@ export interface NodeOptions {
   readonly onOutput?: (line: string) => void
 }
 
-/** QUORUMLITE_BENCH_NODE_FLAGS='--cpu-prof --cpu-prof-dir=profiles' profiles the nodes. */
-export const NODE_FLAGS: readonly string[] = (process.env['QUORUMLITE_BENCH_NODE_FLAGS'] ?? '')
+/** QL_BENCH_NODE_FLAGS='--cpu-prof --cpu-prof-dir=profiles' profiles the nodes. */
+export const NODE_FLAGS: readonly string[] = (process.env['QL_BENCH_NODE_FLAGS'] ?? '')
   .split(' ')
   .filter(Boolean)
 
 const START_TIMEOUT_MS = 60_000
 /**
  * A node does not inherit these environment variables, because they may describe a developer's real
- * cluster. The two exceptions only instrument a process.
+ * cluster. The exception only instruments a process.
  */
-const NODE_SETTING = /^QUORUMLITE_(?!THREAD_OPTIONS$|COVERAGE$)/
+const NODE_SETTING = /^QUORUMLITE_(?!THREAD_OPTIONS$)/
 
 /** A process that runs `quorumlite start`. */
 export class NodeSubprocess extends Subprocess {

@@ -177,7 +177,7 @@ await test(`${CALLS} random calls have the same rows, types and error codes as i
     'read',
   ]
   const calls = fc.sample(CALL, {
-    seed: Number(process.env.QUORUMLITE_SEED),
+    seed: Number(process.env.QL_SEED),
     numRuns: CALLS,
     unbiased: true,
   })

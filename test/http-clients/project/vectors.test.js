@@ -12,7 +12,7 @@ import { scaled } from './scale.mjs'
 
 const RUNS = scaled(30, { nightly: 300 })
 const TOLERANCE = 1e-5
-const parameters = { seed: Number(process.env.QUORUMLITE_SEED), numRuns: RUNS, endOnFailure: true }
+const parameters = { seed: Number(process.env.QL_SEED), numRuns: RUNS, endOnFailure: true }
 
 const ours = createClient(CONFIG)
 const libsql = createClient({ url: ':memory:' })

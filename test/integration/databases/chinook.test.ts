@@ -6,14 +6,14 @@ import type { SqlValue } from '@quorumlite/wire'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { loadImage, readImage } from '../../../packages/cli/dist/load/database-image.js'
 
-// The Chinook sample database is not part of this repository: QUORUMLITE_CHINOOK names a directory
+// The Chinook sample database is not part of this repository: QL_CHINOOK names a directory
 // with chinook.sqlite and chinook.sql. The results are compared with those of the sqlite3 shell.
-const directory = process.env['QUORUMLITE_CHINOOK'] ?? ''
+const directory = process.env['QL_CHINOOK'] ?? ''
 const file = join(directory, 'chinook.sqlite')
 const script = join(directory, 'chinook.sql')
 const shell = spawnSync('sqlite3', ['--version']).status === 0
 const ready = directory !== '' && existsSync(file) && shell
-const why = ready ? '' : ' (skipped: needs QUORUMLITE_CHINOOK and the sqlite3 shell)'
+const why = ready ? '' : ' (skipped: needs QL_CHINOOK and the sqlite3 shell)'
 
 const QUERIES = [
   `select count(*) from Track`,

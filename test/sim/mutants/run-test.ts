@@ -35,7 +35,7 @@ function runVitest(root: string, { file, name }: NamedTest): TestResult {
   writeFileSync(results, '')
   const pattern = name.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&')
   const args = ['node_modules/vitest/vitest.mjs', 'run', file, '-t', pattern, '--no-cache']
-  const env = { QUORUMLITE_SEED: SEED, QUORUMLITE_RESULTS: results, NO_COLOR: '1' }
+  const env = { QL_SEED: SEED, QL_RESULTS: results, NO_COLOR: '1' }
   const { stderr } = run(root, process.execPath, [...args, '--bail', '1'], env)
   const lines = readFileSync(results, 'utf8')
   const reason = / FAIL .*\n(.+)/.exec(stderr)?.[1] ?? stderr

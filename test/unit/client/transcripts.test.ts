@@ -10,7 +10,7 @@ describe.each(readdirSync(DIRECTORY).filter((name) => name.endsWith('.txt')))('%
   for (const [i, transcript] of transcripts.entries()) {
     test(transcript.slice('# '.length, transcript.indexOf('\n')), async () => {
       transcripts[i] = await runTranscript(transcript)
-      if (process.env['QUORUMLITE_REWRITE']) writeFileSync(file, `${transcripts.join('\n\n')}\n`)
+      if (process.env['QL_REWRITE']) writeFileSync(file, `${transcripts.join('\n\n')}\n`)
       else expect(transcripts[i]).toBe(transcript)
     })
   }

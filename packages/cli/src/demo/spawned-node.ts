@@ -27,9 +27,9 @@ const START_TIMEOUT_MS = 60_000
 const ERROR_LINES_KEPT = 20
 /**
  * A node does not inherit these variables. In the shell of an operator they describe a real cluster,
- * such as its archive or its fleet. The two exceptions only instrument a process.
+ * such as its archive or its fleet. The exception only instruments a process.
  */
-const NODE_SETTING = /^QUORUMLITE_(?!THREAD_OPTIONS$|COVERAGE$)/
+const NODE_SETTING = /^QUORUMLITE_(?!THREAD_OPTIONS$)/
 
 /** A node in its own process, started by `quorumlite start`. */
 export class SpawnedNode {

@@ -2,7 +2,7 @@
 
 import { createSeededRandom } from '@quorumlite/runtime'
 
-const random = createSeededRandom(Number(process.env.QUORUMLITE_SEED))
+const random = createSeededRandom(Number(process.env.QL_SEED))
 
 export const below = (limit) => Math.floor(random.next() * limit)
 export const oneOf = (...choices) => choices[below(choices.length)]
