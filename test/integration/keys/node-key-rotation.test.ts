@@ -185,3 +185,34 @@ test('a retired key loses its streams, opens no new one, and cannot name a succe
   }
   await expectGenerations(1, 1, 2)
 })
+
+test.each([1, 2])(
+  'a disk from before a rotation, started with generation %i, names its key and the remedy',
+  async (generation) => {
+    await bootstrapCluster()
+    const client = await listed.connect()
+    await cluster.stopNode(2)
+    const snapshot = cluster.machines[2]!.disk.copy()
+    await restart(2, 2)
+    await expectGenerations(1, 1, 2)
+    await cluster.stopNode(2)
+
+    // The restored machine lacks the key that the cluster knows, so its rotation creates another.
+    const machine = { ...cluster.machines[2]!, disk: snapshot, peerId: keyOf(2, 1).peerId }
+    let key = keyOf(2, 1)
+    machine.keyFiles = {
+      current: async () => key,
+      next: async () => keyOf(2, 3),
+      advance: async () => void (machine.peerId = (key = keyOf(2, 3)).peerId),
+    }
+    cluster.machines[2] = machine
+    await start(2, generation)
+    await cluster.clock.advance(10_000)
+    expect(machine.health?.reason).toMatch(/does not accept this node's key.*with an empty one/)
+
+    listed.wipe(listed.servers[2]!)
+    await start(2, generation)
+    await cluster.until(() => listed.isComplete() && !listed.voters.includes(3), 'replacement')
+    await replicate(cluster, client)
+  },
+)

@@ -160,6 +160,10 @@ export class ReplicaHealth {
       if (refusal?.code === 'AUTHENTICATION_FAILED') {
         return `no leader is known, and node ${nodeId} has none of this node's cluster secrets (${network.secrets.fingerprints.join(', ')}). Configure both nodes with the current secret`
       }
+      // A member names the key that it refuses. Otherwise, it is the member's key that is unexpected.
+      if (refusal?.code === 'WRONG_PEER' && refusal.message.includes(network.peerId)) {
+        return `no leader is known, and node ${nodeId} does not accept this node's key. If this data directory was restored from before a key rotation, its key is retired. Stop this node, move the directory away, and start the node with an empty one, which rejoins the cluster and copies its data`
+      }
       if (refusal?.code === 'PROTOCOL_VERSION') {
         return `no leader is known, and a member is incompatible: ${refusal.message}. ${refusal.hint}`
       }
