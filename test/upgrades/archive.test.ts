@@ -12,7 +12,7 @@ import { packTimeline } from '../../packages/extensions/archive/src/packing.ts'
 import { openStore } from '../../packages/extensions/archive/src/open-store.ts'
 import { sample, type Sample, sha256Of, TABLE } from '../integration/archive/archived-cluster.ts'
 import { directoryForTest } from '../support/directories.ts'
-import { buildPreviousRelease, fileOf, optionsFor } from './previous-release.ts'
+import { buildPreviousRelease, fileOf } from './previous-release.ts'
 
 const release = buildPreviousRelease()
 
@@ -32,7 +32,8 @@ test.runIf(release)(
       const onStatus = (latest: current.ArchiverStatus): void => void (status = latest)
       const running = build.runArchiver(node.client, {
         url,
-        ...optionsFor(build === previous, { everyMs: 10, ltxEveryMs: 20 }),
+        everyMs: 10,
+        ltxEveryMs: 20,
         onStatus,
         signal: stop.signal,
       })
@@ -57,7 +58,7 @@ test.runIf(release)(
       const [layout] = await listHistories(openStore(url, {}, new AbortController().signal))
       await packTimeline(layout!, { looseMs: 0, objectsMin: 2, filesMin: 2 })
       expect(await layout!.objects.listPacks(layout!.logPrefix)).not.toEqual([])
-      await (await previous.openArchive(url)).prune(optionsFor(true, { keepMs: 3_600_000 }))
+      await (await previous.openArchive(url)).prune({ keepMs: 3_600_000 })
       expect(await restore(previous, samples.at(-1)!)).toBe(samples.at(-1)!.sha256)
     }
     const archive = await current.openArchive(url)

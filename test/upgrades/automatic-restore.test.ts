@@ -7,7 +7,7 @@ import { CLUSTER_VERSION_MIN } from '@quorumlite/wire'
 import * as current from 'quorumlite'
 import { expect, test } from 'vitest'
 import { directoryForTest } from '../support/directories.ts'
-import { buildPreviousRelease, fileOf, optionsFor } from './previous-release.ts'
+import { buildPreviousRelease, fileOf } from './previous-release.ts'
 
 const release = buildPreviousRelease()
 
@@ -20,7 +20,7 @@ test.runIf(release)('instances of both releases succeed each other', async () =>
     build.open({
       dataDir: directoryForTest(),
       bootstrap: true,
-      archive: { url, ifExists: 'restore', ...optionsFor(build === previous, durations) },
+      archive: { url, ifExists: 'restore', ...durations },
       onWaiting: (reason) => reasons.push(reason),
       onEvent: () => undefined,
     })

@@ -13,8 +13,8 @@ import { join, resolve } from 'node:path'
 import { ROOT } from '../architecture/sources.ts'
 import { CACHE } from '../support/install-addon.mjs'
 
-/** Release 0.6.0. Each later release is a commit that changes the version. */
-const BASE_RELEASE = '631fcb1dbaf4ae205945335f8b4d935d1b72c375'
+/** Release 0.7.0. Each later release is a commit that changes the version. */
+const BASE_RELEASE = '5bbddbfe1f1f9ef21fd9dec7efd73763b3e7c716'
 
 const run = (cwd: string, command: string, ...args: string[]): string =>
   execFileSync(command, args, { cwd, encoding: 'utf8', stdio: 'pipe' }).trim()
@@ -73,24 +73,7 @@ export function fileOf(checkout: string, name: string, file: string): string {
   return join(realpathSync(join(checkout, 'node_modules', name)), file)
 }
 
-/** The script that runs a checkout's CLI. In release 0.6, the CLI is part of `quorumlite`. */
+/** The script that runs a checkout's CLI. */
 export function commandLineOf(checkout: string): string {
-  return existsSync(join(checkout, 'packages/cli/package.json'))
-    ? fileOf(checkout, '@quorumlite/cli', 'dist/main.js')
-    : fileOf(checkout, 'quorumlite', 'dist/cli/main.js')
-}
-
-/** Release 0.6 names the archive's durations without the suffix `Ms`. */
-export function optionsFor<Durations extends Record<`${string}Ms`, number>>(
-  isPrevious: boolean,
-  durations: Durations,
-): Durations {
-  if (!isPrevious || !versionOf(buildPreviousRelease()!).startsWith('0.6.')) return durations
-  const entries = Object.entries(durations).map(([name, ms]) => [name.replace(/Ms$/, ''), ms])
-  return Object.fromEntries(entries) as Durations
-}
-
-function versionOf(checkout: string): string {
-  const manifest = readFileSync(fileOf(checkout, 'quorumlite', 'package.json'), 'utf8')
-  return (JSON.parse(manifest) as { version: string }).version
+  return fileOf(checkout, '@quorumlite/cli', 'dist/main.js')
 }

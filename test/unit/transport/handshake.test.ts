@@ -281,16 +281,14 @@ describe('a handshake is refused', () => {
     expect(failure(served).code).toBe('WRONG_CLUSTER')
   })
 
-  it.each(['initiator', 'responder'])('if the %s is a node of release 0.5', async (role) => {
-    const old = { side: { clusterId: CLUSTER, nodeId: 3, storageId: 's', clusterVersionMax: 5 } }
-    const { started, served } = await run(
-      (channel) => initiate(channel, role === 'initiator' ? old : {}),
-      (channel) => accept(channel, role === 'responder' ? old : {}),
-    )
-    for (const result of [started, served]) {
-      expect(failure(result).code).toBe('PROTOCOL_VERSION')
-      expect(failure(result).message).toContain('node 3 is running quorumlite 0.5')
-    }
+  it('if the peer is older than the previous release', async () => {
+    const { started, served } = await run(async (channel) => {
+      const side = rawSide(channel)
+      side.send(hello({ version: PROTOCOL_VERSION - 2, versionMin: 1 }))
+      return side.next()
+    }, accept)
+    expect(failure(served).code).toBe('PROTOCOL_VERSION')
+    expect(value(started)).toMatchObject({ kind: 'refusal', value: { code: 'PROTOCOL_VERSION' } })
   })
 
   it('without a common version, with a hint', async () => {

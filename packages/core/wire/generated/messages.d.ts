@@ -1977,15 +1977,7 @@ export interface RaftFrame {
    * no other member can.
    */
   readonly mayBeLeaving?: boolean | undefined
-  /**
-   * The terms that the leader has applied, on a new connection and after each change. A follower
-   * stops if they contradict its own.
-   */
-  readonly termStarts?: readonly TermStart[] | undefined
-  /**
-   * What the sender has committed, in its first frame on a connection and after each new term.
-   * From cluster version 6 on, it replaces `termStarts`.
-   */
+  /** What the sender has committed, in its first frame on a connection and after each new term. */
   readonly history?: CommittedHistory | undefined
   /** A frame with this field has no messages. */
   readonly divergence?: DivergenceNotice | undefined
@@ -2076,7 +2068,6 @@ export interface RaftMessage {
   readonly rejectHint: number
   readonly context: number
   readonly snapshot?: SnapshotMetadata | undefined
-  /** Release 0.6 ignores these two fields. */
   readonly trust: number
   readonly marks: readonly HighWaterMark[]
 }

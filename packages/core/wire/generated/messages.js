@@ -10630,10 +10630,6 @@ export const RaftFrame = {
     if (m.lease != null) LeaseMessage.encode(m.lease, w.uint32(906).fork(), q + 1).ldelim()
     if (m.isStopping != null && m.isStopping !== false) w.uint32(912).bool(m.isStopping)
     if (m.mayBeLeaving != null && m.mayBeLeaving !== false) w.uint32(920).bool(m.mayBeLeaving)
-    if (m.termStarts != null && m.termStarts.length) {
-      for (var i = 0; i < m.termStarts.length; ++i)
-        TermStart.encode(m.termStarts[i], w.uint32(930).fork(), q + 1).ldelim()
-    }
     if (m.history != null) CommittedHistory.encode(m.history, w.uint32(1042).fork(), q + 1).ldelim()
     if (m.divergence != null)
       DivergenceNotice.encode(m.divergence, w.uint32(1050).fork(), q + 1).ldelim()
@@ -10697,12 +10693,6 @@ export const RaftFrame = {
           if (u !== 0) break
           if ((v = r.bool())) m.mayBeLeaving = v
           else delete m.mayBeLeaving
-          continue
-        }
-        case 116: {
-          if (u !== 2) break
-          if (!(m.termStarts && m.termStarts.length)) m.termStarts = []
-          m.termStarts.push(TermStart.decode(r, r.size(), undefined, q + 1))
           continue
         }
         case 130: {

@@ -9,8 +9,8 @@ import { FAILURE_MESSAGE_CHARS_MAX } from './limits.ts'
 export type { Failure }
 
 /**
- * Maps each code to the older codes that it replaced. Release 0.6 sends and records the first code
- * in each list. This release does the same, because all members must record the same code for a
+ * Maps each code to the older codes that it replaced. The first code in each list is the one that
+ * is sent and recorded: results in the log keep it, and all members must record the same code for a
  * failed request.
  */
 const FORMER_CODES: Readonly<Partial<Record<ErrorCode, readonly string[]>>> = {
@@ -82,7 +82,7 @@ export function failureToError(failure: Failure): QuorumliteError {
   }
   const code = currentCode(failure.code)
   const known = isErrorCode(code)
-  // The state machine records two limit errors without their full suffix. Clients of release 0.6
+  // The state machine records two limit errors without their full suffix. Clients
   // match these messages too, so they must not be reworded.
   const message = failure.message
     .replace(/(?<=\(limit accessRecordsMax)\)$/, ', fixed)')

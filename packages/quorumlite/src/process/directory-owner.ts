@@ -32,10 +32,8 @@ type ServiceOption = (typeof SERVICE_OPTIONS)[number]
 /** What an owner tells its guests. Any local user can read it, so it has no secrets and no data. */
 export interface OwnerState {
   readonly pid: number
-  /** A random ID, by which a guest recognizes an owner in its own thread. Absent in release 0.6. */
-  readonly ownerId?: string
-  /** Guests of release 0.6 send their proof only if this is set. */
-  readonly acceptsProof: true
+  /** A random ID, by which a guest recognizes an owner in its own thread. */
+  readonly ownerId: string
   readonly options: NodeChoice
   /** The owner's options that enable features beyond serving SQL. */
   readonly services: readonly ServiceOption[]
@@ -43,7 +41,7 @@ export interface OwnerState {
   /** Absent until the node has started. */
   readonly info?: NodeInfo | undefined
   readonly httpUrl?: string | undefined
-  /** Set in the last state if the node has stopped with STORAGE_LOST. Release 0.6 ignores it. */
+  /** Set in the last state if the node has stopped with STORAGE_LOST. */
   readonly hasLostStorage?: true
 }
 
@@ -55,7 +53,7 @@ const REPEAT_MS = 1_000
 const SILENCE_MS = 5_000
 const STARTING = { live: true, ready: false, leader: false, reason: 'the node is starting' }
 
-type FixedState = Pick<OwnerState, 'pid' | 'ownerId' | 'acceptsProof' | 'options' | 'services'>
+type FixedState = Pick<OwnerState, 'pid' | 'ownerId' | 'options' | 'services'>
 
 /** The right of this process to run the node of a directory. */
 export class Ownership {
@@ -84,7 +82,6 @@ export class Ownership {
     const ownership = new Ownership({
       pid: process.pid,
       ownerId: randomUUID(),
-      acceptsProof: true,
       options: { peers, bootstrap, listen },
       services,
     })
@@ -99,7 +96,7 @@ export class Ownership {
     return ownership
   }
 
-  get id(): string | undefined {
+  get id(): string {
     return this.#fixed.ownerId
   }
 

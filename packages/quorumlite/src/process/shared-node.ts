@@ -68,7 +68,7 @@ export class SharedNode implements LocalNode {
   /** Whether this guest follows an owner outside this thread, whose node has become ready. */
   #hasRemoteOwner = false
   /** The last owner that was checked for unused options: its ID, or its PID if it has none. */
-  #checkedOwner: string | number | undefined
+  #checkedOwner: string | undefined
   #local = this.#guestAccess()
   /** Settles when this owner has opened `#local`. */
   #attaching: Promise<void> | undefined
@@ -335,8 +335,8 @@ export class SharedNode implements LocalNode {
 
   /** This is not an error, because a rolling reload that adds an option starts as such a guest. */
   #warnOfUnusedOptions({ pid, ownerId, services }: OwnerState): void {
-    if (this.#checkedOwner === (ownerId ?? pid)) return
-    this.#checkedOwner = ownerId ?? pid
+    if (this.#checkedOwner === ownerId) return
+    this.#checkedOwner = ownerId
     const unused = (['archive', 'http'] as const).filter(
       (name) => this.#options[name] && !services.includes(name),
     )

@@ -111,7 +111,7 @@ test.each([0, 1])('neither is acknowledged if write %d of the two fails', async 
   expect(failures).toEqual([cause])
 })
 
-test('a node fails if a leader of release 0.6 relies on entries that it has lost', () => {
+test('a node records a conflict if a heartbeat commits entries that it lacks', () => {
   const { clock, raft, loop, failures, onFailure } = startFollower()
   const [leases, network] = [{ onFrame: ignore }, { reconnect: ignore, send: ignore }]
   const state = new StateMachine(Buffer.alloc(16), Buffer.alloc(16))
@@ -126,12 +126,7 @@ test('a node fails if a leader of release 0.6 relies on entries that it has lost
   const options = { raft, history, loop, leases, network, clock, isTakeover: false, onFailure }
   const messages = [message(MessageType.heartbeat, 2, 1, { commit: 2 })]
   new RaftMessageReceiver(options).onFrame(2, encodeRaftFrame({ messages }))
-  expect(failures).toMatchObject([
-    {
-      code: 'DIVERGED',
-      message: expect.stringContaining("the leader's log (node 2)"),
-      hint: expect.stringContaining('do not delete its data directory'),
-    },
-  ])
+  expect(history.hasDivergedFrom(2)).toBe(true)
+  expect(failures).toEqual([])
   expect(raft.commit).toBe(0)
 })

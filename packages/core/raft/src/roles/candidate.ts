@@ -114,8 +114,7 @@ export function stepCandidate(raft: Raft, message: Message): StepOutcome {
 }
 
 function trustOfVote({ marks }: Raft, { from, trust, index, logTerm }: Message): LogTrust {
-  // Release 0.6 does not report the end of its log in a response.
-  const isBelowMark = index > 0 && marks.isAbove(from, index, logTerm)
+  const isBelowMark = marks.isAbove(from, index, logTerm)
   return isBelowMark ? LogTrust.rolledBack : trust
 }
 

@@ -133,8 +133,7 @@ function handleHeartbeat(raft: Raft, message: Message): StepOutcome {
   if (lacksMatch) {
     becomeRolledBack(raft)
   } else if (message.commit > log.lastTrustedIndex()) {
-    // Acknowledged entries were lost here too (etcd #10166), but the heartbeat has no `index`. It is
-    // from a leader of release 0.6, which would never send those entries again.
+    // A leader never commits beyond the entry that it knows to match (etcd #10166).
     return 'diverged'
   } else {
     log.commitTo(message.commit)

@@ -368,19 +368,6 @@ function checkAdmission(
       'the two sides of the connection belong to different clusters',
     )
   }
-  const refusal = refuseUnsupportedRelease(result.remote) ?? timelineConflict ?? admit?.(result)
+  const refusal = timelineConflict ?? admit?.(result)
   if (refusal !== undefined) throw refusal
-}
-
-/**
- * Releases 0.5 and 0.6 both speak protocol 6, so version negotiation cannot tell them apart. A
- * running node of either release sends `clusterVersionMax`, but only 0.6 also sends `runId`.
- */
-function refuseUnsupportedRelease(remote: HandshakeSide): QuorumliteError | undefined {
-  if (!remote.clusterVersionMax || remote.runId) return undefined
-  return new QuorumliteError(
-    'PROTOCOL_VERSION',
-    `node ${remote.nodeId} is running quorumlite 0.5, but 0.6 or later is required`,
-    { hint: 'Upgrade all nodes to 0.6 before you deploy a later release.' },
-  )
 }

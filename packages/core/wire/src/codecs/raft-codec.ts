@@ -5,7 +5,6 @@ import { malformed } from '../errors.ts'
 import { RAFT_FRAME_BYTES } from '../limits.ts'
 import type { CommittedHistory } from '../messages/log-history.ts'
 import type { LeaseMessage } from '../messages/lease-message.ts'
-import type { TermStart } from '../messages/replicated-state.ts'
 import { decodeMessage, encodeMessage } from './protobuf.ts'
 
 // Upper bounds for the bytes that numbers, tags and lengths take in a message, and in each of its
@@ -28,8 +27,6 @@ export interface RaftFrame {
   /** The longest time that a read lease may remain valid. The next leader must wait this long. */
   readonly leaseGuardMs?: number
   // The remaining fields are set only in frames without messages.
-  /** The leader's `history`, in the form that release 0.6 sends and reads. */
-  readonly termStarts?: readonly TermStart[] | undefined
   /** What the sender has committed, in its first frame on a connection and after each new term. */
   readonly history?: CommittedHistory | undefined
   /** The sender has recorded that its committed entries differ from the receiver's. */
@@ -58,7 +55,6 @@ export function encodeRaftFrame(frame: RaftFrame): Uint8Array {
     mayBeLeaving,
     awaitsCommits,
     leaseGuardMs,
-    termStarts: frame.termStarts,
     history: frame.history,
     divergence: frame.divergence,
     lease,
@@ -110,7 +106,6 @@ export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
     mayBeLeaving,
     awaitsCommits,
     leaseGuardMs,
-    termStarts,
     history,
     divergence,
     lease,
@@ -123,7 +118,6 @@ export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
   if (mayBeLeaving) frame.mayBeLeaving = mayBeLeaving
   if (awaitsCommits) frame.awaitsCommits = awaitsCommits
   if (leaseGuardMs) frame.leaseGuardMs = leaseGuardMs
-  if (termStarts?.length) frame.termStarts = termStarts
   if (history) frame.history = history
   if (divergence) frame.divergence = divergence
   if (lease?.body) frame.lease = lease.body

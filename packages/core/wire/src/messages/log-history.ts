@@ -33,7 +33,6 @@ export function isInHistory(
 
 /** The terms of a node's log up to a committed index. */
 export interface CommittedHistory {
-  /** 0 if the index is unknown, because release 0.6 does not send it. */
   readonly index: number
   readonly termStarts: readonly TermStart[]
 }

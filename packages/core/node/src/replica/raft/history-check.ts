@@ -21,7 +21,7 @@ import type { PeerNetwork } from './peer-network.ts'
 
 export interface HistoryCheckOptions {
   readonly raft: RawNode
-  readonly state: AppliedHistory & Pick<StateMachine, 'confState' | 'clusterVersion'>
+  readonly state: AppliedHistory & Pick<StateMachine, 'confState'>
   readonly network: Pick<PeerNetwork, 'send'>
   /** Resolves when the conflict with this member is durable. */
   readonly storeConflict: (nodeId: number) => Promise<void>
@@ -35,17 +35,12 @@ interface Link {
   state: 'agreed' | 'storingConflict' | 'diverged'
   /** The last history of the member. */
   received?: CommittedHistory
-  /** False for release 0.6, which neither sends nor reads divergence notices. */
-  knowsNotices?: boolean
   // The state machine replaces its list at each change, so these two are compared by identity.
   sentStarts?: readonly TermStart[]
   checkedStarts?: readonly TermStart[]
   /** The commit index when the history was last sent. */
   sentCommit?: number
 }
-
-/** From this cluster version on, all members read the field `history` of a frame. */
-const HISTORY_VERSION = 6
 
 export const DIVERGENCE_GUIDE = 'docs/guides/vm-snapshots.md#resolving-a-divergence'
 
@@ -77,9 +72,7 @@ export class HistoryCheck {
     link.sentStarts = state.termStarts
     link.sentCommit = raft.commit
     const history = committedHistory(state, raft)
-    const mayLeadOldNodes = raft.role === 'leader' && state.clusterVersion < HISTORY_VERSION
-    const termStarts = mayLeadOldNodes ? history.termStarts : undefined
-    network.send(nodeId, encodeRaftFrame({ messages: [], history, termStarts }))
+    network.send(nodeId, encodeRaftFrame({ messages: [], history }))
   }
 
   /** Whether the cluster lacks entries of an earlier history. This node must have caught up. */
@@ -96,18 +89,16 @@ export class HistoryCheck {
    * Whether the messages of this frame may be passed to Raft. It has to be asked for each frame,
    * because a difference may show only when this node has applied more of its log.
    */
-  admitsFrame(nodeId: number, { history, termStarts, divergence }: RaftFrame): boolean {
+  admitsFrame(nodeId: number, { history, divergence }: RaftFrame): boolean {
     const { state } = this.#options
     const link = this.#linkTo(nodeId)
-    if (history || divergence) link.knowsNotices = true
     if (divergence) {
       this.noteDivergence(nodeId)
       if (this.#mustStopFor(nodeId, divergence.ledVoters)) this.#stop(nodeId)
       return false
     }
-    const received = history ?? (termStarts && { index: 0, termStarts })
-    if (received) link.received = received
-    const isNews = received !== undefined || link.checkedStarts !== state.termStarts
+    if (history) link.received = history
+    const isNews = history !== undefined || link.checkedStarts !== state.termStarts
     link.checkedStarts = state.termStarts
     return isNews && link.received ? this.admits(nodeId, link.received) : link.state === 'agreed'
   }
@@ -166,7 +157,6 @@ export class HistoryCheck {
     const link = this.#linkTo(nodeId)
     if (link.state !== 'agreed') return
     link.state = 'storingConflict'
-    if (!link.knowsNotices) return this.#stop(nodeId)
     storeConflict(nodeId).then(() => (link.state = 'diverged'), onFailure)
   }
 

@@ -224,7 +224,7 @@ export class AccessTable {
   #capacityRefusal(added: number): QuorumliteError | undefined {
     const count = this.#principals.size + this.#grantCount + this.#tokens.size
     if (count + added <= ACCESS_RECORDS_MAX) return undefined
-    // `failureToError` matches the end of this message, in this release and in 0.6.
+    // `failureToError` matches the end of this message.
     const message = `too many principals, grants and tokens: the cluster already has ${count} (limit accessRecordsMax)`
     return new QuorumliteError('LIMIT_REACHED', message, {
       hint: 'Remove principals and revoke tokens that are no longer needed.',

@@ -511,7 +511,7 @@ export class StateMachine {
 
   #record({ index }: Entry, { request, result, count }: RequestOutcome): void {
     if (request.session === 0) return
-    // Release 0.6 drops fingerprints, and all members must have the same state.
+    // Earlier cluster versions store no fingerprints, and all members must have the same state.
     const key =
       this.clusterVersion < REQUEST_IDENTITY_VERSION
         ? { ...request, fingerprints: undefined }

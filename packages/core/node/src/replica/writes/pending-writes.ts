@@ -313,7 +313,7 @@ export class PendingWrites {
   }
 }
 
-/** A missing fingerprint matches any other, because clients of release 0.6 send none. */
+/** A missing fingerprint matches any other, because cluster version 5 stores none. */
 function areDifferent(a: number | undefined, b: number | undefined): boolean {
   return a !== undefined && b !== undefined && a !== b
 }
