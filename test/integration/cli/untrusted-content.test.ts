@@ -17,11 +17,17 @@ beforeAll(async () => {
 
 afterAll(() => cluster[Symbol.asyncDispose]())
 
-function quorumlite(...args: string[]): string {
+function run(args: string[], input = '') {
   const connection = ['--connect', cluster.addresses[0]!, '--secret', cluster.secretFile]
   const { stdout, stderr } = spawnSync(process.execPath, [MAIN, ...args, ...connection], {
     encoding: 'utf8',
+    input,
   })
+  return { stdout, stderr }
+}
+
+function quorumlite(...args: string[]): string {
+  const { stdout, stderr } = run(args)
   return stdout + stderr
 }
 
@@ -41,9 +47,28 @@ test('escaped JSON has the original values', () => {
   expect(JSON.parse(json)).toMatchObject({ rows: [[HOSTILE]] })
 })
 
+test.each(['table', 'json', 'csv', 'line', 'csv-exact'])(
+  '--mode %s prints the same for an argument as for a script',
+  (mode) => {
+    const sql = "select 1 as id, 'a, b' || char(13, 10) as text, 'NULL' as n, null, '=1' as f"
+    const printed = run(['sql', '--mode', mode, sql])
+    expect(printed).toEqual(run(['sql', '--mode', mode], sql))
+    expect(printed.stdout.includes("'=1")).toBe(mode === 'csv')
+    expect(printed.stderr).toMatch(mode === 'csv' ? /apostrophe to 1 value.*csv-exact/ : /^$/)
+  },
+)
+
+test('--mode leaves only rows on standard output, and conflicts with --json', () => {
+  expect(run(['sql', '--mode', 'csv', 'create table empty (a)'])).toEqual({
+    stdout: '',
+    stderr: '0 rows changed\n',
+  })
+  expect(quorumlite('sql', '--mode', 'csv', '--json', 'select 1')).toContain('cannot be used with')
+})
+
 test('the shell escapes all output to a terminal, and none to a pipe', async () => {
   const [terminal, pipe] = [Object.assign(new PassThrough(), { isTTY: true }), new PassThrough()]
-  for (const stream of [terminal, pipe]) await new ShellOutput(stream).write(HOSTILE)
+  for (const stream of [terminal, pipe]) await new ShellOutput(stream, () => {}).write(HOSTILE)
   expectEscaped(String(terminal.read()))
   expect(String(pipe.read())).toBe(HOSTILE)
 })

@@ -40,7 +40,7 @@ describe('a table', () => {
       "NULL  'NULL'  x'00ff'",
     )
     const large = new Uint8Array(1000)
-    expect(shown('table', ['a'], [[large]])).toContain(`x'${'00'.repeat(32)}…' (1000 bytes)`)
+    expect(shown('table', ['a'], [[large]], 100)).toContain(`x'${'00'.repeat(32)}…' (1000 bytes)`)
   })
 
   test('without rows shows its columns', () => {
@@ -63,10 +63,18 @@ describe('a table', () => {
   })
 
   test('keeps the column widths of its first rows', () => {
-    const writer = createRowWriter('table', ['t'], Infinity)
+    const writer = createRowWriter('table', ['t'], 80)
     const first = writer.batch([['abcde']])
     const second = writer.batch([['abcdefgh'], ['a']])
     expect(first + second + writer.end()).toBe('t\n-----\nabcde\nabcd…\na\n')
+  })
+
+  test('truncates no number, and nothing outside a terminal', () => {
+    const numbers = createRowWriter('table', ['n'], 80)
+    expect(numbers.batch([[1]]) + numbers.batch([[1000]])).toBe('n\n-\n1\n1000\n')
+    const long = 'x'.repeat(5000)
+    const texts = createRowWriter('table', ['t'], Infinity)
+    expect(texts.batch([['a']]) + texts.batch([[long]])).toBe(`t\n-\na\n${long}\n`)
   })
 
   test('escapes control characters in values', () => {
@@ -119,6 +127,12 @@ describe('other modes', () => {
       { id: '1152921504606846976', text: '', 'id:2': { $blob: '01' } },
     ])
     expect(shown('json', columns, [])).toBe('[]\n')
+  })
+
+  test('json loses no column and no infinite number', () => {
+    expect(JSON.parse(shown('json', ['a', 'a', 'a:2'], [[1, 2, -Infinity]]))).toEqual([
+      { a: 1, 'a:3': 2, 'a:2': '-Infinity' },
+    ])
   })
 
   test('json that is incomplete is invalid', () => {

@@ -7,6 +7,7 @@ test('a write waits for a slow reader, and fails if that reader leaves', async (
   let finish!: (error?: Error) => void
   const output = new ShellOutput(
     new Writable({ highWaterMark: 1, write: (_chunk, _encoding, done) => (finish = done) }),
+    () => {},
   )
   const first = output.write('first')
   expect(await Promise.race([first, setImmediate('waits')])).toBe('waits')

@@ -19,7 +19,7 @@ export function formatForLine(value: SqlValue): string {
   return value === 'NULL' ? "'NULL'" : formatValue(value)
 }
 
-/** Formats a value for the mode `table`, which shortens long values. */
+/** Formats a value for a table in a terminal, which shortens long values. */
 export function formatForTable(value: SqlValue): string {
   if (value instanceof Uint8Array && value.length > BLOB_BYTES_SHOWN) {
     const shown = Buffer.from(value.subarray(0, BLOB_BYTES_SHOWN)).toString('hex')
@@ -28,25 +28,23 @@ export function formatForTable(value: SqlValue): string {
   return formatForLine(typeof value === 'string' ? value.slice(0, TEXT_CHARACTERS_SHOWN) : value)
 }
 
-/** A field as in RFC 4180. NULL is empty; an empty text is quoted. */
-export function formatForCsv(value: SqlValue): string {
-  if (value === null) return ''
-  if (value instanceof Uint8Array) return formatValue(value)
-  const text = String(value)
-  const isPlain = text !== '' && !/[",\r\n]/.test(text)
-  return isPlain ? text : `"${text.replaceAll('"', '""')}"`
+/** JSON has no infinite numbers, so they become text, like large integers. */
+export function toJsonValue(value: SqlValue): SqlValue {
+  return typeof value === 'number' && !Number.isFinite(value) ? String(value) : value
 }
 
 export function rowAsJson(names: readonly string[], row: readonly SqlValue[]): string {
-  return toJson(Object.fromEntries(names.map((name, i) => [name, row[i]])))
+  return toJson(Object.fromEntries(names.map((name, i) => [name, toJsonValue(row[i] ?? null)])))
 }
 
 /** Makes duplicate names unique: the second `name` becomes `name:2`. */
 export function distinctNames(columns: readonly string[]): string[] {
-  const seen = new Map<string, number>()
+  const taken = new Set(columns)
+  const counts = new Map<string, number>()
   return columns.map((column) => {
-    const count = (seen.get(column) ?? 0) + 1
-    seen.set(column, count)
+    let count = (counts.get(column) ?? 0) + 1
+    while (count > 1 && taken.has(`${column}:${count}`)) count++
+    counts.set(column, count)
     return count === 1 ? column : `${column}:${count}`
   })
 }

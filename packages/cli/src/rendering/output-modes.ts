@@ -1,17 +1,12 @@
 import type { SqlValue } from '@quorumlite/wire'
-import {
-  distinctNames,
-  rowAsJson,
-  formatForCsv,
-  formatForLine,
-  formatForTable,
-} from './cell-text.ts'
-import { printable } from '../output.ts'
+import { type CsvFormat, CsvWriter } from '@quorumlite/wire/browser'
+import { distinctNames, rowAsJson, formatForLine, formatForTable } from './cell-text.ts'
+import { counted, printable } from '../output.ts'
 import { displayWidth, pad } from './display-width.ts'
 import { TableLayout } from './table-layout.ts'
 
-export type OutputMode = 'table' | 'json' | 'csv' | 'line'
-export const OUTPUT_MODES: readonly OutputMode[] = ['table', 'json', 'csv', 'line']
+export type OutputMode = 'table' | 'json' | 'csv' | 'line' | 'csv-exact'
+export const OUTPUT_MODES: readonly OutputMode[] = ['table', 'json', 'csv', 'line', 'csv-exact']
 
 export type Batch = readonly (readonly SqlValue[])[]
 
@@ -21,6 +16,8 @@ export interface RowWriter {
   end(): string
   /** To be called instead of `end` after an error. */
   abort(): string
+  /** A message for standard error, if the output differs from the rows so far. */
+  notice?(): string | undefined
 }
 
 /** @param width the columns of the terminal; Infinity without one */
@@ -35,7 +32,9 @@ export function createRowWriter(
     case 'json':
       return jsonWriter(columns)
     case 'csv':
-      return csvWriter(columns)
+      return csvWriter(columns, 'no-formulas')
+    case 'csv-exact':
+      return csvWriter(columns, 'exact')
     case 'line':
       return lineWriter(columns)
   }
@@ -45,7 +44,12 @@ function tableWriter(columns: readonly string[], width: number): RowWriter {
   let layout: TableLayout | undefined
   const begin = (rows: Batch): string => {
     if (layout) return ''
-    layout = new TableLayout(columns, rows, width, formatForTable)
+    layout = new TableLayout(
+      columns,
+      rows,
+      width,
+      width === Infinity ? formatForLine : formatForTable,
+    )
     return layout.head
   }
   return {
@@ -75,17 +79,22 @@ function jsonWriter(columns: readonly string[]): RowWriter {
   }
 }
 
-function csvWriter(columns: readonly string[]): RowWriter {
-  let head = `${columns.map(formatForCsv).join(',')}\r\n`
+function csvWriter(columns: readonly string[], format: CsvFormat): RowWriter {
+  const csv = new CsvWriter({ format, integers: 'mixed' })
+  let head = csv.line(columns)
   const begin = (): string => {
     const text = head
     head = ''
     return text
   }
   return {
-    batch: (rows) => begin() + rows.map((row) => `${row.map(formatForCsv).join(',')}\r\n`).join(''),
+    batch: (rows) => begin() + rows.map((row) => csv.line(row)).join(''),
     end: begin,
     abort: () => '',
+    notice: () =>
+      csv.escapedCount === 0
+        ? undefined
+        : `quorumlite: added an apostrophe to ${counted(csv.escapedCount, 'value')} that a spreadsheet would run as a formula. For unchanged values, use --mode csv-exact.`,
   }
 }
 

@@ -9,10 +9,13 @@ const GAP = '  '
  * columns is wider than the terminal instead.
  */
 const COLUMN_WIDTH_MIN = 4
+/** Without a terminal, one huge value would otherwise add that many spaces to every row. */
+const PADDED_WIDTH_MAX = 256
 
 /**
- * Chooses the widths of columns by the first rows, and by the width of the terminal. Later values
- * are truncated to fit, so that a table of any length can be printed while its rows are received.
+ * Chooses the widths of columns by the first rows, and by the width of the terminal. A table of
+ * any length can therefore be printed while its rows are received. In a terminal, text is truncated
+ * to fit its column. Numbers, and all values in a file or a pipe, overflow their column instead.
  */
 export class TableLayout {
   /** The names of the columns, and a rule below them. */
@@ -20,6 +23,7 @@ export class TableLayout {
   readonly #format: (value: SqlValue) => string
   readonly #widths: readonly number[]
   readonly #isNumeric: readonly boolean[]
+  readonly #truncates: boolean
 
   constructor(
     columns: readonly string[],
@@ -28,12 +32,13 @@ export class TableLayout {
     format: (value: SqlValue) => string,
   ) {
     this.#format = format
+    this.#truncates = width !== Infinity
     const needed = columns.map((column, i) => {
       let widest = displayWidth(printable(column))
       for (const row of firstRows) {
         widest = Math.max(widest, displayWidth(format(row[i] ?? null)))
       }
-      return widest
+      return this.#truncates ? widest : Math.min(widest, PADDED_WIDTH_MAX)
     })
     this.#widths = fitColumns(needed, width - GAP.length * (columns.length - 1))
     this.#isNumeric = columns.map(
@@ -46,14 +51,15 @@ export class TableLayout {
   }
 
   row(row: readonly SqlValue[]): string {
-    return `${this.#line(row.map(this.#format))}\n`
+    return `${this.#line(row.map(this.#format), row)}\n`
   }
 
-  #line(cells: readonly string[]): string {
+  #line(cells: readonly string[], values: readonly SqlValue[] = []): string {
     return cells
       .map((cell, i) => {
         const width = this.#widths[i]!
-        return pad(fit(cell, width), width, this.#isNumeric[i] ? 'right' : 'left')
+        const shown = this.#truncates && !isNumber(values[i]) ? fit(cell, width) : cell
+        return pad(shown, width, this.#isNumeric[i] ? 'right' : 'left')
       })
       .join(GAP)
       .trimEnd()

@@ -6,7 +6,7 @@ import {
   storedDefinition,
 } from '@quorumlite/wire'
 import { CONSISTENCY_LEVELS } from '../connection-flags.ts'
-import { createRowWriter, OUTPUT_MODES } from '../rendering/output-modes.ts'
+import { OUTPUT_MODES } from '../rendering/output-modes.ts'
 import { toDatabaseTable } from '../reports/database-table.ts'
 import { describeStatus } from '../reports/status-details.ts'
 import { setSizeLimit } from '../set-size-limit.ts'
@@ -235,9 +235,7 @@ async function show(
   columns: readonly string[],
   rows: readonly SqlValue[][],
 ): Promise<void> {
-  const writer = createRowWriter(session.mode, columns, output.width)
-  if (rows.length > 0) await output.write(writer.batch(rows))
-  await output.write(writer.end())
+  await output.rows(session.mode, columns, [rows])
 }
 
 function required(value: string | undefined, usage: string): string {

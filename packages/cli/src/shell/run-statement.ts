@@ -1,6 +1,5 @@
 import { MENTIONS_COUNTER, type ParsedSql, type RunResult } from '@quorumlite/client/internal'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
-import { createRowWriter } from '../rendering/output-modes.ts'
 import type { Session } from './session.ts'
 import type { ShellOutput } from './shell-output.ts'
 
@@ -38,11 +37,7 @@ async function run(parsed: ParsedSql, options: RunOptions): Promise<Summary> {
   if (isStreamed && session.transactionState === 'none') return read(parsed.sql, options)
   const wasOpen = sql.transaction !== undefined
   const result = await runInSession(parsed, options)
-  if (result.columns.length > 0) {
-    const writer = createRowWriter(session.mode, result.columns, output.width)
-    if (result.rows.length > 0) await output.write(writer.batch(result.rows))
-    await output.write(writer.end())
-  }
+  await output.rows(session.mode, result.columns, [result.rows])
   if (parsed.kind === 'rollback') return { effect: 'ROLLBACK', source: '' }
   if (wasOpen && sql.transaction)
     return { effect: describeEffect(parsed, result), source: 'in the transaction' }
@@ -82,18 +77,7 @@ async function read(text: string, options: RunOptions): Promise<Summary> {
   const { consistency, attach } = session
   await using stream = await session.sql.stream(text, [], { consistency, attach, signal })
   const { columns, nodeId, position } = await stream.head()
-  const writer = createRowWriter(session.mode, columns, output.width)
-  let count = 0
-  try {
-    for await (const batch of stream.batches()) {
-      count += batch.length
-      await output.write(writer.batch(batch))
-    }
-  } catch (error) {
-    if (!output.isClosed) await output.write(writer.abort())
-    throw error
-  }
-  if (columns.length > 0) await output.write(writer.end())
+  const count = await output.rows(session.mode, columns, stream.batches())
   return {
     effect: counted(count, 'row'),
     source: `node ${nodeId} at index ${position.index} (${consistency})`,

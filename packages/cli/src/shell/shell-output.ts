@@ -1,14 +1,18 @@
 import { QuorumliteError } from '@quorumlite/wire'
 import type { CommandStreams } from '../command-types.ts'
 import { printableLines } from '../output.ts'
+import { type Batch, createRowWriter, type OutputMode } from '../rendering/output-modes.ts'
 
 /** The shell's output, with backpressure. */
 export class ShellOutput {
   readonly #stream: CommandStreams['output']
+  readonly #err: (line: string) => void
   #failure: Error | undefined
   #onDrained: () => void = () => undefined
 
-  constructor(stream: CommandStreams['output']) {
+  /** @param err prints a line on standard error */
+  constructor(stream: CommandStreams['output'], err: (line: string) => void) {
+    this.#err = err
     this.#stream = stream
     // An error usually means that the reader has closed the pipe, as `head` and pagers do.
     stream.on('error', (error: Error) => {
@@ -16,11 +20,6 @@ export class ShellOutput {
       this.#onDrained()
     })
     stream.on('drain', () => this.#onDrained())
-  }
-
-  /** The columns of the terminal; Infinity if the output is not one. */
-  get width(): number {
-    return (this.#stream.isTTY && this.#stream.columns) || Infinity
   }
 
   get isClosed(): boolean {
@@ -44,5 +43,30 @@ export class ShellOutput {
 
   line(text: string): Promise<void> {
     return this.write(`${text}\n`)
+  }
+
+  /** Prints a result while its batches arrive, and resolves with the number of rows. */
+  async rows(
+    mode: OutputMode,
+    columns: readonly string[],
+    batches: Iterable<Batch> | AsyncIterable<Batch>,
+  ): Promise<number> {
+    const width = (this.#stream.isTTY && this.#stream.columns) || Infinity
+    const writer = createRowWriter(mode, columns, width)
+    let count = 0
+    try {
+      for await (const batch of batches) {
+        count += batch.length
+        if (batch.length > 0) await this.write(writer.batch(batch))
+      }
+      if (columns.length > 0) await this.write(writer.end())
+      return count
+    } catch (error) {
+      if (!this.isClosed) await this.write(writer.abort())
+      throw error
+    } finally {
+      const notice = writer.notice?.()
+      if (notice !== undefined) this.#err(notice)
+    }
   }
 }

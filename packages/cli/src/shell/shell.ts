@@ -54,7 +54,7 @@ class Shell {
     const { streams, signal } = options
     this.#options = options
     this.#session = new Session(options)
-    this.#output = new ShellOutput(streams.output)
+    this.#output = new ShellOutput(streams.output, options.err)
     this.#history = new History(options.historyFile)
     this.#input = streams.input.isTTY
       ? new TerminalInput(streams, this.#history, () => this.#interrupt())

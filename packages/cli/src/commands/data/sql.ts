@@ -17,10 +17,16 @@ import {
   type ConnectFlags,
 } from '../../connection-flags.ts'
 import { attachment, databaseName, oneOf } from '../../option-parsers.ts'
-import { toJson } from '../../output.ts'
-import { table } from '../../rendering/table-layout.ts'
+import { counted, toJson } from '../../output.ts'
+import { toJsonValue } from '../../rendering/cell-text.ts'
 import { historyFile } from '../../shell/history.ts'
-import { OUTPUT_MODES, type OutputMode } from '../../rendering/output-modes.ts'
+import {
+  type Batch,
+  createRowWriter,
+  OUTPUT_MODES,
+  type OutputMode,
+} from '../../rendering/output-modes.ts'
+import { ShellOutput } from '../../shell/shell-output.ts'
 import { runShell } from '../../shell/shell.ts'
 
 interface SqlFlags extends ConnectFlags {
@@ -56,11 +62,14 @@ the time specified by --at.`)
     .addOption(
       new Option('--consistency <LEVEL>').choices(CONSISTENCY_LEVELS).default('linearizable'),
     )
-    .option(
-      '--mode <MODE>',
-      'shell output format: table, json, csv or line',
-      oneOf(OUTPUT_MODES),
-      'table',
+    .addOption(
+      new Option(
+        '--mode <MODE>',
+        'output format: table, json, csv, line or csv-exact. csv puts an apostrophe before text that a spreadsheet would run as a formula; csv-exact changes nothing',
+      )
+        .argParser(oneOf(OUTPUT_MODES))
+        .default('table')
+        .conflicts('json'),
     )
     .option(
       '--no-history',
@@ -101,18 +110,38 @@ async function executeStatement(
   const found = isQuery(sql) && (await client.query(sql, undefined, read).catch(unlessRefused))
   if (found) {
     const { columns, nodeId, position } = found
-    if (options.json) {
-      io.out(toJson({ columns, rows: [...found], nodeId, index: position.index }))
-    } else if (columns.length > 0) io.out(table(columns, found, { absent: 'NULL' }))
-    return
+    if (!options.json) return printRows(columns, found, options.mode, io)
+    return io.out(toJson({ columns, rows: toJsonRows(found), nodeId, index: position.index }))
   }
   if (attach) throw writeWithAttachments()
   const result = await client.execute(sql, undefined, { values: true, signal })
   const { changes, lastInsertRowid, columns, rows, position } = result
   if (options.json) {
-    io.out(toJson({ changes, lastInsertRowid, columns, rows, index: position.index }))
-  } else if (columns.length > 0) io.out(table(columns, rows, { absent: 'NULL' }))
-  else io.out(`${changes} row${changes === 1 ? '' : 's'} changed`)
+    const { index } = position
+    io.out(toJson({ changes, lastInsertRowid, columns, rows: toJsonRows(rows), index }))
+  } else if (columns.length > 0) await printRows(columns, rows, options.mode, io)
+  // In the other modes, a program reads standard output and expects only rows.
+  else (options.mode === 'table' ? io.out : io.err)(`${counted(changes, 'row')} changed`)
+}
+
+function toJsonRows(rows: Batch): Batch {
+  return rows.map((row) => row.map(toJsonValue))
+}
+
+async function printRows(
+  columns: readonly string[],
+  rows: Batch,
+  mode: OutputMode,
+  io: CommandIo,
+): Promise<void> {
+  if (columns.length === 0) return
+  // `io.out` escapes control characters, which would change the values in a CSV file.
+  if (io.streams && mode.startsWith('csv')) {
+    await new ShellOutput(io.streams.output, io.err).rows(mode, columns, [rows])
+    return
+  }
+  const writer = createRowWriter(mode, columns, Infinity)
+  io.out((writer.batch(rows) + writer.end()).replace(/\n$/, ''))
 }
 
 function attachOf({ attach }: SqlFlags): AttachOptions['attach'] {

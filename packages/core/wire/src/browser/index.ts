@@ -1,0 +1,4 @@
+// The entry point for code that also runs in a browser. It imports nothing from Node or from the
+// rest of this package.
+
+export { type CsvFormat, type CsvOptions, CsvWriter } from './csv-writer.ts'
