@@ -5,7 +5,7 @@ import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { rolldown } from 'rolldown'
 import { listLibraries } from './list-libraries.mjs'
-import { PACKAGES } from './write-bundle.mjs'
+import { MODULES_CONDITION, PACKAGES } from './write-bundle.mjs'
 
 const sources = join(PACKAGES, 'extensions/console/src')
 const installed = (module) => fileURLToPath(import.meta.resolve(module))
@@ -35,6 +35,8 @@ const bundle = await rolldown({
   input: { console: join(sources, 'main.tsx') },
   cwd: join(PACKAGES, '..'),
   platform: 'browser',
+  // The `lib` directories of our own packages are built at the same time as this bundle.
+  resolve: { conditionNames: [MODULES_CONDITION, 'browser', 'import', 'default'] },
   tsconfig: join(PACKAGES, 'extensions/console/tsconfig.json'),
   plugins: [copyFiles, listLibraries(fonts)],
   checks: { pluginTimings: false },

@@ -231,12 +231,12 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
       await tab.click('CSV')
       const csv = await tab.download(() => tab.confirm('Download all rows'))
       const lines = Array.from({ length: 25_000 }, (_, i) => `${i + 1},row ${i + 1}\r\n`)
-      expect(csv.toString()).toBe(`id,label\r\n${lines.join('')}`)
+      expect(csv.toString()).toBe(`\ufeffid,label\r\n${lines.join('')}`)
 
       await run(`select '=1+1' as a`)
       await tab.see('1 row')
       await tab.click('CSV')
-      expect(String(await tab.download(() => tab.confirm('Download')))).toBe("a\r\n'=1+1\r\n")
+      expect(String(await tab.download(() => tab.confirm('Download')))).toBe("\ufeffa\r\n'=1+1\r\n")
 
       await run('pragma foreign_keys = off')
       await tab.see('would have no effect')

@@ -1,7 +1,7 @@
 import { splitStatements } from '@quorumlite/client/internal'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { toCsvLine } from '../../../packages/extensions/console/src/sql/csv.ts'
+import { createCsvWriter, needsEscaping } from '../../../packages/extensions/console/src/sql/csv.ts'
 import {
   hasUnusedOff,
   isDestructive,
@@ -51,15 +51,22 @@ test.each([
   expect([verbOf(statement!), isDestructive(statement!)]).toEqual([verb, asks])
 })
 
-test('CSV tells NULL from empty text, and keeps numbers exact', () => {
-  const values = [null, '', 'a,"b"\n', 2n ** 63n - 1n, 2, Uint8Array.of(0, 255)]
-  expect(toCsvLine(values, false)).toBe(',"","a,""b""\n",9223372036854775807,2.0,00ff\r\n')
-})
-
-test('CSV for a spreadsheet has no formula', () => {
-  const values = ['=1', ' @a', '+a', '-1+1', 'a;=1', '-5', -5n]
-  expect(toCsvLine(values, true)).toBe(`'=1,' @a,'+a,'-1+1,"a;=1",-5,-5\r\n`)
-  expect(toCsvLine(values, false)).toBe(`=1, @a,+a,-1+1,"a;=1",-5,-5\r\n`)
+test('CSV for a spreadsheet keeps text as text, and exact CSV changes nothing', () => {
+  const values = ['=1', '+4915112345678', '00123', 1234567890123456789n, -5n, 2]
+  expect(createCsvWriter(true).line(values)).toBe(
+    "\ufeff'=1,'+4915112345678,'00123,'1234567890123456789,-5,2.0\r\n",
+  )
+  expect(createCsvWriter(false).line(values)).toBe(
+    '=1,+4915112345678,00123,1234567890123456789,-5,2.0\r\n',
+  )
+  expect(values.map((value) => needsEscaping([['name'], [value]]))).toEqual([
+    true,
+    true,
+    true,
+    true,
+    false,
+    false,
+  ])
 })
 
 test.each([

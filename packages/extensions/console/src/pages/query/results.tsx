@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { saveFile } from '../../api/file-transfer.ts'
 import { Grid } from '../../grid/grid.tsx'
 import { ValueDialog } from '../../grid/value-dialog.tsx'
-import { isFormula } from '../../sql/csv.ts'
+import { needsEscaping } from '../../sql/csv.ts'
 import { isRead, verbOf } from '../../sql/script.ts'
 import { toText } from '../../values.ts'
 import { Badge, Button, Choice } from '../../ui/controls.tsx'
@@ -91,11 +91,9 @@ function isPlan({ words }: Result['statement']): boolean {
 }
 
 function saveCsv(run: ScriptRun, result: Result): void {
-  const hasFormula = [result.columns.map(({ name }) => name), ...result.rows].some((row) =>
-    row.some(isFormula),
-  )
-  if (result.isCut || hasFormula) showDialog(<CsvDialog run={run} result={result} />)
-  else saveFile(CSV_NAME, toCsv(result, false))
+  const rows = [result.columns.map(({ name }) => name), ...result.rows]
+  if (result.isCut || needsEscaping(rows)) showDialog(<CsvDialog run={run} result={result} />)
+  else saveFile(CSV_NAME, toCsv(result, true))
 }
 
 function CsvDialog({ run: { client, statements }, result }: { run: ScriptRun; result: Result }) {
@@ -134,7 +132,8 @@ function CsvDialog({ run: { client, statements }, result }: { run: ScriptRun; re
         onChange={setForSpreadsheet}
       />
       <p>
-        Spreadsheets evaluate text that starts with =, +, - or @ as a formula.{' '}
+        Spreadsheets run text that starts with =, +, - or @ as a formula, convert text that looks
+        like a number or a date, and round integers to 15 digits.{' '}
         {isForSpreadsheet
           ? 'These values will be prefixed with an apostrophe.'
           : 'Do not open this file in a spreadsheet.'}

@@ -1,7 +1,7 @@
 import { GatewayError } from '../../api/gateway.ts'
 import type { LiveRows } from '../../api/live-query.ts'
 import { type SqlClient, StatementError } from '../../api/sql-client.ts'
-import { toCsvLine } from '../../sql/csv.ts'
+import { createCsvWriter } from '../../sql/csv.ts'
 import { hasUnusedOff, isRead, type ScriptStatement, verbOf } from '../../sql/script.ts'
 import type { Value } from '../../values.ts'
 
@@ -114,8 +114,9 @@ export function withLiveRows(run: ScriptRun, { columns, rows }: LiveRows): Scrip
 
 export function toCsv({ columns, rows }: Result, isForSpreadsheet: boolean): Blob {
   const lines = [columns.map(({ name }) => name), ...rows]
+  const csv = createCsvWriter(isForSpreadsheet)
   return new Blob(
-    lines.map((line) => toCsvLine(line, isForSpreadsheet)),
+    lines.map((line) => csv.line(line)),
     { type: 'text/csv' },
   )
 }
@@ -126,11 +127,12 @@ export async function queryAsCsv(
   statement: ScriptStatement,
   isForSpreadsheet: boolean,
 ): Promise<Blob> {
+  const csv = createCsvWriter(isForSpreadsheet)
   const parts: Blob[] = []
   const lines: string[] = []
   for await (const event of client.script([statement], new AbortController().signal)) {
-    if (event.kind === 'begin') lines.push(toCsvLine(event.columns, isForSpreadsheet))
-    if (event.kind === 'row') lines.push(toCsvLine(event.values, isForSpreadsheet))
+    if (event.kind === 'begin') lines.push(csv.line(event.columns))
+    if (event.kind === 'row') lines.push(csv.line(event.values))
     // The lines are moved into blobs, because a browser can keep blobs on disk, but not strings.
     if (lines.length === ROWS_MAX) parts.push(new Blob([lines.splice(0).join('')]))
   }
