@@ -66,6 +66,8 @@ export interface SessionMemory {
 export interface SessionCall {
   /** Cancels the call. Within a transaction, it also rolls that back. */
   readonly signal?: AbortSignal | undefined
+  /** The timeout for each statement or batch. Default: the client's. */
+  readonly timeoutMs?: number | undefined
   /** The options of reads outside transactions, and of read-only transactions. */
   readonly readOptions?: ReadOptions & AttachOptions
   /**

@@ -83,6 +83,7 @@ export class SessionSettings {
     return this.toOptions<QueryOptions>(
       this.#options.statementOptions,
       call.signal && { signal: call.signal },
+      call.timeoutMs === undefined ? undefined : { timeoutMs: call.timeoutMs },
       call.bytesLeft && { rowsBytesMax: call.bytesLeft() },
     )
   }

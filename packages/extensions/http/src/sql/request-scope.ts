@@ -21,6 +21,7 @@ export class RequestScope implements SessionCall {
   /** Aborted when the client disconnects. */
   readonly signal: AbortSignal
   readonly readOptions: ReadOptions & AttachOptions
+  readonly timeoutMs: number | undefined
   /**
    * Whether something is or may be committed. The request must then not get a status that invites a
    * retry.
@@ -34,10 +35,12 @@ export class RequestScope implements SessionCall {
     exchange: Exchange,
     limits: GatewayLimits,
     readOptions: ReadOptions & AttachOptions = {},
+    timeoutMs?: number,
   ) {
     this.exchange = exchange
     this.signal = exchange.signal
     this.readOptions = readOptions
+    this.timeoutMs = timeoutMs === undefined ? undefined : Math.min(timeoutMs, limits.timeoutMs)
     this.#limits = limits
   }
 
