@@ -34,17 +34,23 @@ export function testManagement(on: DatabaseHarness): void {
     ])
   })
 
-  test('are exported as SQLite files, which ifEmpty imports only if there is no table', async () => {
+  test('are exported as SQLite files, whose import overwrites tables only on request', async () => {
     const { client, db } = on
     const imported = client.database(`${db.name}-imported`)
     await db.execute('create table t as select 1 as v')
     const file = await buffer(db.export())
     expect(file.toString('latin1', 0, 15)).toBe('SQLite format 3')
-    await client.importDatabase(imported.name, db.export(), { ifEmpty: true })
+    await client.importDatabase(imported.name, db.export())
     await imported.execute('update t set v = v + 1')
-    const again = client.importDatabase(imported.name, file, { ifEmpty: true })
-    await expect(again).rejects.toMatchObject({ code: 'DATABASE_EXISTS' })
+    for (const options of [undefined, { ifEmpty: true }, { replace: false }]) {
+      const again = client.importDatabase(imported.name, file, options)
+      await expect(again).rejects.toMatchObject({ code: 'DATABASE_EXISTS' })
+    }
+    const both = client.importDatabase(imported.name, file, { ifEmpty: true, replace: true })
+    await expect(both).rejects.toMatchObject({ option: 'replace' })
     expect(await rowsOf(imported, 'select v from t')).toEqual([[2]])
+    await client.importDatabase(imported.name, file, { replace: true })
+    expect(await rowsOf(imported, 'select v from t')).toEqual([[1]])
   })
 
   test('reject writes that exceed their size limit', async () => {

@@ -28,7 +28,7 @@ export async function importManyTables(
   const file = await fileOf(script.join(';'))
   for (let attempt = 1; ; attempt++) {
     try {
-      return await client.importDatabase(database, file, { timeoutMs: TIMEOUT_MS })
+      return await client.importDatabase(database, file, { timeoutMs: TIMEOUT_MS, replace: true })
     } catch (error) {
       // Release 0.6.0, which can run as `--base`, says "takes".
       if (attempt === ATTEMPTS || !/(took|takes) longer than/.test(String(error))) throw error

@@ -40,7 +40,9 @@ export const ENGINE_ATTACKS: readonly Attack[] = [
     name: `engine: file with ${name}`,
     async run(target) {
       const [client, file] = await Promise.all([target.connect(), fileOf(script)])
-      await target.repeat(1, () => client.importDatabase('loaded', file, { timeoutMs: 1000 }))
+      await target.repeat(1, () =>
+        client.importDatabase('loaded', file, { timeoutMs: 1000, replace: true }),
+      )
     },
   })),
   {

@@ -59,6 +59,12 @@ await test('status, backup and load', async () => {
   const file = await buffer(await files.backup())
   await buffer(await files.load('begin; insert into b values (3); commit;'))
   assert.deepEqual(await column('select n from b'), [1, 2, 3])
+  await assert.rejects(async () => buffer(await files.load(file, 'dump')), /409/)
+  assert.deepEqual(await column('select n from b'), [1, 2, 3])
+  const tables = await column(
+    "select name from sqlite_schema where type = 'table' and name not glob 'sqlite_*'",
+  )
+  await db.execute(tables.toReversed().map((name) => `drop table "${name}"`))
   await buffer(await files.load(file, 'dump'))
   assert.deepEqual(await column('select n from b'), [1, 2])
 })

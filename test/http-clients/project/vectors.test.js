@@ -131,7 +131,7 @@ await test('a file of libSQL with vector indexes loads, and can be searched and 
   )
   await source.execute("insert into named select 'row ' || id, e from doc")
 
-  const response = await fetch(`${GATEWAY}/d/${DATABASE}/db/load`, {
+  const response = await fetch(`${GATEWAY}/d/${DATABASE}/db/load?replace=true`, {
     method: 'POST',
     headers: { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/octet-stream' },
     body: readFileSync(file),

@@ -60,7 +60,7 @@ test.each([
     coalesced: () => Promise.all([1, 2, 3, 4].map(() => db.execute(INSERT))),
     transaction: () => db.transaction((tx) => tx.execute(INSERT)),
     export: () => buffer(db.export()),
-    import: () => db.importDatabase('shop', file),
+    import: () => db.importDatabase('shop', file, { replace: true }),
     enableChanges: () => enableChanges(db.database('shop')),
     trimChanges: () => trimChanges(db.database('shop')),
     storeCursor: () => storeCursor(db.database('shop'), 'c', { expected: undefined, value: '' }),

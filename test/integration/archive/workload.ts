@@ -50,7 +50,7 @@ export async function change(client: Client, random: SeededRandom): Promise<void
     () => client.copyDatabase(name, other),
     () => client.copyDatabase(name, other),
     () => client.dropDatabase(name),
-    () => client.importDatabase(name, file),
+    () => client.importDatabase(name, file, { replace: true }),
     () => client.setSizeLimit(random.pick([null, 1 << 30]), { database: name }),
   ])
   await pick().catch(unlessTyped)

@@ -114,7 +114,7 @@ test('an undo keeps the present holder, and does not revive a former one, also u
   cluster.network.thaw('client-0')
   expect(await cluster.run(former.ended)).toMatchObject({ code: 'LEASE_LOST' })
   for (const name of ['main', 'restored']) {
-    await cluster.run(b.importDatabase(name, file))
+    await cluster.run(b.importDatabase(name, file, { replace: true }))
     const write = a.database(name).batch([fence, 'insert into t values (1)'])
     await expect(cluster.run(write)).rejects.toMatchObject({
       code: 'CONSTRAINT_CHECK',
@@ -177,7 +177,8 @@ test.each(Array.from({ length: SEEDS }, (_, i) => SEED + i))(
       }
       await cluster.until(() => holder !== frozen, 'another holder')
       await cluster.run(pause(1_000))
-      if (round % 2 === 0) await cluster.run(operator.importDatabase('main', file))
+      if (round % 2 === 0)
+        await cluster.run(operator.importDatabase('main', file, { replace: true }))
       cluster.network.thaw(`client-${frozen}`)
       await cluster.run(sleep(cluster.clock, 3_000))
     }

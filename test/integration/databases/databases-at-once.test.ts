@@ -54,7 +54,7 @@ class Actor {
         return
       }
       case 3:
-        return client.importDatabase(name, await exported(client))
+        return client.importDatabase(name, await exported(client), { replace: true })
       case 4: {
         const file = await exported(database)
         expect(Buffer.from(file.subarray(0, 15)).toString()).toBe('SQLite format 3')

@@ -62,7 +62,7 @@ describe('in a cluster', () => {
   const parts = (): number =>
     replica(leader).state.databases.encodeDrafts().drafts[0]?.sequence ?? 0
   const load = (source: ImportSource, options?: ImportOptions, name = 'main'): Promise<string> =>
-    client.importDatabase(name, source, options).then(
+    client.importDatabase(name, source, { replace: true, ...options }).then(
       () => 'ok',
       ({ code }) => code,
     )
@@ -289,9 +289,9 @@ describe('in a cluster', () => {
         secret: undefined,
         token: await tokenOf({ cluster, client }, 'tenant'),
       })
-      await expect(cluster.run(tenant.importDatabase('main', slowly))).rejects.toThrow(
-        'scratchBytesPerPrincipalMax',
-      )
+      await expect(
+        cluster.run(tenant.importDatabase('main', slowly, { replace: true })),
+      ).rejects.toThrow('scratchBytesPerPrincipalMax')
       await cluster.run(tenant.close())
       await cluster.run(client.setSizeLimit(128 << 10))
       expect(await cluster.run(load(file))).toBe('DATABASE_FULL')
@@ -311,7 +311,9 @@ test(
     }
     try {
       await using ql = await open({ dataDir: join(directory, 'node'), bootstrap: true, limits })
-      await ql.client.importDatabase('main', new Blob([file as Uint8Array<ArrayBuffer>]))
+      await ql.client.importDatabase('main', new Blob([file as Uint8Array<ArrayBuffer>]), {
+        replace: true,
+      })
       await backup(ql.client, join(directory, 'backup'))
       const archive = await openArchive(join(directory, 'backup'))
       await archive.restoreInto(ql.client, 'main', { as: 'restored' })

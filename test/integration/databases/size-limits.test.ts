@@ -143,7 +143,9 @@ describe('the size limit of a database', () => {
     for (let i = 0; i < 5; i++) await cluster.run(db.execute(INSERT))
     const chunks = await cluster.run(collect(db.export()))
     await cluster.run(client.setSizeLimit(20 * PAGE, { database: 'main' }))
-    const refused = await cluster.run(errorOf(client.importDatabase('main', Buffer.concat(chunks))))
+    const refused = await cluster.run(
+      errorOf(client.importDatabase('main', Buffer.concat(chunks), { replace: true })),
+    )
     expect(refused).toMatchObject({ code: 'DATABASE_FULL' })
     expect(refused?.message).toContain('exceeds the database size limit of 0.1 MiB (20 pages)')
     await cluster.run(client.setSizeLimit(20 * PAGE, { database: 'shop' }))

@@ -74,7 +74,9 @@ test('a commit that becomes a draft has its changes, and a load that does begins
   await cluster.run(client.execute('insert into t values (1, randomblob(2000000)), (2, 2)'))
   await cluster.run(client.execute('delete from t where id = 2'))
   expect(await feedOf(client)).toEqual(['insert', 'insert', 'delete'])
-  await cluster.run(client.importDatabase('main', await cluster.run(buffer(client.export()))))
+  await cluster.run(
+    client.importDatabase('main', await cluster.run(buffer(client.export())), { replace: true }),
+  )
   await cluster.run(client.execute('update t set v = 1'))
   expect(await feedOf(client)).toEqual(['update'])
 })

@@ -146,7 +146,7 @@ describe('a cursor', () => {
   test.each<[string, (root: Client, db: Database) => Promise<unknown>, string]>([
     [
       'a load',
-      async (root, db) => root.importDatabase('shop', await exported(db)),
+      async (root, db) => root.importDatabase('shop', await exported(db), { replace: true }),
       'CURSOR_INVALID',
     ],
     ['a drop', (root) => root.dropDatabase('shop'), 'DATABASE_NOT_FOUND'],

@@ -150,11 +150,16 @@ test('settings last for their request only', async () => {
   expect(await text('/db/execute', ['insert into child values (7)'])).toContain('FOREIGN KEY')
 })
 
-test('a backup is loaded, also in WAL mode', async () => {
+test('a backup is loaded, also in WAL mode, and overwrites tables only with ?replace', async () => {
   const file = Buffer.from(await (await send(`${fixture.url}/db/backup`, token)).arrayBuffer())
   await text('/db/execute', ['delete from child'])
-  expect((await send(`${fixture.url}/db/load`, token, file.subarray(0, 5000))).status).toBe(400)
-  expect(await json('/db/load', file.fill(2, 18, 20))).toEqual({ results: [] })
+  expect(await (await send(`${fixture.url}/db/load`, token, file)).text()).toContain(
+    'already has tables',
+  )
+  expect(await count('child')).toBe(0)
+  const cut = file.subarray(0, 5000)
+  expect((await send(`${fixture.url}/db/load?replace`, token, cut)).status).toBe(400)
+  expect(await json('/db/load?replace=true', file.fill(2, 18, 20))).toEqual({ results: [] })
   expect(await count('child')).toBe(1)
 })
 

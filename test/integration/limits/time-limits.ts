@@ -16,7 +16,7 @@ function timed(value: number, exceed: LimitCase['exceed']): LimitCase {
 const load =
   (script: string): LimitCase['exceed'] =>
   async ({ cluster, client }) =>
-    cluster.run(client.importDatabase('loaded', await fileOf(script)))
+    cluster.run(client.importDatabase('loaded', await fileOf(script), { replace: true }))
 
 export const TIME_LIMITS: LimitCases = {
   statementTimeLimitMs: timed(NODE.statementTimeLimitMs, ({ cluster, client }) =>

@@ -186,7 +186,7 @@ test('a copy sends only its own messages, and a restored source repeats none', a
   await send(root.database('copy'), 2)
   expect(await settled(root, 'select source from log order by v')).toEqual(['shop', 'copy'])
   expect(await outbox(root.database('copy'))).toEqual(['INVALID_ARGUMENT'])
-  await run(root.importDatabase('shop', file.value as Uint8Array))
+  await run(root.importDatabase('shop', file.value as Uint8Array, { replace: true }))
   await send(shop, 3)
   expect(await log()).toEqual([1, 2, 3])
   expect(await outbox(shop)).toEqual([])

@@ -172,7 +172,7 @@ test('the cache follows a database that is replaced by an import, or dropped and
     const tenant = db.database('tenant')
     const replacements = [
       () => plain.copyDatabase('main', 'tenant'),
-      () => plain.importDatabase('tenant', plain.export()),
+      () => plain.importDatabase('tenant', plain.export(), { replace: true }),
       () => plain.dropDatabase('tenant').then(() => plain.copyDatabase('main', 'tenant')),
     ]
     for (const replace of replacements) {

@@ -135,7 +135,8 @@ test('a stream leaves a node that has restarted, or is cut off from the leader',
 test('pages need the role admin, and notices name only what may be read', async () => {
   const { cluster, client, insert, caughtUp, login } = await setUp(1)
   const after = client.position
-  const fill = (name: string) => cluster.run(client.importDatabase(name, client.export()))
+  const fill = (name: string) =>
+    cluster.run(client.importDatabase(name, client.export(), { replace: true }))
   await fill('shop')
   await cluster.run(client.dropDatabase('shop'))
   await cluster.run(client.createDatabase('shop'))

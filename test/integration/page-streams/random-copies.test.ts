@@ -49,8 +49,8 @@ function change(client: Client, random: SeededRandom, clock: Clock): Promise<unk
     () => client.createDatabase(name),
     () => client.copyDatabase(name, other),
     () => client.dropDatabase(name),
-    () => client.importDatabase(name, file),
-    () => client.importDatabase(name, file, { signal: signal() }),
+    () => client.importDatabase(name, file, { replace: true }),
+    () => client.importDatabase(name, file, { signal: signal(), replace: true }),
     () => client.setSizeLimit(random.pick([null, 1 << 30]), { database: name }),
   ])()
 }

@@ -51,7 +51,7 @@ function change(client: Client, random: SeededRandom): Promise<unknown> {
     () => client.createDatabase(name),
     () => client.copyDatabase(name, other),
     () => (random.chance(0.5) ? client.dropDatabase(name) : client.createDatabase(other)),
-    () => client.importDatabase(name, file),
+    () => client.importDatabase(name, file, { replace: true }),
   ])()
 }
 

@@ -46,7 +46,7 @@ describe('a read with attach', () => {
       expect(columns).toMatchObject([{ table: 't', column: 'n' }])
       await using tx = await client.begin({ attach, readOnly: true })
       await other.execute('update t set n = 8')
-      await client.importDatabase('tenant-7', await buffer(client.export()))
+      await client.importDatabase('tenant-7', await buffer(client.export()), { replace: true })
       await tx.execute('create temp table copied as select n from other.t')
       expect(await tx.query('select * from copied')).toEqual([{ n: 1 }])
     }

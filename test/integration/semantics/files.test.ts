@@ -39,7 +39,7 @@ test('`load` runs a script in parts, whose ends may be within strings and trigge
   const image = await readImage(file, undefined, (bytes, total) => progress.push(bytes / total))
   expect(progress.length).toBeGreaterThan(3)
   expect(progress.at(-1)).toBe(1)
-  await on.run(on.client.importDatabase(on.db.name, image))
+  await on.run(on.client.importDatabase(on.db.name, image, { replace: true }))
   expect(await on.rows('select v from t')).toEqual([[lines], [line]])
 
   writeFileSync(file, Buffer.of(10, 0xfc), { flag: 'a' })

@@ -37,7 +37,7 @@ const flip = (fromEnd: number) => (bytes: Buffer) => {
 /** Loads the file, and compares the results of the queries with those of the shell on the original. */
 async function expectAsStock(path: string, ...queries: string[]): Promise<string> {
   const image = await readImage(path)
-  await on.run(on.client.importDatabase(on.db.name, image))
+  await on.run(on.client.importDatabase(on.db.name, image, { replace: true }))
   const loaded = newPath()
   await writeFile(loaded, image.stream())
   const all = ['.mode quote', ...queries, 'pragma integrity_check']
@@ -94,9 +94,13 @@ describe.skipIf(!hasStockShell)('a file in WAL mode', () => {
   test('is imported by a program through readDatabaseFile()', async () => {
     const file = withWal(TWO_COMMITS, 1024)
     await expect(
-      on.run(on.client.importDatabase(on.db.name, fs.readFileSync(file))),
+      on.run(on.client.importDatabase(on.db.name, fs.readFileSync(file), { replace: true })),
     ).rejects.toMatchObject({ hint: expect.stringContaining('readDatabaseFile()') })
-    await on.run(on.client.importDatabase(on.db.name, await readDatabaseFile(pathToFileURL(file))))
+    await on.run(
+      on.client.importDatabase(on.db.name, await readDatabaseFile(pathToFileURL(file)), {
+        replace: true,
+      }),
+    )
     expect(await on.rows(SUM[0]!)).toEqual([[400, 800]])
     await expect(readDatabaseFile(`${file}-wal`)).rejects.toThrow('not an SQLite 3 database')
   })
@@ -117,11 +121,11 @@ describe.skipIf(!hasStockShell)('a file in WAL mode', () => {
     const file = withWal(TWO_COMMITS)
     const image = await readImage(file)
     stock(file, '.dbconfig no_ckpt_on_close on', 'update t set n = 3')
-    await on.run(on.client.importDatabase(on.db.name, image))
+    await on.run(on.client.importDatabase(on.db.name, image, { replace: true }))
     stock(file, 'update t set n = 4')
-    await expect(on.run(on.client.importDatabase(on.db.name, image))).rejects.toThrow(
-      'changed while it was being read',
-    )
+    await expect(
+      on.run(on.client.importDatabase(on.db.name, image, { replace: true })),
+    ).rejects.toThrow('changed while it was being read')
     expect(await on.rows(SUM[0]!)).toEqual([[400, 800]])
   })
 })

@@ -77,7 +77,7 @@ test('a dump with a virtual table is refused with a hint to `load`, which restor
     code: 'STATEMENT_REFUSED',
     hint: expect.stringContaining('quorumlite load'),
   })
-  await on.run(on.client.importDatabase(on.db.name, await scriptToFile(dump)))
+  await on.run(on.client.importDatabase(on.db.name, await scriptToFile(dump), { replace: true }))
   expect(await on.rows("select * from note('red')")).toEqual([['red apples']])
 })
 
@@ -89,14 +89,18 @@ describe('a script for `load`', () => {
   ])('loses no row in the migrations of %s %s', async (tool, begin, commit) => {
     const [create, rebuild] = scriptsOf(tool)
     const script = ['pragma foreign_keys = on;', create, ROWS, begin, rebuild, commit].join('\n')
-    await on.run(on.client.importDatabase(on.db.name, await scriptToFile(script)))
+    await on.run(
+      on.client.importDatabase(on.db.name, await scriptToFile(script), { replace: true }),
+    )
     await expectAllRows()
   })
 
   test('may choose a layout and a journal, which changes nothing', async () => {
     const script = `pragma page_size = 8192; pragma auto_vacuum = full; pragma locking_mode = exclusive;
       PRAGMA journal_mode=OFF; create table t as select 1; vacuum; pragma journal_mode = delete`
-    await on.run(on.client.importDatabase(on.db.name, await scriptToFile(script)))
+    await on.run(
+      on.client.importDatabase(on.db.name, await scriptToFile(script), { replace: true }),
+    )
     expect(await on.rows('select * from t, pragma_page_size')).toEqual([[1, 4096]])
   })
 

@@ -35,7 +35,9 @@ const CRAFTED = `create table t (a, b); create table other (a); insert into t va
   update sqlite_schema set sql = sql || iif(name = 'by_a', ' /* open', char(0) || '; ${INJECTED_SQL}')`
 
 async function load(script: string): Promise<void> {
-  await run(scene.client.importDatabase(scene.db.name, await scriptToFile(script)))
+  await run(
+    scene.client.importDatabase(scene.db.name, await scriptToFile(script), { replace: true }),
+  )
 }
 
 async function read(after: string): Promise<ChangeBatch[]> {

@@ -31,7 +31,8 @@ test.each<[string, (script: string) => Promise<unknown>]>([
   ['the shell, up to .quit', (script) => on.shell(`${script}\n.quit\n`)],
   [
     'load',
-    async (script) => on.run(on.client.importDatabase(on.db.name, await scriptToFile(script))),
+    async (script) =>
+      on.run(on.client.importDatabase(on.db.name, await scriptToFile(script), { replace: true })),
   ],
 ])('%s leaves that state on every node', async (_, run) => {
   await run(SCRIPT)

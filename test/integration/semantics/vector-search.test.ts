@@ -201,7 +201,7 @@ describe('a load', () => {
       update sqlite_schema set sql = '${index}' where name = 'doc_idx';`)
 
   test("converts libSQL's index, and its export can be loaded again", async () => {
-    await on.run(on.client.importDatabase(on.db.name, await libsqlFile(DOC)))
+    await on.run(on.client.importDatabase(on.db.name, await libsqlFile(DOC), { replace: true }))
     const copy = `${on.db.name}-copy`
     await on.run(on.client.importDatabase(copy, () => on.db.export()))
     for (const db of [on.db, on.client.database(copy)]) {
@@ -226,7 +226,9 @@ describe('a load', () => {
     'refuses an index that cannot work, and changes nothing (%#)',
     async (schema, index, reason) => {
       await on.execute('create table kept (v)')
-      const load = on.client.importDatabase(on.db.name, await libsqlFile(schema, index))
+      const load = on.client.importDatabase(on.db.name, await libsqlFile(schema, index), {
+        replace: true,
+      })
       await expect(on.run(load)).rejects.toMatchObject(failure(reason, 'UNSUPPORTED_DATABASE_FILE'))
       expect(await on.rows('select name from sqlite_schema')).toEqual([['kept']])
     },

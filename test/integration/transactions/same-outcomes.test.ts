@@ -80,7 +80,7 @@ test.each<[string, Change]>([
     async (db) => {
       await db.copyDatabase('main', 'copy')
       await db.database('copy').execute('analyze')
-      await db.importDatabase('main', db.database('copy').export())
+      await db.importDatabase('main', db.database('copy').export(), { replace: true })
     },
   ],
 ])('all connections have the new statistics after %s', (_name, change) => after(change, BY_PROJECT))

@@ -23,7 +23,7 @@ export async function loadImage(
       hint: 'Load into a different database, or pass --replace to overwrite the existing contents.',
     })
   }
-  await client.importDatabase(database, image, { ...options, ifEmpty: !replace })
+  await client.importDatabase(database, image, { ...options, replace })
 }
 
 /** Reads a database file, or runs an SQL script and returns the database that it creates. */

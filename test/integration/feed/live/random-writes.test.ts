@@ -148,7 +148,7 @@ const SCRIPTS: readonly (readonly [string, string])[] = [
 function write(client: Client, random: Random, file: Uint8Array): [Promise<unknown>, string[]] {
   const pick = <T>(all: readonly T[]): T => all[randomInteger(random, 0, all.length - 1)]!
   const choice = random.next()
-  if (choice < 0.01) return [client.importDatabase('main', file), [ANY]]
+  if (choice < 0.01) return [client.importDatabase('main', file, { replace: true }), [ANY]]
   if (choice < 0.2) {
     const [sql, tables] = pick(SCRIPTS)
     return [client.execute(sql), tables.split(' ')]

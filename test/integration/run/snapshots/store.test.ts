@@ -22,7 +22,7 @@ const start = useMachines()
 /** Returns a function that restores the database as it is now. */
 async function backUp({ client, store }: Machines): Promise<() => Promise<unknown>> {
   const file = await buffer(store.db.export())
-  return () => client.importDatabase(store.db.name, file)
+  return () => client.importDatabase(store.db.name, file, { replace: true })
 }
 
 /** Returns a store that has never been claimed. */

@@ -89,6 +89,7 @@ const CALL_RULES: Readonly<Record<string, OptionRule>> = {
   ifExists: rule.boolean,
   create: rule.boolean,
   ifEmpty: rule.boolean,
+  replace: rule.boolean,
   force: rule.boolean,
 }
 

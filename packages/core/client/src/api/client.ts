@@ -116,9 +116,10 @@ export interface Client extends Database, AsyncDisposable {
   databases(options?: OperationOptions): Promise<readonly DatabaseInfo[]>
 
   /**
-   * Replaces a database's contents with an SQLite file of any size, in a single write. The file is
-   * streamed to the leader's disk, validated, and replicated. Reads are not blocked, and writes are
-   * blocked only during the last phase.
+   * Loads an SQLite file of any size into a new or empty database, in a single write. To overwrite
+   * a database that has tables, set `replace`. The file is streamed to the leader's disk,
+   * validated, and replicated. Reads are not blocked, and writes are blocked only during the last
+   * phase.
    *
    * The upload restarts after a leader change. If more than 32 MiB has been consumed from a source
    * that can be read only once, the import fails with NOT_EXECUTED instead.
@@ -126,7 +127,8 @@ export interface Client extends Database, AsyncDisposable {
    * The file must be in the same format as an export: 4096-byte pages, UTF-8, and not in WAL mode.
    * `readDatabaseFile` from `quorumlite/admin` converts any SQLite file to that format.
    *
-   * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE, DATABASE_FULL, DISK_LOW, or any write error
+   * @throws QuorumliteError DATABASE_EXISTS, UNSUPPORTED_DATABASE_FILE, DATABASE_FULL, DISK_LOW, or
+   * any write error
    * @example
    * const file = await fs.openAsBlob('export.db')
    * await client.importDatabase('main', file, { onProgress: console.log })

@@ -359,9 +359,12 @@ export interface ImportOptions extends OperationOptions {
   /** Whether a successful import creates the database if it does not exist. Default: true. */
   readonly create?: boolean
   /**
-   * If true, the import fails with DATABASE_EXISTS if the database contains a table or view. This
-   * is checked at commit time, so the import never overwrites a concurrent write. Default: false.
+   * Allows the import to overwrite a database that contains tables or views. Without it, such an
+   * import fails with DATABASE_EXISTS. This is checked at commit time, so the import never
+   * overwrites a concurrent write. Default: false.
    */
+  readonly replace?: boolean
+  /** The opposite of `replace`. */
   readonly ifEmpty?: boolean
   /**
    * The import fails if it makes no progress for this many milliseconds. Default: ten minutes. Use

@@ -1,4 +1,4 @@
-import { PAGE_BYTES, QuorumliteError, type ClientResponseBody } from '@quorumlite/wire'
+import { OptionError, PAGE_BYTES, QuorumliteError, type ClientResponseBody } from '@quorumlite/wire'
 import type { ImportSource } from '../api/client.ts'
 import type { ImportOptions, ImportProgress } from '../api/options.ts'
 import { readOutcome, type RecordedOutcome } from '../connections/node-connection.ts'
@@ -13,8 +13,10 @@ import { toRereadable, withUpload } from './chunked-upload.ts'
 export function toSendImport(
   database: string,
   content: ImportSource,
-  { create = true, ifEmpty, onProgress }: ImportOptions,
+  options: ImportOptions,
 ): SendWrite {
+  const { create = true, replace, ifEmpty = !replace, onProgress } = options
+  if (replace === ifEmpty) throw new OptionError('replace', `contradicts ifEmpty: ${ifEmpty}`)
   const source = toRereadable(content)
   let uploads = 0
   return (connection, number, deadline, onSent) => {

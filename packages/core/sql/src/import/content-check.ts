@@ -71,7 +71,7 @@ export function checkContent(
 export function requireEmpty(replaced: Connection): void {
   if (!replaced.cached("SELECT 1 FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*'").get()) return
   throw new QuorumliteError('DATABASE_EXISTS', 'the target database already has tables', {
-    hint: 'Load into a different database, or allow the load to replace the existing contents.',
+    hint: 'Load into a different database, or overwrite this one with the `replace` option (--replace, or replace=true over HTTP).',
   })
 }
 

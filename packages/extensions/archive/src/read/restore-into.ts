@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Client, ImportOptions } from '@quorumlite/client'
+import { type Client, type ImportOptions, WriteError } from '@quorumlite/client'
 import { reachesFleet } from '@quorumlite/client/internal'
 import type { Clock } from '@quorumlite/runtime'
 import { checkDatabaseName, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
@@ -46,7 +46,7 @@ export async function restoreInto(
     onProgress: ({ phase, bytes }) => onProgress?.({ phase, bytes, bytesTotal: size }),
   }
   if (exists) {
-    await client.importDatabase(name, source, load)
+    await client.importDatabase(name, source, { ...load, replace: true })
     return restored
   }
   // The database is imported under a temporary name and then copied. Unlike an import, a copy fails
@@ -71,7 +71,11 @@ export async function restoreInto(
     await client.dropDatabase(staged).catch(() => undefined)
     throw cause
   }
-  await client.dropDatabase(staged)
+  await client.dropDatabase(staged).catch((cause: QuorumliteError) => {
+    const message = `database '${name}' was restored, but its temporary copy '${staged}' could not be dropped: ${cause.message}`
+    const hint = 'Do not repeat the restore. Drop the temporary copy.'
+    throw new WriteError(cause.code, 'executed', message, { cause, hint, retryable: false })
+  })
   return restored
 }
 

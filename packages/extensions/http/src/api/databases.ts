@@ -115,13 +115,15 @@ export const DATABASE_ENDPOINTS = [
     },
     async ({ client, param, query, file, signal }) => {
       const name = param('database')
-      if (query.replace !== 'true') await refuseIfFilled(client, name, { signal })
-      await client.importDatabase(name, file.toUpload(file.chunks()), { signal })
+      const replace = query.replace === 'true'
+      if (!replace) await refuseIfFilled(client, name, { signal })
+      await client.importDatabase(name, file.toUpload(file.chunks()), { replace, signal })
       return {}
     },
   ),
 ]
 
+/** Spares the client an upload that the leader would refuse at its end. */
 async function refuseIfFilled(client: Client, name: string, options: OperationOptions) {
   const objects = await client
     .database(name)

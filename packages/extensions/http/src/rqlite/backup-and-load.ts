@@ -42,8 +42,8 @@ export async function answerBackup(c: RequestContext, context: GatewayContext): 
 }
 
 /**
- * Answers `/db/load`. If the body is an SQLite file, it replaces the database. Any other body is
- * run in the database as an SQL script.
+ * Answers `/db/load`. If the body is an SQLite file, it is imported, and overwrites existing tables
+ * only with `?replace`. Any other body is run in the database as an SQL script.
  */
 export async function answerLoad(c: RequestContext, context: GatewayContext): Promise<Response> {
   const { body, client } = c.var
@@ -64,6 +64,7 @@ export async function answerLoad(c: RequestContext, context: GatewayContext): Pr
     head.fill(1, MODE_OFFSET, MODE_OFFSET + 2)
     await client.importDatabase(database, body.toUpload(whole()), {
       create: false,
+      replace: ['', 'true'].includes(c.req.query('replace') ?? 'false'),
       signal: exchange.signal,
     })
     return respondJson(c, '{"results":[]}')
