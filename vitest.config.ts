@@ -171,8 +171,9 @@ export default defineConfig({
     },
     // Without the cache, every project of every run transforms the same sources again.
     experimental: { fsModuleCache: true },
-    // The generated codecs are 600 KB of plain JavaScript, which Node can import as it is.
-    server: { deps: { external: [/wire\/generated\//] } },
+    // The generated codecs and the AWS SDK are large files of plain JavaScript, which Node can import
+    // as they are.
+    server: { deps: { external: [/wire\/generated\//, /archive\/bundle\//] } },
     pool: 'forks',
     maxWorkers: 2,
     // For tests that never end. A busy machine can be ten times as slow as an idle one.

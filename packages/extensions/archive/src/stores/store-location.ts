@@ -18,6 +18,9 @@ export interface Bucket {
    * that depends on the endpoint and the name.
    */
   readonly forcePathStyle: boolean | undefined
+  /** The server-side encryption that uploads ask for. If undefined, the bucket's default applies. */
+  readonly sse: (typeof SSE_KINDS)[number] | undefined
+  readonly sseKmsKeyId: string | undefined
 }
 
 export interface BucketLocation {
@@ -31,8 +34,9 @@ export interface BucketLocation {
 type Location = { readonly path: string } | BucketLocation
 
 const FORMS = 'must be s3://BUCKET/PATH, file:///PATH or a path'
-/** The allowed query parameters, which have the same names as in Litestream's URLs. */
-const PARAMETERS = ['endpoint', 'region', 'forcePathStyle']
+/** The allowed query parameters. The first three have the same names as in Litestream's URLs. */
+const PARAMETERS = ['endpoint', 'region', 'forcePathStyle', 'sse', 'sseKmsKeyId']
+const SSE_KINDS = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const
 const HAS_PARAMETER = new RegExp(`[?&](${PARAMETERS.join('|')})=`)
 const NO_CREDENTIALS =
   'must not contain credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead'
@@ -126,5 +130,12 @@ function readParameters(name: string, query: string | undefined): Bucket | strin
     return 'must set forcePathStyle to true or false'
   if (style === 'false' && endpoint && !URL.canParse(`http://${name}.${endpoint.host}`))
     return 'must use a host name as its endpoint, not an IP address, when forcePathStyle=false'
-  return { name, region, endpoint, forcePathStyle: style ? style === 'true' : undefined }
+  const sseKmsKeyId = parameters.get('sseKmsKeyId') ?? undefined
+  const kind = parameters.get('sse') ?? (sseKmsKeyId && 'aws:kms')
+  const sse = SSE_KINDS.find((each) => each === kind)
+  if (kind && !sse) return `must set sse to one of ${SSE_KINDS.join(', ')}`
+  if (sseKmsKeyId && (sse === 'AES256' || /[^!-~]/.test(sseKmsKeyId)))
+    return 'must set sseKmsKeyId to the ID, ARN or alias of a KMS key, and not with sse=AES256'
+  const forcePathStyle = style ? style === 'true' : undefined
+  return { name, region, endpoint, forcePathStyle, sse, sseKmsKeyId }
 }
