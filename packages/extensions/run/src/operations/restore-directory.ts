@@ -73,7 +73,7 @@ export async function restoreDirectory(
       onCompared: (_path, _compared, changed) =>
         onProgress?.(Math.min((bytes += changed), size.bytes), size.bytes),
     })
-    await client.importDatabase(RUN_DATABASE, () => staging.db.export(), { signal })
+    await client.importDatabase(RUN_DATABASE, () => staging.db.export(), { replace: true, signal })
     return { ...size, token: claimed.token }
   } finally {
     // If this fails, the next restore drops the database.
