@@ -436,7 +436,8 @@ void QL_EXPORT(ql_conn_poll_every)(sqlite3 *conn, int operations);
 int QL_EXPORT(ql_conn_read_schema)(sqlite3 *conn, int bytes, double memory_max);
 
 /* Changes a setting until ql_conn_reset, also inside a transaction. `setting` is 0 for foreign_keys, 1 for
-** defer_foreign_keys, 2 for recursive_triggers, 3 for legacy_alter_table, and 4 for writable_schema. */
+** defer_foreign_keys, 2 for recursive_triggers, 3 for legacy_alter_table, 4 for writable_schema, and 5 for refusing
+** statements that would change rows through a foreign key action. */
 int QL_EXPORT(ql_conn_set)(sqlite3 *conn, uint32_t setting, int on);
 
 /* Separates the statements of a request: outputs and ql_conn_state report rowid 0 until a row is inserted. The SQL function

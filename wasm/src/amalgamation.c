@@ -4,6 +4,7 @@
 /* The functions of ours that the patches call. */
 #include "sql/planning.h"
 #include "sql/schema-steps.h"
+#include "sql/settings.h"
 #include "sql/shadow-tables.h"
 #include "sql/written-tables.h"
 

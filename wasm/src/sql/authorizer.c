@@ -29,7 +29,6 @@ static const pragma_rule pragma_rules[] = {
     {"auto_vacuum", QUERY, 0},
     {"collation_list", QUERY, 0},
     {"compile_options", QUERY, 0},
-    {"data_version", QUERY, 0}, /* used by FTS5 */
     {"database_list", QUERY, 0},
     {"encoding", QUERY, "UTF-8"},
     {"foreign_key_check", DESCRIBE, 0},
@@ -113,7 +112,10 @@ static int authorize_setting(ql_conn *conn, uint32_t setting, const char *argume
 }
 
 static int authorize_pragma(ql_conn *conn, const char *name, const char *argument, const char *schema) {
-  for (uint32_t i = 0; i < QL_SETTING_COUNT; i++) {
+  /* The value of data_version belongs to one connection, and a client has none of its own, so it
+  ** could not detect changes with it. Only FTS5 may read it. */
+  if (sqlite3_stricmp(name, "data_version") == 0 && (!conn->preparing || ql_is_nested_compilation(conn->db))) return SQLITE_OK;
+  for (uint32_t i = 0; i < QL_SETTING_REFUSE_ACTIONS; i++) {
     if (sqlite3_stricmp(name, ql_settings[i].name) != 0) continue;
     if (is_temp(schema)) return deny(conn, "PRAGMA temp.%s is not allowed", name, 0);
     return argument ? authorize_setting(conn, i, argument) : SQLITE_OK;
@@ -162,8 +164,12 @@ int ql_authorize(void *context, int action, const char *a, const char *b, const 
   ql_written_note(&conn->written, action, a, b, schema);
   switch (action) {
     case SQLITE_SELECT:
-    case SQLITE_READ:
     case SQLITE_RECURSIVE:
+      return SQLITE_OK;
+
+    case SQLITE_READ:
+      /* This table runs its PRAGMA in the same way as FTS5 does: see authorize_pragma. */
+      if (sqlite3_stricmp(a, "pragma_data_version") == 0) return deny(conn, "PRAGMA data_version is not allowed", 0, 0);
       return SQLITE_OK;
 
     case SQLITE_INSERT:

@@ -31,6 +31,7 @@ typedef struct {
   uint32_t statement_kind;      /* QL_STATEMENT_* of the last ql_prepare */
   /* One bit for each setting that was changed since the last ql_conn_reset. */
   uint32_t settings_changed;
+  int refuses_actions;          /* QL_SETTING_REFUSE_ACTIONS */
   sqlite3_int64 earlier_rowid;  /* last_insert_rowid() at the last ql_conn_next_statement */
   sqlite3_int64 changes_before; /* sqlite3_total_changes64 at the last ql_conn_reset */
   /* Set if FTS5 has changed its settings, which it keeps in the connection even after a
@@ -69,9 +70,13 @@ int ql_conn_limit_temp(ql_conn *conn);
 
 /* sqlite-internals.h */
 void ql_allow_quoted_strings(sqlite3 *db, int allow);
+int ql_is_nested_compilation(sqlite3 *db);
+void ql_forget_actions(sqlite3 *db);
 
 /* settings.c */
-#define QL_SETTING_COUNT 5u
+#define QL_SETTING_COUNT 6u
+/* The last setting. It has no PRAGMA, unlike those before it. */
+#define QL_SETTING_REFUSE_ACTIONS 5u
 typedef struct {
   const char *name;
   int initial;

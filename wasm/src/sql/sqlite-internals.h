@@ -8,6 +8,18 @@ void ql_allow_quoted_strings(sqlite3 *db, int allow) {
   db->flags = allow ? db->flags | both : db->flags & ~both;
 }
 
+/* Whether SQLite is compiling a statement of its own while it compiles another one, as a virtual
+** table does when it is first used. */
+int ql_is_nested_compilation(sqlite3 *db) { return db->pParse && db->pParse->pOuterParse; }
+
+/* Discards the compiled foreign key actions. SQLite keeps them in the schema and in statements. */
+void ql_forget_actions(sqlite3 *db) {
+  for (int i = 0; i < db->nDb; i++) {
+    if (db->aDb[i].pSchema) sqlite3FkClearTriggerCache(db, i);
+  }
+  sqlite3ExpirePreparedStatements(db, 0);
+}
+
 int ql_has_statistics(sqlite3 *db) {
   const Hash *tables = &db->aDb[0].pSchema->tblHash;
   return sqlite3HashFind(tables, "sqlite_stat1") || sqlite3HashFind(tables, "sqlite_stat4");

@@ -28,6 +28,7 @@ export function refusalHint(reason: string): string | undefined {
 const PRAGMA_HINTS: readonly (readonly [names: readonly string[], hint: string])[] = [
   [SETTINGS, SETTING_HINT],
   [['optimize'], READ_ONLY_HINT],
+  [['data_version'], 'To detect changes, use a live query or the change feed.'],
   [['encoding'], 'Remove this pragma. All databases use UTF-8.'],
   [['max_page_count'], "To limit a database's size, use `setSizeLimit()`."],
   [

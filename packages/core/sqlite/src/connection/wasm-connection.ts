@@ -237,6 +237,12 @@ export class WasmConnection implements Connection, StatementConnection {
     if (code !== SQLITE_OK) throw this.error(code)
   }
 
+  refuseForeignKeyActions(): void {
+    // This setting has no pragma, and its number follows those of the settings that do.
+    const code = this.runtime.exports.ql_conn_set(this.usePointer(), SETTINGS.length, 1)
+    if (code !== SQLITE_OK) throw this.error(code)
+  }
+
   setAllowTransactions(allowed: boolean): void {
     this.runtime.exports.ql_conn_allow_transactions(this.usePointer(), Number(allowed))
     this.#allowTransactions = allowed
