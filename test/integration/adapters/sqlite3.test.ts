@@ -192,7 +192,7 @@ test('has foreign keys off at first, so that replacing a parent keeps its childr
   const { each } = connect()
   await each("insert or replace into author values (1, 'Bo')")
   expect(await count('book')).toBe(2)
-  await each('pragma foreign_keys = on', 'drop table author')
+  await each('pragma foreign_keys = on', 'delete from author')
   expect(await count('book')).toBe(0)
 })
 

@@ -128,9 +128,11 @@ describe.each(WAYS)('through %s', (_, run) => {
     expect(await on.rows('select id from child')).toEqual([[2]])
   })
 
-  test('DROP TABLE cascades if foreign keys were never off', async () => {
-    await run('pragma foreign_keys = on', 'drop table parent')
-    expect(await on.rows('select id from child')).toEqual([])
+  test('DROP TABLE leaves no orphans if foreign keys were never off', async () => {
+    await expect(run('pragma foreign_keys = on', 'drop table parent')).rejects.toThrow(
+      'rows in table child still reference it',
+    )
+    expect(await on.rows('select id from child')).toHaveLength(3)
   })
 
   test('optimize analyzes', async () => {
@@ -263,7 +265,6 @@ describe.each<[string, (db: Database, statements: string[]) => Promise<unknown>]
     ['on', 'off', 'delete from parent', 0],
     ['off', 'on', 'delete from parent', 3],
     ['off', 'off', 'delete from parent', 3],
-    ['on', 'on', 'drop table parent', 0],
     ['on', 'off', 'drop table parent', 3],
   ])('%s, then %s: %s leaves %i children', async (before, within, sql, children) => {
     const db = on.client.database(on.db.name)

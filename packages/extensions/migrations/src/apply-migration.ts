@@ -19,6 +19,8 @@ export interface PendingMigration extends Migration {
 }
 
 const SQLITE_CONSTRAINT = 19
+/** The errors of the checks before a commit that a later migration can resolve. */
+const REPAIRABLE = /^(foreign key|rebuilding table)/i
 /**
  * Restores the settings with which a node begins a migration. It runs between the migrations of one
  * batch.
@@ -36,8 +38,8 @@ const LAST_STATEMENT = 'SELECT 1'
  * starts. There is no lock that a crashed process could keep.
  *
  * Foreign keys are off at first, and DROP TABLE never changes the rows of other tables. A violation
- * that was not there before is never committed. If later migrations repair it, they become part of
- * the batch. VACUUM runs after the commit.
+ * that was not there before is never committed, and neither is a rebuild that loses a trigger. If
+ * later migrations repair that, they become part of the batch. VACUUM runs after the commit.
  *
  * @param createTable creates the tables of the records if they do not exist
  * @returns how many migrations were applied; 0 if the first one was recorded already
@@ -76,7 +78,7 @@ export async function applyMigration(
         `migration ${name} failed${failed ? locate(sql, failed) : ''}`,
         error,
       )
-      const failedCheck = statementIndex < 0 && /^foreign key/i.test(error.message)
+      const failedCheck = statementIndex < 0 && REPAIRABLE.test(error.message)
       if (failedCheck && count < pending.length) continue
       throw firstFailure
     }

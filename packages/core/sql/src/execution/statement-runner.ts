@@ -17,7 +17,9 @@ import { describeStatement } from './describe-statement.ts'
 import { SETTING_HINT, TEMPORARY_HINT, TRANSACTION_HINT } from './refusal-hints.ts'
 import type { RequestTimer } from './request-timer.ts'
 import { EMPTY_RESULT, type ResultBudget } from './result-encoding.ts'
-import { prepareOrdinary, runPrepared } from './prepare-and-run.ts'
+import { changesRows, prepareOrdinary, runPrepared } from './prepare-and-run.ts'
+import { parseSchemaChange } from './table-guard/schema-change.ts'
+import { type GuardSettings, TableGuard } from './table-guard/table-guard.ts'
 import { parseVectorIndex, withDimensions } from './vector-index.ts'
 
 /** The savepoint that stands for BEGIN in the SQL of a client. */
@@ -37,11 +39,11 @@ export interface RunnerOptions {
 }
 
 /**
- * Whether a statement may have to be changed by `StatementRunner`, although it is neither
+ * Whether a statement may have to be changed or checked by `StatementRunner`, although it is neither
  * transaction control nor a setting.
  */
 export function needsRunner(sql: string): boolean {
-  return parseVectorIndex(sql) !== undefined
+  return parseVectorIndex(sql) !== undefined || parseSchemaChange(sql) !== undefined
 }
 
 /**
@@ -63,7 +65,10 @@ export class StatementRunner {
   #isInBlock = false
   /** The text of the last ordinary statement. */
   #lastSql: string | undefined
-  #foreignKeys: 'on' | 'off' | 'on again' = 'on'
+  #foreignKeys: GuardSettings['foreignKeys'] = 'on'
+  #isSchemaWritable = false
+  /** Created by the first statement that it has to follow. */
+  #guard: TableGuard | undefined
   /**
    * The settings that were changed from their default, and that no statement has followed yet.
    * `endBatch` refuses them as useless.
@@ -108,6 +113,11 @@ export class StatementRunner {
     throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: SETTING_HINT })
   }
 
+  /** Refuses a transaction whose schema changes have destroyed more than they named. */
+  beforeCommit(): void {
+    this.#guard?.check()
+  }
+
   /**
    * Runs one request of an interactive transaction. If it fails within a block, the block is rolled
    * back.
@@ -130,6 +140,7 @@ export class StatementRunner {
   /** Changes a setting until the end of the transaction. */
   set({ setting, on }: SettingChange): void {
     this.#connection.set(setting, on)
+    if (setting === 'writable_schema') this.#isSchemaWritable = on
     if (setting !== 'foreign_keys') return
     if (!on) this.#foreignKeys = 'off'
     else if (this.#foreignKeys === 'off') this.#foreignKeys = 'on again'
@@ -187,16 +198,11 @@ export class StatementRunner {
     this.#unusedSettings = NO_SETTINGS
     const run = (): StatementResult => runPrepared(connection, statement, text, budget)
     const observed = (): StatementResult => this.#observer?.around(statement, run) ?? run()
-    if (this.#foreignKeys !== 'on again' || firstWord(statement.sql) !== 'drop') return observed()
-    // Drizzle turns foreign keys on after the first of several tables that it rebuilds, which
-    // SQLite ignores in a transaction. Dropping the other tables must not delete the rows of their
-    // children.
-    connection.set('foreign_keys', false)
-    try {
-      return observed()
-    } finally {
-      if (!connection.closed) connection.set('foreign_keys', true)
-    }
+    const change = changesRows(statement) ? undefined : parseSchemaChange(statement.sql)
+    if (!change) return observed()
+    const settings = { foreignKeys: this.#foreignKeys, isSchemaWritable: this.#isSchemaWritable }
+    this.#guard ??= new TableGuard(connection)
+    return this.#guard.around(change, settings, observed)
   }
 
   #runPragma(change: SettingChange): void {

@@ -199,6 +199,7 @@ function runAll(
   if (settingsOn) runner.turnOn(settingsOn)
   const results = runEach(writer, runner, statements, rules, progress)
   progress.statementIndex = undefined
+  runner.beforeCommit()
   const encoded = encodeOk(results, rules.budget)
   capture.commit()
   return encoded
@@ -239,6 +240,7 @@ function runMigration(
   writer.set('defer_foreign_keys', true)
   const results = runEach(writer, runner, statements, rules, progress)
   progress.statementIndex = undefined
+  runner.beforeCommit()
   // Turning the setting off makes SQLite forget the violations that it has counted.
   writer.set('defer_foreign_keys', false)
   checkMigration(writer, rules.connectReader, rules.timer)

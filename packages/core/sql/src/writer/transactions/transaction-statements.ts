@@ -69,6 +69,7 @@ export class TransactionStatements {
    */
   beginNext(): void {
     this.#beginCapture()
+    this.#runner.beforeCommit()
     this.#runner = this.#createRunner()
   }
 
@@ -100,6 +101,7 @@ export class TransactionStatements {
 
   commit(): WriteOutcome {
     try {
+      this.#runner.beforeCommit()
       if (this.#isCapturing) this.#capture.commit()
       else this.#writer.commit()
       return { result: encodeDone(), resultIfChanged: encodeDone(true), failed: false }
