@@ -3,6 +3,10 @@
 
 import { createHash } from 'node:crypto'
 import type { Clock } from '@quorumlite/runtime'
+import { loadSdk, readProfile } from '../../packages/extensions/archive/src/stores/aws-sdk.ts'
+
+// Loading the SDK and its files takes real time, in which a virtual clock would run far ahead.
+await readProfile(await loadSdk())
 
 export const S3_FAULTS = ['500', 'timeout', 'lostResponse', 'late', 'brokenBody'] as const
 export type S3Fault = (typeof S3_FAULTS)[number] | 'down'
@@ -95,7 +99,8 @@ export class FakeS3 {
     if (method === 'POST') {
       const id = `upload+${this.requests.length}/${this.#uploads.size}`
       this.#uploads.set(id, [])
-      return { status: 200, body: `<InitiateMultipartUploadResult><UploadId>${id}</UploadId>` }
+      const root = 'InitiateMultipartUploadResult'
+      return { status: 200, body: `<${root}><UploadId>${id}</UploadId></${root}>` }
     }
     if (!this.mayDelete) return failure(403, 'AccessDenied')
     this.objects.delete(key)

@@ -5,11 +5,11 @@ import { spawnSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3'
 import type { S3Credentials } from '@quorumlite/archive'
 import { Subprocess } from '@quorumlite/harness/subprocess'
 import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { untilSucceeds } from '@quorumlite/harness/wait'
-import aws4 from 'aws4'
 import { freeAddresses } from 'quorumlite'
 
 export interface S3Server extends AsyncDisposable {
@@ -64,19 +64,28 @@ async function start(
     await child.kill()
     removeDirectory(directory)
   }
-  const put = async (path: string, body: string): Promise<void> => {
-    const request = { service: 's3', region: 'us-east-1', method: 'PUT', host: address, path, body }
-    const headers = aws4.sign(request, credentials).headers as Record<string, string>
-    const init = { method: 'PUT', headers, body, signal: AbortSignal.timeout(20_000) }
-    const response = await fetch(`http://${address}${path}`, init)
-    const text = await response.text()
-    // An earlier attempt may have created the bucket.
-    if (!response.ok && response.status !== 409) throw new Error(`${program}: ${text}`)
-  }
+  const client = new S3Client({
+    endpoint: `http://${address}`,
+    region: 'us-east-1',
+    forcePathStyle: true,
+    credentials: { ...credentials },
+    defaultsMode: 'standard',
+    maxAttempts: 1,
+    requestChecksumCalculation: 'WHEN_REQUIRED',
+    requestHandler: { socketTimeout: 20_000 },
+  })
+  const Bucket = 'bucket'
+  const createBucket = (): Promise<unknown> =>
+    client.send(new CreateBucketCommand({ Bucket })).catch((error: Error) => {
+      // An earlier attempt may have created the bucket.
+      if (!error.name.startsWith('BucketAlready')) throw error
+    })
+  const put = (): Promise<unknown> =>
+    client.send(new PutObjectCommand({ Bucket, Key: 'ready', Body: 'yes' }))
   try {
-    await untilSucceeds(() => put('/bucket', ''), { timeout: 120_000, interval: 100 })
+    await untilSucceeds(createBucket, { timeout: 120_000, interval: 100 })
     // SeaweedFS answers before it has a volume for objects.
-    await untilSucceeds(() => put('/bucket/ready', 'yes'), { timeout: 120_000, interval: 100 })
+    await untilSucceeds(put, { timeout: 120_000, interval: 100 })
   } catch (error) {
     await stop()
     throw error

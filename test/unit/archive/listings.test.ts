@@ -179,8 +179,11 @@ test.each<[string, () => Response, RegExp]>([
   ],
   ['an empty first part', () => page('<IsTruncated>true</IsTruncated>'), /cannot continue/],
   [
-    'ever new tokens',
-    () => page(`<NextContinuationToken>${tokens++}</NextContinuationToken>`),
+    'the same key and ever new tokens',
+    () =>
+      page(
+        `<Contents><Key>a/b</Key></Contents><NextContinuationToken>${tokens++}</NextContinuationToken>`,
+      ),
     /without making progress/,
   ],
 ])(

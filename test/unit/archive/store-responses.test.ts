@@ -180,7 +180,7 @@ test('a wrong clock is named also if the store blames the signature', async () =
 
 test('requests that run at once all follow the bucket to its region', async () => {
   const store = storeWith(({ headers }, pass) =>
-    headers['Authorization']!.includes('/eu-test-1/')
+    headers['authorization']!.includes('/eu-test-1/')
       ? pass()
       : failure(301, 'PermanentRedirect', { 'x-amz-bucket-region': 'eu-test-1' }),
   )

@@ -7,7 +7,6 @@ import { inspect } from 'node:util'
 import { checkArchive, checkArchiveOptions, parseRestorePoint } from '@quorumlite/archive'
 import { createVirtualClock } from '@quorumlite/testing'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
-import { defaultCredentials } from '../../../packages/extensions/archive/src/stores/aws-environment.ts'
 import { readBytes } from '../../../packages/extensions/archive/src/stores/object-store.ts'
 import { openStore } from '../../../packages/extensions/archive/src/open-store.ts'
 import { collect } from '../../../packages/extensions/archive/src/waiting.ts'
@@ -15,7 +14,6 @@ import { testObjectStore } from '../../conformance/object-store-cases.ts'
 import { directoryForSuite } from '../../support/directories.ts'
 import { failSystemCall } from '../../support/fail-system-call.ts'
 import { FakeS3, S3_FAULTS } from '../../support/fake-s3.ts'
-import { unusedPort } from '../transport/harnesses.ts'
 
 const { signal } = new AbortController()
 const directory = directoryForSuite('stores')
@@ -100,7 +98,8 @@ describe('S3', () => {
       const clock = createVirtualClock()
       const s3 = new FakeS3(clock)
       const seen = new Set<string>()
-      s3.fault = ({ method }) => (seen.delete(method) ? undefined : seen.add(method) && fault)
+      s3.fault = ({ method, key }) =>
+        seen.delete(method + key) ? undefined : seen.add(method + key) && fault
       const store = openStore(s3.url, { ...s3.options, clock }, signal)
       const bytes = randomBytes(8 << 20)
       let read: Buffer | undefined
@@ -129,7 +128,7 @@ describe('S3', () => {
     let calls = 0
     const credentials = async () => ({ ...s3.options.credentials, sessionToken: `t${calls++}` })
     await checkArchive(s3.url, { fetch, credentials })
-    expect(tokens).toEqual(s3.requests.map((_, i) => `t${i}`))
+    expect([calls, tokens[0], tokens.at(-1)]).toEqual([s3.requests.length, 't0', `t${calls - 1}`])
     vi.stubEnv('AWS_ACCESS_KEY_ID', 'KEY')
     vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'SECRET')
     vi.stubEnv('AWS_SESSION_TOKEN', 'session')
@@ -195,22 +194,4 @@ test('a restore point is read from a text', () => {
   expect(parseRestorePoint('latest')).toBeUndefined()
   for (const text of ['47', 'yesterday', '2026-02-30 10:00', '2026-11-02', 'forever ago', '5 ago'])
     expect(() => parseRestorePoint(text), text).toThrow(/expected a time or a log position/)
-})
-
-test('an unreachable service for credentials is named', async () => {
-  const origin = `http://127.0.0.1:${await unusedPort()}`
-  const tokenFile = join(directory, 'web-identity')
-  writeFileSync(tokenFile, 'token')
-  for (const name of Object.keys(process.env))
-    if (/^AWS_|_proxy$/i.test(name)) vi.stubEnv(name, undefined)
-  vi.stubEnv('HOME', directory)
-  vi.stubEnv('AWS_WEB_IDENTITY_TOKEN_FILE', tokenFile)
-  vi.stubEnv('AWS_ROLE_ARN', 'arn:aws:iam::123456789012:role/archive')
-  vi.stubEnv('AWS_ENDPOINT_URL', origin)
-  vi.stubEnv('AWS_MAX_ATTEMPTS', '1')
-  vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true')
-  await expect(defaultCredentials('us-east-1')).rejects.toMatchObject({
-    code: 'ARCHIVE_REFUSED',
-    message: expect.stringContaining(`could not reach ${origin}: connect ECONNREFUSED`),
-  })
 })

@@ -19,18 +19,22 @@ import type { ClusterStore, Origin } from './stores/cluster-store.ts'
 
 export type ClusterStores = readonly [home: ClusterStore, ...others: ClusterStore[]]
 
-/** Opens the store at the URL and, for a fleet, the other clusters' stores. */
+/**
+ * Opens the store at the URL and, for a fleet, the other clusters' stores. Their requests outlast a
+ * short outage, because a failure would end the restore or other operation that they are for.
+ */
 export async function openStores(
   url: string,
   options: StoreOptions,
   signal: AbortSignal,
 ): Promise<ClusterStores> {
-  const home = openStore(url, options, signal)
+  const patient = { ...options, isPatient: true }
+  const home = openStore(url, patient, signal)
   const others: ClusterStore[] = []
   for await (const prefix of home.list(CLUSTERS_PREFIX)) {
     if (!/^[a-z\d][a-z\d-]*\/$/i.test(prefix) || prefix === `${HOME_CLUSTER}/`) continue
     const cluster = prefix.slice(0, -1)
-    const store = openStore(archiveUrlOf(url, cluster), options, signal)
+    const store = openStore(archiveUrlOf(url, cluster), patient, signal)
     if (await checkKeys(store)) others.push({ store, cluster })
   }
   return [{ store: home, ...(others.length > 0 && { cluster: HOME_CLUSTER }) }, ...others]

@@ -4,7 +4,7 @@ import type { StoreOptions, WriterOptions } from './api/options.ts'
 import { EncryptedStore } from './encryption/encrypted-store.ts'
 import { DirectoryStore } from './stores/directory-store.ts'
 import type { ObjectStore } from './stores/object-store.ts'
-import { S3Requests } from './stores/s3-requests.ts'
+import { type RetryOptions, S3Requests } from './stores/s3-requests.ts'
 import { S3Store } from './stores/s3-store.ts'
 import { locate } from './stores/store-location.ts'
 
@@ -15,7 +15,7 @@ import { locate } from './stores/store-location.ts'
  */
 export function openStore(
   url: string,
-  options: StoreOptions & WriterOptions,
+  options: StoreOptions & WriterOptions & RetryOptions,
   signal: AbortSignal,
 ): ObjectStore {
   const store = openPlainStore(url, options, signal)
@@ -25,13 +25,12 @@ export function openStore(
 
 function openPlainStore(
   url: string,
-  options: StoreOptions & WriterOptions,
+  options: StoreOptions & WriterOptions & RetryOptions,
   signal: AbortSignal,
 ): ObjectStore {
   const location = locate(url)
   if (typeof location === 'string')
     throw new QuorumliteError('INVALID_ARGUMENT', `the archive URL ${location}`)
   if ('path' in location) return new DirectoryStore(location.path, signal, options)
-  const clock = options.clock ?? systemClock
-  return new S3Store(location, new S3Requests(location.bucket, options, clock, signal), options)
+  return new S3Store(location, new S3Requests(location.bucket, options, signal), options)
 }

@@ -44,8 +44,7 @@ export interface StoreOptions {
    */
   readonly credentials?: S3Credentials | (() => S3Credentials | Promise<S3Credentials>) | undefined
   /**
-   * The `fetch` implementation for S3 requests. The default honors `HTTPS_PROXY`, `HTTP_PROXY` and
-   * `NO_PROXY`.
+   * Receives the S3 requests instead of the network. Tests pass a simulated store.
    *
    * @internal
    */

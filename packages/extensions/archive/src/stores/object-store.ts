@@ -65,6 +65,8 @@ export interface ObjectStore {
    *   written it
    */
   authenticate?(key: string): Promise<void>
+  /** Describes the store's settings that would harm an archive over time, if it can read them. */
+  findWarnings?(): Promise<string[]>
 }
 
 export type ObjectSource = Pick<ObjectStore, 'read'>

@@ -1,7 +1,14 @@
 // Turns the failure of a request to S3 into an error that names its cause and what to do about it.
 
 import { QuorumliteError } from '@quorumlite/wire'
-import { textsOf } from './s3-xml.ts'
+import type { Sdk } from './aws-sdk.ts'
+
+/** What the SDK throws for an error document, with the document's elements. */
+export interface ServiceError {
+  readonly $fault?: string
+  readonly Code?: unknown
+  readonly Region?: string
+}
 
 interface Explanation {
   /**
@@ -20,16 +27,14 @@ const CLOCK_HINT =
 const NOT_S3_HINT =
   "Check that the endpoint is the object store's S3 API rather than its web console, and that no proxy or login page is intercepting requests."
 
-/** Error codes that are worth a retry, even if S3 sends them with a status below 500. */
+/** Error codes that are worth a retry, in addition to those that the SDK knows. */
 const TRANSIENT_CODES: ReadonlySet<string> = new Set([
   'BadDigest',
   'ConditionalRequestConflict',
   'IncompleteBody',
   'InternalError',
   'OperationAborted',
-  'RequestTimeout',
   'ServiceUnavailable',
-  'SlowDown',
 ])
 
 export const EXPIRED_CODES: readonly string[] = [
@@ -108,7 +113,7 @@ const EXPLANATIONS: readonly Explanation[] = [
     hint: "Free up space or raise the quota. To delete old backups, run 'quorumlite archive prune'.",
   },
   {
-    codes: ['SlowDown', 429],
+    codes: ['SlowDown', 'ThrottlingException', 429],
     cause: 'the object store is throttling requests',
     hint: "Try again later. If the problem persists, raise the object store's rate limit, or increase the `everyMs` and `ltxEveryMs` intervals.",
   },
@@ -130,15 +135,17 @@ const EXPLANATIONS: readonly Explanation[] = [
   {
     codes: ['AccessDenied', 'AllAccessDisabled'],
     cause: 'the credentials do not have permission for this request',
-    hint: 'Reading requires s3:ListBucket and s3:GetObject. Writing also requires s3:PutObject, and retention requires s3:DeleteObject. If the bucket uses a KMS key, you also need permission to use that key.',
+    hint: 'Reading requires s3:ListBucket and s3:GetObject. Writing also requires s3:PutObject, and retention requires s3:DeleteObject. If the bucket uses a KMS key, you also need permission to use that key. If its policy requires an encryption header, add ?sse= to the URL.',
   },
 ]
 
 const CERTIFICATE_FAILURE = /CERT|^UNABLE_TO_VERIFY_|^INVALID_CA$/
 
 /** The error code of S3 in a response, or `''`. */
-export function errorCodeOf(status: number, text: string): string {
-  return CODES_BY_STATUS[status] ?? /^[\w.]{1,64}$/.exec(textsOf(text, 'Code')[0] ?? '')?.[0] ?? ''
+export function errorCodeOf(status: number, { Code }: ServiceError): string {
+  return (
+    CODES_BY_STATUS[status] ?? (typeof Code === 'string' && /^[\w.]{1,64}$/.test(Code) ? Code : '')
+  )
 }
 
 /**
@@ -147,20 +154,26 @@ export function errorCodeOf(status: number, text: string): string {
  */
 export function responseError(
   what: string,
-  { status, headers }: Response,
+  { statusCode: status, headers }: { statusCode: number; headers: Record<string, string> },
   code: string,
+  sdk: Sdk,
 ): QuorumliteError {
+  const answer = { name: code, message: '', $metadata: { httpStatusCode: status } }
   const isTransient =
-    TRANSIENT_CODES.has(code) || [408, 429].includes(status) || (status >= 500 && status !== 501)
+    sdk.isThrottlingError(answer) ||
+    sdk.isTransientError(answer) ||
+    TRANSIENT_CODES.has(code) ||
+    status === 408 ||
+    (status >= 500 && status !== 501)
   const error = (cause?: string, hint?: string): QuorumliteError => {
-    const answer = `${what} returned ${status} ${code}`.trim()
-    const message = cause ? `${answer}: ${cause}` : answer
+    const returned = `${what} returned ${status} ${code}`.trim()
+    const message = cause ? `${returned}: ${cause}` : returned
     const kind = isTransient ? 'ARCHIVE_UNAVAILABLE' : 'ARCHIVE_REFUSED'
     return new QuorumliteError(kind, message, hint ? { hint } : {})
   }
   // Some stores report a wrong clock as a wrong signature or a missing permission. Requests are signed
   // with the system's time, so this uses Date and not the injected clock.
-  const aheadMs = Date.now() - Date.parse(headers.get('date') ?? '')
+  const aheadMs = Date.now() - Date.parse(headers['date'] ?? '')
   if ([400, 401, 403].includes(status) && Math.abs(aheadMs) > CLOCK_SKEW_MS_MAX) {
     const minutes = `${Math.round(Math.abs(aheadMs) / 60_000)} minutes`
     const side = aheadMs > 0 ? 'ahead of' : 'behind'
@@ -184,30 +197,26 @@ export function foreignResponseError(what: string, problem: string): QuorumliteE
   return new QuorumliteError('ARCHIVE_UNAVAILABLE', message, { hint: NOT_S3_HINT })
 }
 
-/**
- * Creates the error for a request that got no response. `proxy` describes the proxy that the
- * environment names for it.
- */
-export function connectionError(what: string, failure: unknown, proxy?: string): QuorumliteError {
-  // The error of fetch says only "fetch failed". The reason is in its innermost cause.
+/** Creates the error for a request that got no response, or only a part of it. */
+export function connectionError(what: string, failure: unknown, hasProxy = false): QuorumliteError {
   let inner = failure as NodeJS.ErrnoException
   while (inner.cause) inner = inner.cause as NodeJS.ErrnoException
   const code = String(inner.code ?? '')
   const reason = inner.message?.trim() || code || String(inner)
-  const message = `${what} failed${proxy ? ` (${proxy})` : ''}: ${reason}`
+  const message = `${what} failed: ${reason}`
   if (CERTIFICATE_FAILURE.test(code)) {
     const hint =
-      "Check that the endpoint has a valid TLS certificate for its host name, and that this machine's clock is correct. To trust a private CA, set NODE_EXTRA_CA_CERTS to its certificate file before starting the process."
+      "Check that the endpoint has a valid TLS certificate for its host name, and that this machine's clock is correct. To trust a private CA, set AWS_CA_BUNDLE or NODE_EXTRA_CA_CERTS to its certificate file before starting the process."
     const text = `${message}: TLS certificate verification failed (${code})`
     return new QuorumliteError('ARCHIVE_REFUSED', text, { hint })
   }
-  if (/^ERR_SSL_(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/.test(code)) {
+  if (/wrong version number|packet length too long/.test(reason)) {
     const hint =
       'If the object store does not use TLS, specify an http:// endpoint. Otherwise, check the port.'
     const text = `${what} failed: the endpoint does not support TLS`
     return new QuorumliteError('ARCHIVE_REFUSED', text, { hint })
   }
-  const hint = proxy
+  const hint = hasProxy
     ? "Check the proxy's address and credentials, and that it allows connections to the object store. To bypass the proxy, add the object store's host to NO_PROXY."
     : code === 'ENOTFOUND'
       ? "Check the endpoint's host name, the region, and this machine's DNS configuration."

@@ -17,9 +17,26 @@ import { unescape } from 'node:querystring'
 import { QuorumliteError } from '@quorumlite/wire'
 import { foreignResponseError } from './s3-errors.ts'
 import { UNSUPPORTED_CODES, type S3Requests } from './s3-requests.ts'
-import { elementsOf, textsOf } from './s3-xml.ts'
 
-type Query = Readonly<Record<string, string>>
+/** The input of ListObjectsV2, or without `isVersion2` that of ListObjects. */
+interface Query {
+  readonly isVersion2?: boolean
+  readonly Prefix: string
+  readonly Delimiter?: string
+  readonly StartAfter?: string
+  readonly ContinuationToken?: string
+  readonly Marker?: string
+}
+
+/** What both versions of the API return. */
+interface Output {
+  readonly Contents?: { Key?: string | undefined; LastModified?: Date | undefined }[] | undefined
+  readonly CommonPrefixes?: { Prefix?: string | undefined }[] | undefined
+  readonly EncodingType?: string | undefined
+  readonly IsTruncated?: boolean | undefined
+  readonly NextContinuationToken?: string | undefined
+  readonly NextMarker?: string | undefined
+}
 
 interface Page {
   /** The keys of the page's objects and prefixes, ascending. */
@@ -28,7 +45,7 @@ interface Page {
   readonly isSorted: boolean
   readonly isTruncated: boolean
   /** The query for the next page, if the store has named one. */
-  readonly next: Query | undefined
+  readonly next: Partial<Query> | undefined
   /** Whether the page answers a request for the keys after a given one. */
   readonly isAfterKey: boolean
   /**
@@ -45,17 +62,19 @@ interface Page {
  */
 type Cursor = 'start-after' | 'marker' | undefined
 
-const VERSION_2: Query = { 'list-type': '2' }
+const VERSION_2: Partial<Query> = { isVersion2: true }
 /**
  * Names are held back until the listing ends or has this many, so that a store which does not sort
  * is noticed first.
  */
 const HELD_NAMES_MAX = 5_000
+/** A listing fails after this many pages in a row that end with the same key. */
+const REPEATED_PAGES_MAX = 1_000
 /**
- * A listing fails after this many pages in a row without progress. Some are normal, because S3 may
- * send empty pages while it skips deleted objects.
+ * A versioned bucket sends any number of empty pages while it passes delete markers. A listing that
+ * gets nothing else for this long fails, because the store may be inventing its tokens.
  */
-const IDLE_PAGES_MAX = 1_000
+const EMPTY_PAGES_MS_MAX = 3_600_000
 /** This many keys are in order by chance once in 20 trillion listings. */
 export const ORDER_KEYS_MIN = 16
 /** The header `Date` has whole seconds. */
@@ -64,9 +83,11 @@ const DATE_PRECISION_MS = 1_000
 export class S3Listing {
   readonly #requests: S3Requests
   readonly #longListings: readonly Query[]
+  readonly #probes: string
   #version = VERSION_2
   #cursor: Cursor = 'start-after'
   #hasShownOrder = false
+  #hasTriedProbes = false
   /** The store is known not to cut a listing off silently at this many keys, or fewer. */
   #trustedLength = 0
 
@@ -76,7 +97,8 @@ export class S3Listing {
    */
   constructor(requests: S3Requests, root: string, probes: string) {
     this.#requests = requests
-    this.#longListings = [{ prefix: root }, { prefix: probes }]
+    this.#probes = probes
+    this.#longListings = [{ Prefix: root }, { Prefix: probes }]
   }
 
   /** False once the store has shown that it cannot continue a sorted listing after a given key. */
@@ -89,7 +111,14 @@ export class S3Listing {
    * expect, so the listing need not prove that its last page is complete.
    */
   async *names(prefix: string, after: string, isProbe = false): AsyncGenerator<string> {
-    if (after && this.canSeek && !this.#hasShownOrder) await this.#checkOrder(prefix)
+    if (after && this.canSeek && !this.#hasShownOrder) {
+      await this.#checkOrder(prefix)
+      // In a versioned bucket, the first page may be empty. No delete markers precede the probes.
+      if (this.canSeek && !this.#hasShownOrder && !this.#hasTriedProbes) {
+        await this.#checkOrder(this.#probes)
+        this.#hasTriedProbes = true
+      }
+    }
     const start = after && this.#hasShownOrder ? prefix + after : ''
     const held = new Set<string>()
     let last = after
@@ -128,25 +157,27 @@ export class S3Listing {
    * earlier keys too.
    */
   async *#pages(prefix: string, start: string, isProbe: boolean): AsyncGenerator<Page> {
-    const baseQuery = { prefix, delimiter: '/' }
+    const baseQuery = { Prefix: prefix, Delimiter: '/' }
     let page =
       (start && (await this.#pageAfter(baseQuery, start))) || (await this.#firstPage(baseQuery))
     const beganMs = page.sentMs
     const followed = new Set<string>()
-    let [greatest, previous, idlePages] = [start, '', 0]
+    const { clock } = this.#requests
+    let [greatest, previous, repeats, progressMs] = [start, '', 0, clock.nowMs()]
     for (;;) {
       yield page
       const { keys, isTruncated, next } = page
       const last = keys.at(-1) ?? previous
-      idlePages = last === previous ? idlePages + 1 : 0
-      if (idlePages > IDLE_PAGES_MAX)
+      if (last !== previous) [repeats, progressMs] = [0, clock.nowMs()]
+      else if (keys.length > 0) repeats++
+      if (repeats > REPEATED_PAGES_MAX || clock.nowMs() - progressMs > EMPTY_PAGES_MS_MAX)
         throw this.#refusal(prefix, 'keeps returning pages without making progress')
       const hasAdvanced = last > greatest
       previous = last
       if (hasAdvanced) greatest = last
       // Unlike a token, a marker is a key: in a store that does not sort, it would skip smaller
       // ones.
-      if (next && (this.canSeek || !next['marker']) && !followed.has(JSON.stringify(next))) {
+      if (next && (this.canSeek || !next.Marker) && !followed.has(JSON.stringify(next))) {
         followed.add(JSON.stringify(next))
         page = await this.#request({ ...baseQuery, ...next })
         continue
@@ -172,7 +203,7 @@ export class S3Listing {
    * the first test, because most names of an archive are created in ascending order.
    */
   async #checkOrder(prefix: string): Promise<void> {
-    const baseQuery = { prefix, delimiter: '/' }
+    const baseQuery = { Prefix: prefix, Delimiter: '/' }
     const { keys, isSorted } = await this.#firstPage(baseQuery)
     if (!isSorted || keys.length < ORDER_KEYS_MIN) return
     const page = await this.#pageAfter(baseQuery, `${keys.at(-2)!}!`)
@@ -191,7 +222,7 @@ export class S3Listing {
   async #pageAfter(baseQuery: Query, key: string): Promise<Page | undefined> {
     for (let cursor = this.#cursor; cursor; cursor = this.#cursor) {
       // AWS rejects a request that mixes the parameters of both API versions.
-      const from = cursor === 'marker' ? { marker: key } : { ...VERSION_2, 'start-after': key }
+      const from = cursor === 'marker' ? { Marker: key } : { ...VERSION_2, StartAfter: key }
       const page = await this.#request({ ...baseQuery, ...from }, UNSUPPORTED_CODES)
       // Some stores repeat the given key in the page, especially the key of a prefix. If a store
       // has only that key, this cannot be told from ignoring the parameter.
@@ -219,13 +250,22 @@ export class S3Listing {
    */
   #request(query: Query, expected: readonly string[]): Promise<Page | undefined>
   async #request(query: Query, expected: readonly string[] = []): Promise<Page | undefined> {
-    const request = { method: 'GET', key: '', query, expected, root: 'ListBucketResult' } as const
-    const { code, text, headers } = await this.#requests.send(request)
-    if (code) return undefined
-    const prefix = query['prefix']!
-    const page = parsePage(text, prefix, Date.parse(headers.get('date') ?? ''))
+    const { isVersion2, ...input } = query
+    const prefix = input.Prefix
+    const name = ['LIST', prefix] as const
+    const { output, response } = await this.#requests.send({
+      name,
+      command: (sdk, Bucket) =>
+        isVersion2
+          ? new sdk.ListObjectsV2Command({ Bucket, ...input })
+          : new sdk.ListObjectsCommand({ Bucket, ...input }),
+      expected,
+      root: 'ListBucketResult',
+    })
+    if (!output) return undefined
+    const page = toPage(output, prefix, Date.parse(response.headers['date'] ?? ''))
     if (page.keys.includes(''))
-      throw foreignResponseError(this.#requests.describe(request), 'an entry without a key')
+      throw foreignResponseError(this.#requests.describe(name), 'an entry without a key')
     if (!page.keys.every((key) => key.startsWith(prefix)))
       throw this.#refusal(
         prefix,
@@ -237,42 +277,34 @@ export class S3Listing {
   }
 
   #refusal(prefix: string, problem: string): QuorumliteError {
-    const what = this.#requests.describe({ method: 'GET', key: '', query: { prefix } })
+    const what = this.#requests.describe(['LIST', prefix])
     return new QuorumliteError('ARCHIVE_REFUSED', `${what} failed: the object store ${problem}`, {
       hint: "Restores require complete listings. Upgrade the object store, or use a different one. To restore this archive, first copy it to a directory with the object store's own tools.",
     })
   }
 }
 
-function parsePage(xml: string, prefix: string, sentMs: number): Page {
-  const isEncoded = textsOf(xml, 'EncodingType')[0] === 'url'
-  const keysIn = (entry: string, name: string): string[] => {
-    const texts = textsOf(entry, name)
-    return texts.length > 0 ? texts.map((text) => decodeKey(text, prefix, isEncoded)) : ['']
-  }
-  const contents = elementsOf(xml, 'Contents')
-  const objects = contents.flatMap((entry) => keysIn(entry, 'Key'))
-  const prefixes = elementsOf(xml, 'CommonPrefixes')
-    .filter((entry) => entry.trim())
-    .flatMap((entry) => keysIn(entry, 'Prefix'))
+function toPage(output: Output, prefix: string, sentMs: number): Page {
+  const { Contents = [], CommonPrefixes = [], IsTruncated, NextMarker } = output
+  const decode = (key: string): string => decodeKey(key, prefix, output.EncodingType === 'url')
+  const objects = Contents.map(({ Key = '' }) => decode(Key))
+  const prefixes = CommonPrefixes.flatMap(({ Prefix }) => Prefix ?? [])
+    .map(decode)
     .map((key) => (!key || key.endsWith('/') ? key : `${key}/`))
   const keys = [...new Set([...objects, ...prefixes])].toSorted()
-  const [token] = textsOf(xml, 'NextContinuationToken')
-  const [marker] = textsOf(xml, 'NextMarker')
-  const flag = textsOf(xml, 'IsTruncated')[0]?.trim().toLowerCase()
-  const next = token
-    ? { ...VERSION_2, 'continuation-token': token }
-    : marker && flag !== 'false'
-      ? { marker: decodeKey(marker, prefix, isEncoded) }
+  const next = output.NextContinuationToken
+    ? { ...VERSION_2, ContinuationToken: output.NextContinuationToken }
+    : NextMarker && IsTruncated !== false
+      ? { Marker: decode(NextMarker) }
       : undefined
   return {
     keys,
     isSorted: [objects, prefixes].every((all) => all.every((key, i) => key >= (all[i - 1] ?? ''))),
-    isTruncated: flag ? flag !== 'false' : !!next,
+    isTruncated: IsTruncated ?? !!next,
     next,
     isAfterKey: false,
     sentMs,
-    lastWrittenMs: Date.parse(textsOf(contents.at(-1) ?? '', 'LastModified')[0] ?? ''),
+    lastWrittenMs: Contents.at(-1)?.LastModified?.getTime() ?? Number.NaN,
   }
 }
 

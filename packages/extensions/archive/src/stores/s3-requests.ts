@@ -1,54 +1,66 @@
-// Signed requests to one bucket, with time limits and retries.
+// Sends the SDK's commands to one bucket, with time limits and retries. The attempts are made here
+// and not by the SDK, which would not retry after a failure to get credentials, continue a broken
+// download, or remember the bucket's region.
 
-import { createHash } from 'node:crypto'
-import { AbortScope, backoffMs, type Clock, settlesWithin } from '@quorumlite/runtime'
+import { AbortScope, backoffMs, type Clock, systemClock, systemRandom } from '@quorumlite/runtime'
+import type { S3Client } from '@quorumlite/archive/vendor/aws'
 import { QuorumliteError, throwIfAborted } from '@quorumlite/wire'
-import aws4 from 'aws4'
 import type { S3Credentials, StoreOptions } from '../api/options.ts'
 import { pause } from '../waiting.ts'
-import {
-  CREDENTIALS_HINT,
-  defaultCredentials,
-  forgetDefaultCredentials,
-  hasKeysInEnvironment,
-  readProfile,
-} from './aws-environment.ts'
-import { describeProxy, proxyFetch } from './proxy-fetch.ts'
+import { type HttpRequest, proxyFor } from './aws-connections.ts'
+import { CredentialServiceError, findCredentials, forgetCredentials } from './aws-credentials.ts'
+import type { Sdk } from './aws-sdk.ts'
+import { createClient, isRegion, readSettings, type S3Settings } from './s3-client.ts'
 import {
   connectionError,
   errorCodeOf,
   EXPIRED_CODES,
   foreignResponseError,
   responseError,
+  type ServiceError,
 } from './s3-errors.ts'
-import { elementsOf, textsOf } from './s3-xml.ts'
-import { parseEndpoint, type Bucket } from './store-location.ts'
+import { Exchange } from './s3-exchange.ts'
+import { checkDocument, type HttpResponse, isErrorOrWebPage, sentRangeOf } from './s3-responses.ts'
+import type { Bucket } from './store-location.ts'
 
-export interface S3Request {
-  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
-  /** The object's key, including the archive's prefix, or `''` for a request to the bucket. */
-  readonly key: string
-  readonly query?: Readonly<Record<string, string>>
-  readonly headers?: Readonly<Record<string, string>>
-  readonly body?: Uint8Array
+export interface RetryOptions {
+  /**
+   * Set it for work that a failed request would end, such as a restore. Requests are then retried
+   * for a minute. Other callers report the failure soon, and try again themselves.
+   */
+  readonly isPatient?: boolean
+}
+
+/** The part of the SDK's commands that is used here. */
+type Command = Parameters<S3Client['send']>[0]
+type OutputOf<Given> = Given extends { resolveMiddleware(...args: never): infer Send }
+  ? Send extends (...args: never) => Promise<{ output: infer Output }>
+    ? Output
+    : never
+  : never
+
+export interface S3Request<Given = unknown> extends RetryOptions {
+  /** The operation and the object's key or a prefix, for messages. */
+  readonly name: readonly [operation: string, key: string]
+  readonly command: (sdk: Sdk, Bucket: string) => Given
   /** The S3 error codes that are returned to the caller as results, instead of being thrown. */
   readonly expected?: readonly string[]
-  /** The XML element that a successful response must contain. */
+  /** The root element that a successful response must have. */
   readonly root?: string
+  /** How long the store may be silent. Default: 10 s. */
+  readonly timeoutMs?: number
 }
 
-export interface S3Response {
-  /** One of the request's `expected` error codes, or undefined after a success. */
-  readonly code: string | undefined
-  readonly headers: Headers
-  readonly text: string
-}
+export type S3Result<Given> =
+  | { readonly code: undefined; readonly output: OutputOf<Given>; readonly response: HttpResponse }
+  /** One of the request's `expected` error codes. */
+  | { readonly code: string; readonly output?: undefined; readonly response?: undefined }
 
-interface Exchange {
-  readonly request: S3Request
-  readonly response: Response
-  /** The region for which the request was signed. */
-  readonly region: string
+/** The failed attempts since a request began or last made progress. */
+interface Failures {
+  count: number
+  pausedMs: number
+  firstMs: number | undefined
 }
 
 /** With these codes, stores reject a header or parameter that they do not know. */
@@ -58,14 +70,15 @@ export const UNSUPPORTED_CODES: readonly string[] = [
   'InvalidRequest',
 ]
 
-const ATTEMPTS = 5
-const BACKOFF = { firstMs: 50, maxMs: Infinity }
+const ATTEMPTS_MIN = 5
+const BACKOFF = { firstMs: 100, maxMs: 5_000, jitter: 0.5 }
+/** Retries last at least this long. Cloudflare R2 allows one write per second to a key. */
+const RETRY_MS = 1_200
+const PATIENT_RETRY_MS = 60_000
 /** The time limit for a response, and for each chunk of its body. */
 const TIMEOUT_MS = 10_000
 /** An upload gets more time: enough for 64 KB/s. */
 const UPLOAD_BYTES_PER_MS = 64
-const WEB_PAGE = /^\s*(<\?xml[^>]*>\s*)?<(!doctype|html|head|body|h1|!--)/i
-const ERROR_DOCUMENT = /^\s*(<\?xml[^>]*>\s*)?<Error[\s>]/
 
 /**
  * The errors that are worth a retry because the request will be signed differently: for another
@@ -74,34 +87,31 @@ const ERROR_DOCUMENT = /^\s*(<\?xml[^>]*>\s*)?<Error[\s>]/
 const outdatedSignatures = new WeakSet<object>()
 
 export class S3Requests {
+  readonly clock: Clock
   readonly #bucket: Bucket
-  readonly #options: StoreOptions
-  readonly #clock: Clock
+  readonly #options: StoreOptions & RetryOptions
   readonly #signal: AbortSignal
-  #region: string
-  #endpoint: URL | undefined
-  #profile: Promise<void> | undefined
+  #settings: S3Settings | undefined
+  #client: S3Client | undefined
+  #credentials: S3Credentials | undefined
+  /** Until the endpoint has answered, it may be mistyped, which no patience would fix. */
+  #hasAnswered = false
 
-  constructor(bucket: Bucket, options: StoreOptions, clock: Clock, signal: AbortSignal) {
+  constructor(bucket: Bucket, options: StoreOptions & RetryOptions, signal: AbortSignal) {
     this.#bucket = bucket
     this.#options = options
-    this.#clock = clock
+    this.clock = options.clock ?? systemClock
     this.#signal = signal
-    this.#region = bucket.region ?? 'us-east-1'
-    this.#endpoint = bucket.endpoint
   }
 
   /** Sends a request with retries, and reads its whole response, which should be short. */
-  async send(request: S3Request): Promise<S3Response> {
-    for (let attempt = 1; ; attempt++) {
+  async send<Given>(request: S3Request<Given>): Promise<S3Result<Given>> {
+    for (const failures = noFailures(); ;) {
       try {
         using scope = new AbortScope(this.#signal)
-        const exchange = await this.#fetch(request, scope)
-        const { response } = exchange
-        const text = await this.#await(request, scope, TIMEOUT_MS, response.text())
-        return { code: this.#check(exchange, text), headers: response.headers, text }
+        return await this.#attempt(request, scope)
       } catch (error) {
-        await this.#pauseOrThrow(error, attempt)
+        await this.#pauseOrThrow(request, error, failures)
       }
     }
   }
@@ -110,240 +120,198 @@ export class S3Requests {
    * Yields the bytes from `offset` to before `end`, whatever range the store sends, and continues
    * after a broken connection. Returns false if the object is missing.
    */
-  async *download(key: string, offset: number, end: number): AsyncGenerator<Uint8Array, boolean> {
-    let version: string | null = null
-    let isReplaced = false
-    for (let attempt = 1; offset < end && !isReplaced; attempt++) {
+  async *download(Key: string, offset: number, end: number): AsyncGenerator<Uint8Array, boolean> {
+    const name = ['GET', Key] as const
+    let version: string | undefined
+    for (let failures = noFailures(); offset < end;) {
       const isWhole = offset === 0 && end === Infinity
-      const range = `bytes=${offset}-${end === Infinity ? '' : end - 1}`
-      const expected = ['NoSuchKey', 'InvalidRange']
-      const request: S3Request = { method: 'GET', key, headers: isWhole ? {} : { range }, expected }
+      const Range = isWhole ? undefined : `bytes=${offset}-${end === Infinity ? '' : end - 1}`
+      const request: S3Request = {
+        name,
+        command: (sdk, Bucket) => new sdk.GetObjectCommand({ Bucket, Key, Range }),
+        expected: ['NoSuchKey', 'InvalidRange'],
+      }
       try {
         using scope = new AbortScope(this.#signal)
-        const exchange = await this.#fetch(request, scope)
-        const { response } = exchange
-        if (!response.ok) {
-          const text = await this.#await(request, scope, TIMEOUT_MS, response.text())
-          return this.#check(exchange, text) !== 'NoSuchKey'
-        }
-        const tag = response.headers.get('etag')
-        isReplaced = !!version && !!tag && tag !== version
-        if (isReplaced) break
+        const { code, response } = await this.#attempt(request, scope)
+        if (code !== undefined) return code !== 'NoSuchKey'
+        const tag = response.headers['etag']
+        if (version && tag && tag !== version) break
         const sent = sentRangeOf(response, offset)
         if (sent.start > offset)
-          throw foreignResponseError(this.describe(request), 'the wrong byte range')
+          throw foreignResponseError(this.describe(name), 'the wrong byte range')
         const before = offset
         let position = sent.start
-        for await (const chunk of this.#chunks(exchange, scope)) {
+        for await (const chunk of response.body as AsyncIterable<Uint8Array>) {
           const wanted = chunk.subarray(offset - position, end - position)
           position += chunk.length
           if (wanted.length > 0) {
             offset += wanted.length
-            attempt = 1
+            failures = noFailures()
             version = tag
             yield wanted
           }
           if (position > end) break
         }
         // The download continues if bytes remain, because some stores limit the length of a range.
-        if (offset >= Math.min(end, sent.objectBytes ?? 0)) break
-        if (offset === before) throw foreignResponseError(this.describe(request), 'an empty range')
+        if (offset >= Math.min(end, sent.objectBytes ?? 0)) return true
+        if (offset === before) throw foreignResponseError(this.describe(name), 'an empty range')
       } catch (error) {
-        await this.#pauseOrThrow(error, attempt)
+        await this.#pauseOrThrow(request, error, failures)
       }
     }
-    if (!isReplaced) return true
-    const message = `${this.describe({ method: 'GET', key })} failed: the object was replaced while it was being read`
+    if (offset >= end) return true
+    const message = `${this.describe(name)} failed: the object was replaced while it was being read`
     throw new QuorumliteError('ARCHIVE_UNAVAILABLE', message, { hint: 'Try again.' })
   }
 
   /** Names a request in a message. */
-  describe({ method, key, query }: S3Request): string {
-    const prefix = query?.['prefix']
-    const what = `${prefix === undefined ? method : 'LIST'} s3://${this.#bucket.name}/${prefix ?? key}`
-    return this.#endpoint ? `${what} at ${this.#endpoint.origin}` : what
+  describe([operation, key]: S3Request['name']): string {
+    const what = `${operation} s3://${this.#bucket.name}/${key}`
+    const endpoint = this.#settings?.endpoint
+    return endpoint ? `${what} at ${endpoint.origin}` : what
   }
 
-  async *#chunks(exchange: Exchange, scope: AbortScope): AsyncGenerator<Uint8Array> {
-    const { request, response } = exchange
-    const reader = (response.body as ReadableStream<Uint8Array> | null)?.getReader()
-    for (let isFirst = response.status !== 206; reader; isFirst = false) {
-      const { done, value } = await this.#await(request, scope, TIMEOUT_MS, reader.read())
-      if (done) return
-      // No object of the archive begins like a web page or an error document. Such a response must
-      // fail as a request, or it would be reported as a damaged object.
-      const head = isFirst ? Buffer.from(value.subarray(0, 1024)).toString() : ''
-      if (WEB_PAGE.test(head) || ERROR_DOCUMENT.test(head))
-        this.#check({ ...exchange, request: { ...request, expected: [] } }, head)
-      yield value
-    }
-  }
-
-  async #fetch(request: S3Request, scope: AbortScope): Promise<Exchange> {
+  /** Sends a request once. After a failure, the caller ends the request by disposing of `scope`. */
+  async #attempt<Given>(request: S3Request<Given>, scope: AbortScope): Promise<S3Result<Given>> {
     throwIfAborted(this.#signal)
-    const { method, key, query = {}, body } = request
-    const { name, forcePathStyle } = this.#bucket
-    const pending = this.#credentials()
-    const credentials = await this.#await(request, scope, TIMEOUT_MS, pending, 'credentials')
-    const [base, region] = [this.#base(), this.#region]
-    // Some bucket names cannot be part of a host name: the certificates of AWS do not cover names
-    // with dots, and host names have no capitals.
-    const isPathStyle = forcePathStyle ?? (!!this.#endpoint || /[^a-z\d-]/.test(name))
-    const host = isPathStyle ? base.host : `${name}.${base.host}`
-    const parameters = Object.entries(query).map((pair) => pair.map(escape).join('='))
-    const path =
-      base.pathname.replace(/\/$/, '') +
-      (isPathStyle ? `/${name}/` : '/') +
-      key.split('/').map(escape).join('/') +
-      (parameters.length > 0 ? `?${parameters.join('&')}` : '')
-    const headers = {
-      ...request.headers,
-      'X-Amz-Content-Sha256': 'UNSIGNED-PAYLOAD',
-      // The store verifies the body against this header. Buckets with Object Lock require it.
-      ...(body && { 'content-md5': createHash('md5').update(body).digest('base64') }),
+    const exchange = new Exchange(this.clock, scope.signal, request.timeoutMs ?? TIMEOUT_MS)
+    if (!this.#settings) {
+      const read = await readSettings(this.#bucket)
+      this.#settings ??= read
     }
-    const unsigned = { service: 's3', region, method, host, path, headers }
-    const { Host: _, ...signed } = aws4.sign(unsigned, credentials).headers!
-    const sent = (this.#options.fetch ?? proxyFetch)(`${base.protocol}//${host}${path}`, {
-      method,
-      headers: signed as Record<string, string>,
-      body: body ?? null,
-      redirect: 'manual',
-      signal: scope.signal,
-    })
-    const timeoutMs = TIMEOUT_MS + (body?.length ?? 0) / UPLOAD_BYTES_PER_MS
-    return { request, region, response: await this.#await(request, scope, timeoutMs, sent) }
-  }
-
-  #base(): URL {
-    const domain = this.#region.startsWith('cn-') ? 'amazonaws.com.cn' : 'amazonaws.com'
-    return this.#endpoint ?? new URL(`https://s3.${this.#region}.${domain}`)
-  }
-
-  async #credentials(): Promise<aws4.Credentials> {
-    const { credentials } = this.#options
-    let given: S3Credentials | undefined
-    if (credentials === undefined) {
-      if (!hasKeysInEnvironment()) await (this.#profile ??= this.#applyProfile())
-      given = await defaultCredentials(this.#region)
-    } else {
-      try {
-        given = typeof credentials === 'function' ? await credentials() : credentials
-      } catch (cause) {
-        const message = `the archive's credentials function failed: ${String(cause)}`
-        const hint =
-          'Check the function passed as `credentials`, and the service that it fetches credentials from.'
-        throw new QuorumliteError('ARCHIVE_REFUSED', message, { cause, hint })
-      }
+    const credentials = findCredentials(this.#options.credentials, this.#settings)
+    this.#credentials = await exchange
+      .wait(credentials, 'credentials', TIMEOUT_MS)
+      .catch((error: unknown) => {
+        if (error instanceof QuorumliteError) throw error
+        const message = `${this.describe(request.name)} failed: ${(error as Error).message}`
+        throw new CredentialServiceError('ARCHIVE_UNAVAILABLE', message)
+      })
+    const settings = this.#settings
+    try {
+      this.#client ??= createClient(settings, () => this.#credentials!, this.#options.fetch)
+      const command = request.command(settings.sdk, this.#bucket.name) as Command
+      const isDownload = command instanceof settings.sdk.GetObjectCommand
+      command.middlewareStack.add(
+        (next) => async (args) => {
+          exchange.request = args.request as HttpRequest
+          const bytes = (exchange.request.body as Uint8Array | undefined)?.length ?? 0
+          const timeoutMs = exchange.timeoutMs + bytes / UPLOAD_BYTES_PER_MS
+          const result = await exchange.wait(next(args), 'response', timeoutMs)
+          const { statusCode, headers, body } = result.response as HttpResponse
+          exchange.response = { statusCode, headers, body }
+          this.#hasAnswered = true
+          Object.assign(result.response as object, await this.#read(request, exchange, isDownload))
+          return result
+        },
+        { step: 'deserialize', priority: 'low' },
+      )
+      const output = await this.#client.send(command, { abortSignal: scope.signal })
+      return { code: undefined, output: output as OutputOf<Given>, response: exchange.response! }
+    } catch (error) {
+      return { code: this.#expectedCodeOf(request, exchange, settings, error) }
     }
-    const [accessKeyId, secretAccessKey, sessionToken] = [
-      given?.accessKeyId,
-      given?.secretAccessKey,
-      given?.sessionToken,
-    ].map((text) => text?.trim() ?? '') as [string, string, string]
-    // Invalid characters are rejected here, because the error of fetch for an invalid header would
-    // reveal the credentials.
-    if (!accessKeyId || !secretAccessKey || /[^ -~]/.test(accessKeyId + sessionToken)) {
-      const message = `no valid credentials for s3://${this.#bucket.name}`
-      throw new QuorumliteError('ARCHIVE_REFUSED', message, { hint: CREDENTIALS_HINT })
-    }
-    return { accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) }
-  }
-
-  /** The profile fills in what the URL and the environment leave open. */
-  async #applyProfile(): Promise<void> {
-    const { endpoint, region } = await readProfile()
-    if (!this.#bucket.region && isRegion(region)) this.#region = region
-    if (this.#endpoint || !endpoint) return
-    const parsed = parseEndpoint(endpoint)
-    if (typeof parsed === 'string') {
-      const hint =
-        'Correct endpoint_url in the AWS config file, or add ?endpoint= to the archive URL.'
-      throw new QuorumliteError('ARCHIVE_REFUSED', `the AWS profile ${parsed}`, { hint })
-    }
-    this.#endpoint = parsed
   }
 
   /**
-   * Waits for one step of a request, with a time limit. After a failure, the caller ends the
-   * request by disposing of its scope.
+   * Reads a response for the SDK, which has no time limit for a body, and would accept any XML as
+   * a success. The body of a download stays in `exchange.response`.
    */
-  async #await<Result>(
+  async #read(
     request: S3Request,
-    { signal }: AbortScope,
-    timeoutMs: number,
-    step: Promise<Result>,
-    awaited = 'response',
-  ): Promise<Result> {
-    try {
-      if (await settlesWithin(this.#clock, timeoutMs, step, signal)) return await step
-      throwIfAborted(signal)
-      throw new Error(`no ${awaited} within ${Math.round(timeoutMs)} ms`)
-    } catch (cause) {
-      if (cause instanceof QuorumliteError) throw cause
-      const proxy = this.#options.fetch ? undefined : describeProxy(this.#base().href)
-      throw connectionError(this.describe(request), cause, proxy)
+    exchange: Exchange,
+    isDownload: boolean,
+  ): Promise<Partial<HttpResponse>> {
+    const response = exchange.response!
+    const what = this.#describeExchange(request, exchange)
+    const chunks = exchange.chunks((cause) => connectionError(what, cause))
+    const read: Uint8Array[] = []
+    if (isDownload && response.statusCode < 300) {
+      // No object of the archive begins like a web page or an error document. Such a response must
+      // fail as a request, or it would be reported as a damaged object.
+      const first = response.statusCode === 206 ? undefined : (await chunks.next()).value
+      if (first) read.push(first)
+      if (!first || !isErrorOrWebPage(first)) {
+        response.body = startingWith(read, chunks)
+        return { headers: {}, body: new ReadableStream() }
+      }
     }
+    for await (const chunk of chunks) read.push(chunk)
+    return checkDocument(what, response.statusCode, Buffer.concat(read), request.root)
   }
 
-  /** Returns an expected error code, or undefined for a success. Throws for any other response. */
-  #check({ request, response, region }: Exchange, text: string): string | undefined {
-    const what = this.describe(request)
-    // The completion of a multipart upload can fail after its status 200, and some gateways do so
-    // for any request.
-    if (response.ok && !ERROR_DOCUMENT.test(text)) {
-      if (WEB_PAGE.test(text)) throw foreignResponseError(what, 'a web page')
-      const { root } = request
-      const isComplete = root ? elementsOf(text, root).length > 0 : /^\s*(<|OK\s*$|$)/.test(text)
-      if (!isComplete) throw foreignResponseError(what, 'an unrecognized or incomplete document')
-      return undefined
+  /** Returns the code of an expected error. Throws a QuorumliteError for any other failure. */
+  #expectedCodeOf(
+    request: S3Request,
+    exchange: Exchange,
+    settings: S3Settings,
+    failure: unknown,
+  ): string {
+    if (failure instanceof QuorumliteError) throw failure
+    const { response } = exchange
+    const what = this.#describeExchange(request, exchange)
+    if (!exchange.request) {
+      const hint =
+        'Check the archive URL, and the region and endpoint settings in the AWS environment variables and profile.'
+      const message = `${what} failed: ${(failure as Error).message}`
+      throw new QuorumliteError('ARCHIVE_REFUSED', message, { hint })
     }
-    const code = errorCodeOf(response.status, text)
+    if (!response) throw connectionError(what, failure, !!this.#proxyOf(exchange))
+    const answer = failure as ServiceError
+    if (response.statusCode < 300 && !answer.$fault)
+      throw foreignResponseError(what, 'an unrecognized or incomplete document')
+    const code = errorCodeOf(response.statusCode, answer)
     if (request.expected?.includes(code)) return code
-    const error = responseError(what, response, code)
-    const named = response.headers.get('x-amz-bucket-region') ?? textsOf(text, 'Region')[0]
-    if (isRegion(named) && named !== region) {
-      this.#region = named
+    const error = responseError(what, response, code, settings.sdk)
+    const region = response.headers['x-amz-bucket-region'] ?? answer.Region
+    if (isRegion(region) && region !== settings.region) {
+      this.#settings = { ...settings, region }
+      this.#client = undefined
       outdatedSignatures.add(error)
     } else if (EXPIRED_CODES.includes(code)) {
-      forgetDefaultCredentials()
+      forgetCredentials()
       outdatedSignatures.add(error)
     }
     throw error
   }
 
-  async #pauseOrThrow(error: unknown, attempt: number): Promise<void> {
+  #describeExchange({ name }: S3Request, exchange: Exchange): string {
+    const proxy = this.#proxyOf(exchange)
+    const through = proxy ? ` (${proxy.variable} is set to ${proxy.url.host})` : ''
+    return this.describe(name) + through
+  }
+
+  #proxyOf({ request }: Exchange): ReturnType<typeof proxyFor> {
+    return request && !this.#options.fetch ? proxyFor(request) : undefined
+  }
+
+  async #pauseOrThrow(request: S3Request, error: unknown, failures: Failures): Promise<void> {
     throwIfAborted(this.#signal)
     const isTransient = (error as QuorumliteError).code === 'ARCHIVE_UNAVAILABLE'
-    if (attempt >= ATTEMPTS || !(isTransient || outdatedSignatures.has(error as object)))
+    if (!isTransient && !outdatedSignatures.has(error as object)) throw error
+    const isPatient =
+      isTransient &&
+      (request.isPatient ?? this.#options.isPatient) &&
+      (this.#hasAnswered || error instanceof CredentialServiceError)
+    const nowMs = this.clock.nowMs()
+    const spentMs = Math.max(failures.pausedMs, nowMs - (failures.firstMs ??= nowMs))
+    if (++failures.count >= ATTEMPTS_MIN && spentMs >= (isPatient ? PATIENT_RETRY_MS : RETRY_MS))
       throw error
-    await pause(backoffMs(attempt, BACKOFF), this.#clock, this.#signal)
+    const pauseMs = backoffMs(failures.count, BACKOFF, systemRandom)
+    failures.pausedMs += pauseMs
+    await pause(pauseMs, this.clock, this.#signal)
   }
 }
 
-/**
- * Where the body of a response begins in its object. A store that ignores ranges sends all of it,
- * with status 200.
- */
-function sentRangeOf(
-  { status, headers }: Response,
-  asked: number,
-): { readonly start: number; readonly objectBytes: number | undefined } {
-  const [, start, total] = /^bytes (\d+)-\d+\/(\d+)?/.exec(headers.get('content-range') ?? '') ?? []
-  return {
-    start: Number(start ?? (status === 206 ? asked : 0)),
-    objectBytes: total === undefined ? undefined : Number(total),
-  }
+function noFailures(): Failures {
+  return { count: 0, pausedMs: 0, firstMs: undefined }
 }
 
-function isRegion(text: string | undefined): text is string {
-  return /^[\w-]+$/.test(text ?? '')
-}
-
-/** Percent-encodes a text by RFC 3986, as the signature requires. */
-function escape(text: string): string {
-  return encodeURIComponent(text).replaceAll(
-    /[!'()*]/g,
-    (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`,
-  )
+async function* startingWith(
+  first: readonly Uint8Array[],
+  rest: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  yield* first
+  yield* rest
 }

@@ -11,12 +11,14 @@ import {
   type ObjectBody,
   type ObjectStore,
 } from './object-store.ts'
+import { foreignResponseError } from './s3-errors.ts'
+import { findLifecycleProblems } from './s3-lifecycle.ts'
 import { ORDER_KEYS_MIN, S3Listing } from './s3-listing.ts'
 import { UNSUPPORTED_CODES, type S3Request, type S3Requests } from './s3-requests.ts'
-import { textsOf } from './s3-xml.ts'
-import type { BucketLocation } from './store-location.ts'
+import type { Bucket, BucketLocation } from './store-location.ts'
 
-type Headers = Readonly<Record<string, string>>
+type Condition = { readonly IfNoneMatch?: '*' }
+type Metadata = Record<string, string>
 
 const PART_BYTES_MIN = 8 << 20
 /**
@@ -25,7 +27,9 @@ const PART_BYTES_MIN = 8 << 20
  */
 const PARTS_PLANNED_MAX = 9_000
 const PARTS_IN_FLIGHT = 3
-const ONLY_IF_NEW = { 'if-none-match': '*' }
+/** Completing an upload can take minutes, during which not every store sends whitespace. */
+const COMPLETION_TIMEOUT_MS = 600_000
+const ONLY_IF_NEW: Condition = { IfNoneMatch: '*' }
 const EXISTS = 'PreconditionFailed'
 /**
  * The prefix of the empty objects with which a writer tests the store. Its name contains every kind
@@ -78,10 +82,8 @@ export class S3Store implements ObjectStore {
     const { timeMs, bytesMax = 0, replace = false } = options
     const isConditional = !replace && (await this.#check())
     const condition = isConditional ? ONLY_IF_NEW : {}
-    const metadata: Headers =
-      timeMs === undefined
-        ? {}
-        : { 'x-amz-meta-litestream-timestamp': new Date(timeMs).toISOString() }
+    const metadata: Metadata =
+      timeMs === undefined ? {} : { 'litestream-timestamp': new Date(timeMs).toISOString() }
     if (!isUint8Array(body)) {
       const partBytes = Math.max(PART_BYTES_MIN, Math.ceil(bytesMax / PARTS_PLANNED_MAX))
       const parts = toParts(body, partBytes)
@@ -90,7 +92,7 @@ export class S3Store implements ObjectStore {
         return this.#createInParts(name, nonEmpty(first, parts), { metadata, condition, replace })
       body = first
     }
-    const request = this.#put(name, { ...condition, ...metadata }, body)
+    const request = this.#put(name, condition, body, metadata)
     if (!isConditional && !replace) return this.#createUnconditionally(name, request)
     return (await this.#requests.send(request)).code === undefined
   }
@@ -110,14 +112,39 @@ export class S3Store implements ObjectStore {
    * bulk delete.
    */
   async delete(keys: readonly string[]): Promise<void> {
-    const remove = (key: string): Promise<unknown> =>
-      this.#requests.send({ method: 'DELETE', key: this.#prefix + key, expected: ['NoSuchKey'] })
+    const remove = (name: string): Promise<unknown> => {
+      const Key = this.#prefix + name
+      return this.#requests.send({
+        name: ['DELETE', Key],
+        command: (sdk, Bucket) => new sdk.DeleteObjectCommand({ Bucket, Key }),
+        expected: ['NoSuchKey'],
+      })
+    }
     await collect(mapAhead(keys, this.concurrency, remove))
   }
 
-  #put(name: string, headers: Headers, body: Uint8Array = new Uint8Array(0)): S3Request {
-    const expected = 'if-none-match' in headers ? [EXISTS] : []
-    return { method: 'PUT', key: this.#prefix + name, headers, body, expected }
+  findWarnings(): Promise<string[]> {
+    return findLifecycleProblems(this.#requests, this.#location)
+  }
+
+  #put(
+    name: string,
+    condition: Condition,
+    Body: Uint8Array = new Uint8Array(0),
+    Metadata: Metadata = {},
+  ): S3Request {
+    const Key = this.#prefix + name
+    const input = { Key, Body, Metadata, ...condition, ...this.#encryption() }
+    return {
+      name: ['PUT', Key],
+      command: (sdk, Bucket) => new sdk.PutObjectCommand({ Bucket, ...input }),
+      expected: condition.IfNoneMatch ? [EXISTS] : [],
+    }
+  }
+
+  #encryption(): { ServerSideEncryption: Bucket['sse']; SSEKMSKeyId: string | undefined } {
+    const { sse, sseKmsKeyId } = this.#location.bucket
+    return { ServerSideEncryption: sse, SSEKMSKeyId: sseKmsKeyId }
   }
 
   #check(): Promise<boolean> {
@@ -156,7 +183,7 @@ export class S3Store implements ObjectStore {
   }
 
   /** Checks that the store lists this many objects at once under the names that they were given. */
-  async #probeListing(count: number, condition: Headers): Promise<void> {
+  async #probeListing(count: number, condition: Condition): Promise<void> {
     const names = Array.from({ length: count }, (_, i) => probeName(i))
     const unlisted = async (from: number): Promise<string[]> => {
       const listing = this.#listing.names(this.#prefix + PROBE_PREFIX, names[from - 1] ?? '', true)
@@ -207,26 +234,31 @@ export class S3Store implements ObjectStore {
   async #createInParts(
     name: string,
     bodies: AsyncIterable<Buffer>,
-    how: { readonly metadata: Headers; readonly condition: Headers; readonly replace: boolean },
+    how: { readonly metadata: Metadata; readonly condition: Condition; readonly replace: boolean },
   ): Promise<boolean> {
-    const key = this.#prefix + name
-    const { text } = await this.#requests.send({
-      method: 'POST',
-      key,
-      query: { uploads: '' },
-      headers: how.metadata,
-      root: 'UploadId',
+    const Key = this.#prefix + name
+    const input = { Key, Metadata: how.metadata, ...this.#encryption() }
+    const { output } = await this.#requests.send({
+      name: ['POST', Key],
+      command: (sdk, Bucket) => new sdk.CreateMultipartUploadCommand({ Bucket, ...input }),
+      root: '\\w+MultipartUpload\\w*',
     })
-    const uploadId = textsOf(text, 'UploadId')[0]!
+    const UploadId = output?.UploadId
+    if (!UploadId)
+      throw foreignResponseError(this.#requests.describe(['POST', Key]), 'no upload ID')
     let isComplete = false
     try {
       let count = 0
-      const upload = async (body: Buffer): Promise<string> => {
-        const partNumber = String(++count)
-        const query = { partNumber, uploadId }
-        const part = await this.#requests.send({ method: 'PUT', key, query, body })
-        const tag = part.headers.get('etag')
-        return `<Part><PartNumber>${partNumber}</PartNumber><ETag>${tag}</ETag></Part>`
+      // The parts and the completion are patient, because a failure discards all parts.
+      const upload = async (Body: Buffer): Promise<{ PartNumber: number; ETag?: string }> => {
+        const PartNumber = ++count
+        const part = { Key, UploadId, PartNumber, Body }
+        const { output } = await this.#requests.send({
+          name: ['PUT', Key],
+          command: (sdk, Bucket) => new sdk.UploadPartCommand({ Bucket, ...part }),
+          isPatient: true,
+        })
+        return { PartNumber, ETag: output?.ETag ?? '' }
       }
       const parts = await collect(mapAhead(bodies, PARTS_IN_FLIGHT, upload))
       // Some stores support conditions for PUT, but ignore or reject them when a multipart upload
@@ -234,15 +266,16 @@ export class S3Store implements ObjectStore {
       // two of the same name lead to the same state, so a race does no harm. Nor does a failure of
       // the lookup: under some policies, AWS answers 403 for a missing key.
       if (!how.replace && (await this.#exists(name).catch(() => false))) return false
-      const complete = (condition: Headers, expected: readonly string[]) =>
+      const completion = { Key, UploadId, MultipartUpload: { Parts: parts } }
+      const complete = (condition: Condition, expected: readonly string[]) =>
         this.#requests.send({
-          method: 'POST',
-          key,
-          query: { uploadId },
-          headers: { ...condition, 'content-type': 'application/xml' },
-          body: Buffer.from(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`),
+          name: ['POST', Key],
+          command: (sdk, Bucket) =>
+            new sdk.CompleteMultipartUploadCommand({ Bucket, ...completion, ...condition }),
           expected: ['NoSuchUpload', ...expected],
           root: 'CompleteMultipartUploadResult',
+          timeoutMs: COMPLETION_TIMEOUT_MS,
+          isPatient: true,
         })
       let { code } = await complete(how.condition, [EXISTS, ...UNSUPPORTED_CODES])
       if (code && UNSUPPORTED_CODES.includes(code)) ({ code } = await complete({}, []))
@@ -255,8 +288,12 @@ export class S3Store implements ObjectStore {
     } finally {
       // The upload is aborted. If the credentials lack that permission, a lifecycle rule of the bucket
       // has to delete the parts.
-      if (!isComplete)
-        await this.#requests.send({ method: 'DELETE', key, query: { uploadId } }).catch(() => {})
+      const abort: S3Request = {
+        name: ['DELETE', Key],
+        command: (sdk, Bucket) => new sdk.AbortMultipartUploadCommand({ Bucket, Key, UploadId }),
+        isPatient: false,
+      }
+      if (!isComplete) await this.#requests.send(abort).catch(() => {})
     }
   }
 }

@@ -52,7 +52,7 @@ export async function backup(
   const { clock = systemClock, readFrom, timeoutMs } = options
   using scope = new AbortScope(options.signal)
   const { signal } = scope
-  const store = openStore(url, { ...options, singleArchiver: true }, signal)
+  const store = openStore(url, { ...options, singleArchiver: true, isPatient: true }, signal)
   // A stale backup leaves a gap in the archived log. While the cluster has a leader, a normal
   // backup is made instead, unless the caller has chosen a node.
   const stale = !!options.stale && (readFrom !== undefined || !(await hasLeader(client, signal)))
