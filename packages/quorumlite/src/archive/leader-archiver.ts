@@ -54,6 +54,8 @@ const CONFIRMATION_CHECK_MS = 150
 const RETRY_MS = 5_000
 const CHECK_BACKOFF = { firstMs: 250, maxMs: RETRY_MS }
 const QUIET_FAILURES = 5
+/** From this cluster version on, all nodes can read heartbeats with rotating keys. */
+const ROTATION_CLUSTER_VERSION = 7
 /** A former leader has this long to upload its last commits. Its successor uploads them too. */
 const HANDOVER_MS = 3_000
 /**
@@ -80,9 +82,12 @@ export async function runLeaderArchiver(
   const login = { secret, signal: ended.signal, timeoutMs: 60_000, waitForMajority: true }
   // The heartbeat needs no client, because a node without a majority still has data to protect.
   const name = heartbeatNameOf(options.node.info)
-  using heartbeat = new Heartbeat(name, archive, (until) => prepareStore(archive, until))
+  let isUpgraded = false
+  const settings = { ...archive, mayRotate: () => isUpgraded }
+  using heartbeat = new Heartbeat(name, settings, (until) => prepareStore(archive, until))
   void heartbeat.run()
   await withLocalClient(options.node, login, async (client) => {
+    void awaitUpgrade(client, options.node, ended.signal).then((found) => (isUpgraded = found))
     const checked = checkStore(client, heartbeat, options, ended.signal)
     // Nothing may be written below the URL of a fleet without the keys of its home.
     const problem = archive.member && (await checked)
@@ -97,6 +102,20 @@ export async function runLeaderArchiver(
     const members = client.members.map((it) => it.nodeId)
     if (drainMs > 0 && !isHandedOver) await heartbeat.close(members, end)
   })
+}
+
+/** Resolves with true when the node's heartbeat may rotate its keys, or with false after a stop. */
+async function awaitUpgrade(
+  client: Client,
+  node: ServiceNode,
+  signal: AbortSignal,
+): Promise<boolean> {
+  while (!signal.aborted) {
+    const status = await briefStatus(client, node.info.nodeId, signal)
+    if ((status?.clusterVersion?.current ?? 0) >= ROTATION_CLUSTER_VERSION) return true
+    await sleep(systemClock, RETRY_MS, signal)
+  }
+  return false
 }
 
 async function prepareStore(archive: NodeArchiveOptions, signal: AbortSignal): Promise<void> {

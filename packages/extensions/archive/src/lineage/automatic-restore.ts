@@ -11,7 +11,7 @@
 // invalidates the link. See lineage.ts.
 
 import assert from 'node:assert'
-import { AbortScope, backoffMs, type Clock, systemClock } from '@quorumlite/runtime'
+import { AbortScope, backoffMs, type Clock, systemClock, systemRandom } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { StoreOptions } from '../api/options.ts'
 import type { ArchivedState } from '../api/results.ts'
@@ -29,6 +29,7 @@ import { linkTo, readHistory, writeLink } from './history-marks.ts'
 import { Lineage } from './lineage.ts'
 import { isTakenForEnded, linkToUnfinished } from './link-history.ts'
 import { readLiveness, type Liveness } from './liveness.ts'
+import { FIXED_WRITES, RotatingKey } from './rotating-key.ts'
 
 /** What an empty node has to do next. */
 export type RestoreStep =
@@ -68,7 +69,7 @@ const CATALOG_BACKOFF = { firstMs: 20, maxMs: 2_000 }
 /** A cluster without heartbeats counts as dead when this many of its rounds are overdue. */
 const ROUNDS_MISSED = 2.5
 /** A waiting node writes this object, to find out whether the store would take a heartbeat. */
-const PROBE_KEY = `${NODES_PREFIX}waiting`
+const PROBE_NAME = 'waiting'
 
 export class AutomaticRestore {
   readonly #options: ArchiveSettings & StoreOptions
@@ -76,6 +77,8 @@ export class AutomaticRestore {
   readonly #scope = new AbortScope()
   readonly #store: ObjectStore
   readonly #timeoutMs: number
+  readonly #probe = new RotatingKey(PROBE_NAME, Buffer.from(systemRandom.bytes(16)).toString('hex'))
+  #probes = 0
   #seen: Observation | undefined
   #claim: Heartbeat | undefined
   /**
@@ -206,7 +209,7 @@ export class AutomaticRestore {
   async #observe(previous: Observation | undefined): Promise<Observation> {
     assert(!this.#claim, 'heartbeats from its own claim would keep this node waiting')
     const store = this.#store
-    if (previous) await store.create(PROBE_KEY, new Uint8Array(0), { replace: true })
+    if (previous) await this.#writeProbe()
     else await checkStore(store)
     // The claim is read first. All that its holder has written before giving it up is then visible.
     const claim = await readLatestClaim(store)
@@ -223,6 +226,13 @@ export class AutomaticRestore {
     // A long interval counts only in part, since the store may have hung for the other nodes, too.
     const watchedMs = Math.min(atMs - previous.atMs, this.#timeoutMs / BEATS_PER_TIMEOUT)
     return { ...seen, silentMs: previous.silentMs + watchedMs }
+  }
+
+  async #writeProbe(): Promise<void> {
+    const [store, empty] = [this.#store, new Uint8Array(0)]
+    if (store.kind === 's3' && this.#probes++ >= FIXED_WRITES)
+      await this.#probe.write(store, () => empty)
+    else await store.create(NODES_PREFIX + PROBE_NAME, empty, { replace: true })
   }
 
   #decide({ claim, lineage, liveness, silentMs }: Observation): RestoreStep {

@@ -44,7 +44,9 @@ export async function takeClaim(
   options: HeartbeatOptions,
   signal: AbortSignal,
 ): Promise<Heartbeat | undefined> {
-  const claim = new Heartbeat(CLAIMS_PREFIX + hex(latest.number + 1), options)
+  // Each claim has a new key, and ends with its restore.
+  const name = CLAIMS_PREFIX + hex(latest.number + 1)
+  const claim = new Heartbeat(name, { ...options, mayRotate: () => false })
   await claim.createIfAbsent(store)
   if (options.singleArchiver) await pause(SETTLE_MS, options.clock ?? systemClock, signal)
   // The creation alone proves nothing, because the name may have been freed by the deletion below.

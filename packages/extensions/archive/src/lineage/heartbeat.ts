@@ -1,6 +1,9 @@
 // A heartbeat is an object that a process overwrites periodically to show that it is running. It
 // contains no timestamp. Instead, a reader uses its own clock to measure how long the content has
 // been unchanged.
+//
+// In S3, a long-running process moves its beats to rotating keys. Its fixed key then only says so,
+// until the last beat is written there.
 
 import assert from 'node:assert'
 import { AbortScope, type Clock, sleep, systemClock, systemRandom } from '@quorumlite/runtime'
@@ -14,10 +17,14 @@ import { type Layout, NODES_PREFIX, TIMELINE_ID } from '../objects/object-layout
 import { type ObjectStore, readBytes } from '../stores/object-store.ts'
 import { openStore } from '../open-store.ts'
 import { collect, mapAhead } from '../waiting.ts'
+import { deleteRotatingKeys, findRotatingKey, FIXED_WRITES, RotatingKey } from './rotating-key.ts'
 
 export type HeartbeatOptions = StoreOptions &
   WriterOptions &
-  Pick<ArchiveSettings, 'url' | 'silenceTimeoutMs'>
+  Pick<ArchiveSettings, 'url' | 'silenceTimeoutMs'> & {
+    /** Whether all readers know rotating keys, which release 0.7 does not. Default: true. */
+    readonly mayRotate?: () => boolean
+  }
 
 /** The content of a heartbeat. */
 export interface Beat {
@@ -30,6 +37,11 @@ export interface Beat {
   readonly closedAmong?: readonly number[] | undefined
   /** Where the archive ended at that graceful shutdown. Absent up to release 0.6. */
   readonly end?: ArchiveEnd | undefined
+  /**
+   * Set if the beats have moved to rotating keys, to the writer's `silenceTimeoutMs`. `timeoutMs` is
+   * then so long that a reader which does not know this field never presumes the writer dead.
+   */
+  readonly rotatingTimeoutMs?: number | undefined
 }
 
 /** The last restorable log index of a timeline, as read back from the store. */
@@ -50,6 +62,7 @@ export const BEATS_PER_TIMEOUT = 6
 const CLOSE_MS = 3_000
 /** The last beat is also kept under this suffix, because a delayed earlier one may replace it. */
 const CLOSED_SUFFIX = '.closed'
+const NEVER_MS = 100 * 365 * 86_400_000
 const NODE_NAME = /^node-(\d+)-([\da-f]{32})$/
 const BEAT = v.object({
   writer: text(/^[\da-f]{32}$/),
@@ -57,6 +70,7 @@ const BEAT = v.object({
   timeoutMs: COUNT,
   closedAmong: v.optional(list(COUNT, 1_000)),
   end: v.optional(v.object({ timeline: text(TIMELINE_ID), index: COUNT })),
+  rotatingTimeoutMs: v.optional(COUNT),
 } satisfies Fields<Beat>)
 
 /** Writes one heartbeat. Disposing it stops the beats, and leaves the object as a crash would. */
@@ -65,6 +79,7 @@ export class Heartbeat implements Disposable {
   readonly name: string
   readonly #key: string
   readonly #writer = Buffer.from(systemRandom.bytes(16)).toString('hex')
+  readonly #rotating: RotatingKey
   #scope = new AbortScope()
   readonly #options: HeartbeatOptions
   readonly #clock: Clock
@@ -87,6 +102,7 @@ export class Heartbeat implements Disposable {
   ) {
     this.name = name
     this.#key = NODES_PREFIX + name
+    this.#rotating = new RotatingKey(name, this.#writer)
     this.#options = options
     this.#clock = options.clock ?? systemClock
     this.#timeoutMs = silenceTimeoutMsOf(options)
@@ -159,17 +175,31 @@ export class Heartbeat implements Disposable {
     const { signal } = this.#scope
     if (!this.#store) await this.#prepare?.(signal)
     this.#store ??= openStore(this.#options.url, this.#options, signal)
+    const store = this.#store
+    const isDue = store.kind === 's3' && this.#count >= FIXED_WRITES && !this.#closedAmong
+    if (isDue && (this.#options.mayRotate?.() ?? true)) return this.#writeRotating(store)
     for (const key of this.#closedAmong ? heartbeatKeysOf(this.name) : [this.#key])
-      await this.#store.create(key, this.#encode(key), { replace: true })
+      await store.create(key, this.#encode(key), { replace: true })
   }
 
-  #encode(key: string): Uint8Array {
+  async #writeRotating(store: ObjectStore): Promise<void> {
+    await this.#rotating.write(store, (key) => this.#encode(key))
+    // The fixed key is read each time, because a delayed write or another process with the same
+    // name may have replaced it, and readers would then overlook this process.
+    const fixed = await readDocument(store, this.#key)
+    if (this.#closedAmong || (this.isOwn(fixed) && fixed?.rotatingTimeoutMs !== undefined)) return
+    const moved = { timeoutMs: NEVER_MS, rotatingTimeoutMs: Math.ceil(this.#timeoutMs) }
+    await store.create(this.#key, this.#encode(this.#key, moved), { replace: true })
+  }
+
+  #encode(key: string, overrides: Partial<Beat> = {}): Uint8Array {
     const beat: Beat = {
       writer: this.#writer,
       count: this.#closedAmong ? this.#count : this.#count++,
       timeoutMs: Math.ceil(this.#timeoutMs),
       closedAmong: this.#closedAmong,
       end: this.#end,
+      ...overrides,
     }
     return encodeDocument(key, beat)
   }
@@ -177,15 +207,26 @@ export class Heartbeat implements Disposable {
 
 /** Resolves with undefined if the object is missing or damaged, or empty as in release 0.5. */
 export async function readBeat(store: ObjectStore, name: string): Promise<Beat | undefined> {
-  const read = (key: string): Promise<Beat | undefined> =>
-    readBytes(store, key)
-      .then((bytes) => decodeDocument(key, bytes, BEAT))
-      .catch(unlessDamaged)
   const [key, closedKey] = heartbeatKeysOf(name)
-  const beat = await read(key)
+  const beat = await readDocument(store, key)
   if (!beat || beat.closedAmong) return beat
-  const last = await read(closedKey)
+  const last = await readDocument(store, closedKey)
   return last?.writer === beat.writer ? last : beat
+}
+
+/** Like `readBeat`, but follows a writer to its rotating keys. */
+export async function readLatestBeat(store: ObjectStore, name: string): Promise<Beat | undefined> {
+  const beat = await readBeat(store, name)
+  if (beat?.rotatingTimeoutMs === undefined) return beat
+  const key = await findRotatingKey(store, name, beat.writer)
+  const latest = key ? await readDocument(store, key) : undefined
+  return { ...beat, count: latest?.count ?? beat.count, timeoutMs: beat.rotatingTimeoutMs }
+}
+
+function readDocument(store: ObjectStore, key: string): Promise<Beat | undefined> {
+  return readBytes(store, key)
+    .then((bytes) => decodeDocument(key, bytes, BEAT))
+    .catch(unlessDamaged)
 }
 
 /**
@@ -211,7 +252,7 @@ export function heartbeatNameOf({ nodeId, clusterId }: NodeName): string {
 /** Lists the nodes that have a heartbeat in the store. */
 export async function listNodes(store: ObjectStore): Promise<NodeName[]> {
   const nodes: NodeName[] = []
-  for await (const name of store.list(NODES_PREFIX)) {
+  for await (const name of store.list(NODES_PREFIX, 'node-')) {
     const [, nodeId, clusterId] = NODE_NAME.exec(name) ?? []
     if (clusterId) nodes.push({ nodeId: Number(nodeId), clusterId })
   }
@@ -223,5 +264,7 @@ export async function deleteHeartbeats(
   isGone: (node: NodeName) => boolean,
 ): Promise<void> {
   const gone = (await listNodes(store)).filter(isGone)
-  await store.delete(gone.flatMap((node) => heartbeatKeysOf(heartbeatNameOf(node))))
+  const names = gone.map(heartbeatNameOf)
+  if (store.kind === 's3') for (const name of names) await deleteRotatingKeys(store, name)
+  await store.delete(names.flatMap(heartbeatKeysOf))
 }

@@ -2,7 +2,13 @@ import { listHistories } from '../objects/histories.ts'
 import type { Layout } from '../objects/object-layout.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 import { collect, mapAhead } from '../waiting.ts'
-import { type Beat, heartbeatNameOf, listNodes, type NodeName, readBeat } from './heartbeat.ts'
+import {
+  type Beat,
+  heartbeatNameOf,
+  listNodes,
+  type NodeName,
+  readLatestBeat,
+} from './heartbeat.ts'
 import type { History } from './history-marks.ts'
 
 /** What the store shows of the clusters that may still write to it. */
@@ -31,7 +37,7 @@ export async function readLiveness(
   const clusters = new Set(histories.map(({ layout }) => layout.clusterId))
   const read = async (node: NodeName): Promise<NodeBeat> => ({
     ...node,
-    beat: await readBeat(store, heartbeatNameOf(node)),
+    beat: await readLatestBeat(store, heartbeatNameOf(node)),
   })
   const names = (await listNodes(store)).filter(({ clusterId }) => clusters.has(clusterId))
   const nodes = await collect(mapAhead(names, store.concurrency, read))
