@@ -2,9 +2,11 @@
 // does with a `keepMs` of ten minutes, so the loose objects remain a complete archive of the recent
 // states. Writers list only those, and their work does not grow with the age of the archive.
 
+import { unlessDamaged } from './api/archive-error.ts'
 import { Layout } from './objects/object-layout.ts'
 import { packObjects } from './objects/pack-writer.ts'
 import { isBeforeSnapshot, readNeeds, segmentsBefore } from './retention.ts'
+import { readBytes } from './stores/object-store.ts'
 
 export interface PackingLimits {
   /** The states of this period before the newest catalog or idle mark stay loose. */
@@ -22,6 +24,11 @@ export interface PackingLimits {
 export const PACKING: PackingLimits = { looseMs: 600_000, objectsMin: 500, filesMin: 64 }
 /** The millions of segments of an archive that was never packed are taken in parts of this size. */
 const SEGMENTS_PER_CALL = 1 << 16
+/**
+ * Empty objects that sort first in their prefixes. To list `log/` among the names of a timeline, S3
+ * searches it for a current object, and would otherwise pass the delete markers of all segments.
+ */
+const ANCHORS = ['db/0-anchor', 'log/0-anchor']
 
 export async function packTimeline(
   { store, id }: Layout,
@@ -33,10 +40,16 @@ export async function packTimeline(
   const floor = catalogs.findLastIndex(({ timeMs }) => timeMs <= endMs)
   if (floor < 0) return
   const needs = await readNeeds(layout, catalogs.slice(floor), catalogs)
-  for await (const keys of segmentsBefore(layout, needs.segment, SEGMENTS_PER_CALL)) {
+  // Earlier runs have finished with the segments before the last pack. In a versioned bucket, a
+  // listing of those would pass a delete marker for each.
+  const packs = store.kind === 's3' ? await layout.objects.listPacks(layout.logPrefix) : []
+  const from = packs.findLast(({ low }) => low < needs.segment)?.low
+  for await (const keys of segmentsBefore(layout, needs.segment, SEGMENTS_PER_CALL, from)) {
     // The last segment stays loose, so that a writer finds the end of the chain without a catalog.
     if (keys.length < SEGMENTS_PER_CALL) keys.pop()
-    if (keys.length >= objectsMin) await packObjects(layout, keys)
+    if (keys.length < objectsMin) continue
+    await packObjects(layout, keys)
+    if (store.kind === 's3') await writeAnchors(layout)
   }
   // The oldest catalog and the last idle mark stay loose, so that a listing shows both ends.
   const names = [
@@ -60,4 +73,10 @@ export async function packTimeline(
     if (keys.length >= filesMin) await packObjects(layout, keys)
   }
   await packObjects(layout, names.toSorted())
+}
+
+async function writeAnchors({ store, id }: Layout): Promise<void> {
+  for (const key of ANCHORS.map((name) => `${id}/${name}`))
+    if (!(await readBytes(store, key).catch(unlessDamaged)))
+      await store.create(key, new Uint8Array(0), { replace: true })
 }

@@ -210,9 +210,10 @@ export async function* segmentsBefore(
   layout: Layout,
   end: number,
   count: number,
+  from = 0,
 ): AsyncGenerator<string[]> {
   let keys: string[] = []
-  for await (const after of layout.listSegments(0)) {
+  for await (const after of layout.listSegments(from)) {
     if (after >= end) break
     if (keys.length === count) {
       yield keys

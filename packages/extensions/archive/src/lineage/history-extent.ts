@@ -3,8 +3,9 @@
 import { TIMELINE_GAP } from '@quorumlite/wire'
 import { unlessDamaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
+import { readCatalog } from '../objects/catalog.ts'
 import { areBranches } from '../objects/histories.ts'
-import type { Layout } from '../objects/object-layout.ts'
+import type { CatalogName, Layout } from '../objects/object-layout.ts'
 import { readSegment } from '../objects/segment.ts'
 import { collect } from '../waiting.ts'
 
@@ -20,7 +21,7 @@ export interface Extent {
 
 export async function readExtent(layout: Layout): Promise<Extent> {
   const { catalogs, idleMarks } = await layout.listCatalogs()
-  const after = (await collect(layout.listSegments(0))).at(-1) ?? 0
+  const after = await findLastSegment(layout, catalogs.at(-1))
   const segment = await readSegment(layout.objects, layout.segment(after)).catch(unlessDamaged)
   const [first, last] = [catalogs[0], catalogs.at(-1)]
   const ends = [last, idleMarks.at(-1), segment?.through]
@@ -30,6 +31,13 @@ export async function readExtent(layout: Layout): Promise<Extent> {
     endIndex: last ? Math.max(last.index, segment?.through.index ?? after + 1) : 0,
     lastSeenMs: Math.max(...ends.map((end) => end?.timeMs ?? 0)),
   }
+}
+
+/** Begins the listing at the last catalog if it can, so that it passes few delete markers. */
+async function findLastSegment(layout: Layout, last: CatalogName | undefined): Promise<number> {
+  const catalog = last && (await readCatalog(layout, last).catch(unlessDamaged))
+  const recent = catalog ? await collect(layout.listSegments(catalog.segment)) : []
+  return recent.at(-1) ?? (await collect(layout.listSegments(0))).at(-1) ?? 0
 }
 
 /**

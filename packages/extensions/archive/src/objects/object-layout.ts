@@ -116,7 +116,12 @@ export class Layout {
 
   /** Like `listSegments`, but also lists packed segments. Packs are read as they are reached. */
   async *listAllSegments(from: number): AsyncGenerator<number> {
-    let waiting = await collect(this.listSegments(from))
+    yield* this.listPackedSegments(from, await collect(this.listSegments(from)))
+  }
+
+  /** Lists the packed segments from `from` on, merged with the names in `loose`. */
+  async *listPackedSegments(from: number, loose: number[] = []): AsyncGenerator<number> {
+    let waiting = loose
     let next = from
     function* release(end: number): Generator<number> {
       for (const after of waiting) {
@@ -235,9 +240,30 @@ export class Layout {
     return keys.flatMap((key) => ltxFileOf(key) ?? [])
   }
 
+  /**
+   * Lists the loose snapshots from this TXID on, and the increments that begin there or later. Unlike
+   * `listLtx`, it does not pass the delete markers of earlier files in a versioned bucket.
+   */
+  async listLtxFrom(database: Identified, txid: number): Promise<LtxFile[]> {
+    const [increments, snapshots] = LEVELS[this.store.kind]
+    const list = async (level: string, after: string): Promise<LtxFile[]> => {
+      const prefix = `${this.database(database)}/${level}`
+      const names = await collect(this.store.list(prefix, after))
+      return names.flatMap((name) => ltxFileOf(prefix + name) ?? [])
+    }
+    const first = await list(snapshots, `${hex(1)}-${hex(txid)}`)
+    return [...(await list(increments, hex(txid))), ...first]
+  }
+
   /** Lists the loose LTX files, and those of the packs that overlap this range of TXIDs. */
-  async listAllLtx(database: Identified, from: number, through: number): Promise<LtxFile[]> {
-    const files = new Map((await this.listLtx(database)).map((file) => [file.key, file]))
+  async listAllLtx(
+    database: Identified,
+    from: number,
+    through: number,
+    loose?: readonly LtxFile[],
+  ): Promise<LtxFile[]> {
+    loose ??= await this.listLtx(database)
+    const files = new Map(loose.map((file) => [file.key, file]))
     const choose: PackChoice = (unread) => unread.find(({ low }) => low <= through)
     for await (const { keys } of this.objects.scan(`${this.database(database)}/`, from, choose))
       for (const file of keys.map(ltxFileOf)) if (file) files.set(file.key, file)

@@ -175,8 +175,12 @@ export class TimelineReader {
       await read.catch(() => undefined)
       return { after, read }
     }
-    // Packs are listed only if the loose segments do not lead to the end of the log.
-    for (const list of ['listSegments', 'listAllSegments'] as const) {
+    // Packs are listed only if the loose segments do not lead to the end of the log. A chain that
+    // begins in a pack follows the packs first, because a versioned bucket has a delete marker for
+    // each packed segment, which a listing of the loose ones would pass.
+    const isPacked = from < this.knownIndex && (await this.#hasLeftBucket(layout.segment(from)))
+    const lists = ['listPackedSegments', 'listSegments', 'listAllSegments'] as const
+    for (const list of lists.slice(isPacked ? 0 : 1)) {
       const names = layout[list](next)
       let isCut = false
       for await (const { after, read } of mapAhead(names, 2 * layout.store.concurrency, open)) {
@@ -187,9 +191,15 @@ export class TimelineReader {
         next = segment.through.index
         yield segment
       }
-      if (!isCut && next >= this.knownIndex) return
+      if (!isCut && next >= this.knownIndex && list !== 'listPackedSegments') return
     }
     throw this.note(layout.objects.missing(layout.segment(next)))
+  }
+
+  async #hasLeftBucket(key: string): Promise<boolean> {
+    const { store } = this.layout
+    if (store.kind !== 's3') return false
+    return readBytes(store, key, { offset: 0, length: 1 }).then(() => false, isMissing)
   }
 
   #segment(after: number): Promise<Segment> {
@@ -237,7 +247,21 @@ export class TimelineReader {
    */
   async files(entry: CatalogEntry, listed?: readonly LtxFile[]): Promise<LtxFile[]> {
     const { snapshotTxid, sequence } = entry.base
-    listed ??= await this.layout.listAllLtx(entry, snapshotTxid, sequence + 1)
+    const { layout } = this
+    if (!listed && layout.store.kind === 's3') {
+      const loose = await layout.listLtxFrom(entry, snapshotTxid)
+      const recent = await layout.listAllLtx(entry, snapshotTxid, sequence + 1, loose)
+      const files = this.#linkFiles(entry, recent)
+      if (Array.isArray(files)) return files
+    }
+    listed ??= await layout.listAllLtx(entry, snapshotTxid, sequence + 1)
+    const files = this.#linkFiles(entry, listed)
+    if (Array.isArray(files)) return files
+    throw this.note(files)
+  }
+
+  #linkFiles(entry: CatalogEntry, listed: readonly LtxFile[]): LtxFile[] | ArchiveError {
+    const { snapshotTxid, sequence } = entry.base
     const candidates = listed.filter(
       ({ maxTxid }) => maxTxid >= snapshotTxid && maxTxid <= sequence + 1,
     )
@@ -249,12 +273,12 @@ export class TimelineReader {
         .filter(({ minTxid, maxTxid }) => minTxid <= txid + 1 && maxTxid > txid)
         .toSorted((a, b) => b.maxTxid - a.maxTxid)
       const file = usable.find(({ key }) => !this.damage.has(key))
-      if (!file && usable[0]) throw this.damage.get(usable[0].key)!
+      if (!file && usable[0]) return this.damage.get(usable[0].key)!
       if (!file) {
         const later = candidates.filter(({ minTxid }) => minTxid > txid + 1)
         const end = later.reduce((least, it) => Math.min(least, it.minTxid - 1), sequence + 1)
         const name = { isSnapshot: !txid, minTxid: txid + 1, maxTxid: txid ? end : snapshotTxid }
-        throw this.note(this.layout.objects.missing(this.layout.ltx(entry, name)))
+        return this.layout.objects.missing(this.layout.ltx(entry, name))
       }
       files.push(file)
     }
