@@ -23,6 +23,7 @@ import { manualPeriod } from './retention-period.ts'
 import { openStore } from './open-store.ts'
 import { Lineage } from './lineage/lineage.ts'
 import { chooseHistory } from './lineage/link-history.ts'
+import { deleteRotatingKeys } from './lineage/rotating-key.ts'
 
 /**
  * Opens the archive at `url`, which is the URL that the archiver writes to. Checks that the archive
@@ -59,7 +60,7 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
   }
 
   using opening = new AbortScope()
-  const first = openStore(url, options, opening.signal)
+  const first = openStore(url, { ...options, isPatient: true }, opening.signal)
   for await (const _ of first.list('')) break
   await checkKeys(first)
   return {
@@ -106,13 +107,16 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
         const results: VerifyResult[] = []
         for (const store of await withTimeline(stores, all.timeline))
           results.push(await verifyArchive(store, all))
-        return results.reduce((a, b) => ({
+        const totals = results.reduce((a, b) => ({
           timelines: a.timelines + b.timelines,
           objects: a.objects + b.objects,
           bytes: a.bytes + b.bytes,
           databases: a.databases + b.databases,
           keys: [...new Set([...a.keys, ...b.keys])].toSorted(),
         }))
+        // The other clusters of a fleet are below the URL of its home.
+        const warnings = (await stores[0].store.findWarnings?.()) ?? []
+        return { ...totals, ...(warnings.length > 0 && { warnings }) }
       }),
     prune: (given) =>
       call(given, RULES.prune, async (stores, { keepMs, timeline, dryRun = false }) => {
@@ -131,6 +135,8 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
             oldest.push(...pruned.oldest)
           }
           for (const layout of dryRun ? [] : layouts) await packTimeline(layout)
+          // Nodes whose credentials cannot delete leave these behind.
+          if (!dryRun && store.kind === 's3') await deleteRotatingKeys(store)
         }
         return { objects, oldest }
       }),

@@ -80,6 +80,7 @@ ${URL_HELP}`)
       const read = `${counted(objects, 'object')} (${describeBytes(bytes)}) for ${counted(databases, 'database')}`
       io.out(isJson() ? toJson(result) : `No corruption found in ${read}.`)
       if (!isJson() && keys) io.out(`Keys in use: ${result.keys.join(', ')}`)
+      for (const warning of result.warnings ?? []) io.err(`quorumlite: warning: ${warning}`)
       if (isJson() || timeline) return
       for (const fork of describeForks(await archive.list({ signal: io.signal }))) io.out(fork)
     })

@@ -189,6 +189,11 @@ export interface VerifyResult {
    * is not encrypted.
    */
   readonly keys: readonly string[]
+  /**
+   * Problems with the bucket's lifecycle rules, such as a versioned bucket that never expires old
+   * versions. Absent if there are none, or if the credentials cannot read the rules.
+   */
+  readonly warnings?: readonly string[]
 }
 
 /** The amount of data that has been decrypted or re-encrypted. */

@@ -103,6 +103,10 @@ export class EncryptedStore implements ObjectStore {
     for (const key of keys) this.#authenticKeys.delete(key)
   }
 
+  async findWarnings(): Promise<string[]> {
+    return (await this.inner.findWarnings?.()) ?? []
+  }
+
   async authenticate(key: string): Promise<void> {
     if (this.#authenticKeys.has(key)) return
     await this.#readCipher(key)

@@ -17,7 +17,7 @@ import { TimelineReader } from './timeline-reader.ts'
 import { requireTimelines } from './select-timeline.ts'
 
 type Options = VerifyOptions & { readonly clock: Clock; readonly signal: AbortSignal }
-type Totals = { -readonly [Name in Exclude<keyof VerifyResult, 'keys'>]: number }
+type Totals = { -readonly [Name in Exclude<keyof VerifyResult, 'keys' | 'warnings'>]: number }
 
 const PROBLEMS_SHOWN_MAX = 10
 
