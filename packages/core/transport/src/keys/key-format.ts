@@ -21,6 +21,8 @@ export interface KeyKind {
   readonly name: string
   /** The hint of an error, which says where to get a valid key. */
   readonly hint: string
+  /** Recognises keys that an earlier release has generated in another format. */
+  readonly hasOldFormat?: (text: string) => boolean
 }
 
 /** A key, specified as a string, as UTF-8 bytes, or as a file that contains it. */
@@ -88,7 +90,8 @@ async function read({ name, hint }: KeyKind, source: KeySource): Promise<string>
 function parse(kind: KeyKind, text: string, source: KeySource): Uint8Array {
   const { prefix, name, hint } = kind
   const bytes = Buffer.from(text.slice(prefix.length), 'base64url').subarray(0, RANDOM_BYTES)
-  if (text === format(kind, bytes)) return new TextEncoder().encode(text)
+  if (text === format(kind, bytes) || kind.hasOldFormat?.(text))
+    return new TextEncoder().encode(text)
   const what = isKeyFile(source) ? `the ${name} in ${source.file}` : `the ${name}`
   const fault = text.startsWith(prefix)
     ? 'is incomplete or corrupt'

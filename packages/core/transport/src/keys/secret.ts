@@ -6,11 +6,13 @@ import { QuorumliteError, SECRETS_MAX } from '@quorumlite/wire'
 import { type Random, systemRandom } from '@quorumlite/runtime'
 import { generateKey, type KeyKind, type KeySource, loadKeys } from './key-format.ts'
 import { createPrivateFile, replacePrivateFile } from './private-file.ts'
+import { isSecretOfRelease01 } from './release-0-1-secret.ts'
 
 const SECRET: KeyKind = {
   prefix: 'qls_',
   name: 'secret',
   hint: 'Copy the secret file from a node in the cluster, and set its mode to 600. For a new cluster, generate a secret with `quorumlite secret`. Passphrases are not accepted because they can be guessed.',
+  hasOldFormat: isSecretOfRelease01,
 }
 
 const FINGERPRINT_CHARS = 12
