@@ -12,6 +12,7 @@ import { FileChecks, type StoragePaths } from './file-checks/file-checks.ts'
 import { type SharedStorage, LevelReplicaStorage } from './replica-storage.ts'
 import type { JournalFiles } from './journal-file-types.ts'
 import { Journal } from './journal/journal.ts'
+import { convertOldRows } from './old-formats/convert-old-rows.ts'
 import { directoryKey } from './rows/keys.ts'
 import { type RowStore, queuedRowStore } from './rows/row-store.ts'
 import { DIRECTORY_OWNER, encodeDirectory } from './rows/row-codec.ts'
@@ -21,7 +22,13 @@ import {
   type RecoveryOptions,
   recoverStorage,
 } from './storage-recovery.ts'
-import type { NodeIdentity, NodeStorage, StorageCounters, StorageLevel } from './storage-types.ts'
+import type {
+  DiskSpace,
+  NodeIdentity,
+  NodeStorage,
+  StorageCounters,
+  StorageLevel,
+} from './storage-types.ts'
 import { type NumberedBatch, WriteSequencer } from './write-sequencer.ts'
 
 /** Opens and cleans up the LevelDB that holds the blocks (pages and page maps). */
@@ -33,6 +40,8 @@ export interface BlockLocation {
   open(isInUse: boolean): Promise<StorageLevel>
   /** Called after the database was closed. */
   onClosed(): Promise<void>
+  /** Absent if the blocks are not in a directory. */
+  measureSpace?(): Promise<DiskSpace>
 }
 
 /** The directories of a storage on disk. */
@@ -138,14 +147,24 @@ export class LevelNodeStorage implements NodeStorage {
    */
   static async recover(parts: StorageParts, options: RecoveryOptions): Promise<LevelNodeStorage> {
     const { files, directories, driveCache, lock } = parts
-    const recovered = await recoverStorage(parts.level, files, options)
-    const { lastWrite, owner, replica } = recovered
     const disk = new DiskQueue(directories && probeThreadPool)
     const level = queuedRowStore(parts.level, disk, driveCache)
-    const sequencer = new WriteSequencer(level, lastWrite)
-    const blockLevel = await parts.blocks.open(lastWrite > 0)
+    let opening: Promise<StorageLevel> | undefined
+    const openBlocks = (isInUse: boolean): Promise<StorageLevel> =>
+      (opening ??= parts.blocks.open(isInUse))
     let storage: LevelNodeStorage | undefined
     try {
+      await convertOldRows({
+        level: parts.level,
+        rows: level,
+        fanOut: options.fanOut,
+        openBlocks: async () => queuedRowStore(await openBlocks(false), disk, driveCache),
+        measureSpace: async () => parts.blocks.measureSpace?.(),
+      })
+      const recovered = await recoverStorage(parts.level, files, options)
+      const { lastWrite, owner, replica } = recovered
+      const sequencer = new WriteSequencer(level, lastWrite)
+      const blockLevel = await openBlocks(lastWrite > 0)
       const rows = [replica.checkpoint, replica.staging]
       const blockRows = toBlockLevel(queuedRowStore(blockLevel, disk, driveCache), sequencer)
       const blocks = await BlockStore.open(blockRows, {
@@ -176,7 +195,7 @@ export class LevelNodeStorage implements NodeStorage {
     } catch (error) {
       if (storage) await storage.#fileChecks?.close()
       // An error of close() would hide the cause.
-      await blockLevel.close().catch(() => {})
+      await opening?.then((blockLevel) => blockLevel.close()).catch(() => {})
       throw error
     }
   }

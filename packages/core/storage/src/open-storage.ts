@@ -1,7 +1,7 @@
 // Opens a node's storage: in a directory, or on a given abstract-level database.
 
 import { randomBytes } from 'node:crypto'
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, rm, stat, statfs, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 
 import { FAN_OUT, openBlockLevel } from '@quorumlite/pages'
@@ -24,6 +24,7 @@ import {
 } from './node-storage.ts'
 import type {
   DirectoryOptions,
+  DiskSpace,
   LevelOptions,
   NodeStorage,
   StorageLevel,
@@ -36,11 +37,11 @@ const SYSTEM_RANDOM = { bytes: (count: number): Uint8Array => randomBytes(count)
 /**
  * Opens the durable state of one node, or creates it if the directory is new. Verifies the log and
  * all rows. Blocks are verified when they are read. After a crash they are also verified here,
- * which takes about 1.5 s for each GB.
+ * which takes about 1.5 s for each GB. A storage of release 0.1 or 0.2 is converted first.
  *
  * Throws QuorumliteError: STORAGE_LOCKED if another process has opened the directory,
  * STORAGE_DAMAGED if acknowledged data is missing or altered, DISK_FULL, INVALID_ARGUMENT if this
- * user cannot use the directory, FORMAT_VERSION if it has the format of another release.
+ * user cannot use the directory, FORMAT_VERSION if it has the format of a newer release.
  *
  * @example
  * await using storage = await openStorage({ location: '/var/lib/app/quorumlite' })
@@ -106,6 +107,7 @@ export function blockDirectory(
   const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true })
   return {
     onClosed: () => remove(marker),
+    measureSpace: () => measureSpace(dirname(location)),
     open: async (isInUse) => {
       if (isInUse) {
         await assertBlocksExist(location)
@@ -122,6 +124,16 @@ export function blockDirectory(
       return level
     },
   }
+}
+
+async function measureSpace(location: string): Promise<DiskSpace> {
+  let rowBytes = 0
+  for (const name of (await readdir(location)).filter((it) => /\.(ldb|sst|log)$/.test(it))) {
+    // A compaction may have deleted the file.
+    rowBytes += (await stat(join(location, name)).catch(() => undefined))?.size ?? 0
+  }
+  const { bavail, bsize } = await statfs(location)
+  return { rowBytes, freeBytes: bavail * bsize }
 }
 
 /**

@@ -7,7 +7,7 @@ import { copyFile, link, mkdir, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { FAN_OUT } from '@quorumlite/pages'
-import { QuorumliteError } from '@quorumlite/wire'
+import { type ErrorCode, QuorumliteError } from '@quorumlite/wire'
 
 import { lockDirectory } from './directory-lock.ts'
 import { corrupted, locked, openFailed } from './errors.ts'
@@ -22,7 +22,8 @@ import {
   journalLocation,
   openLevelDirectory,
 } from './open-storage.ts'
-import { parseKey, unexpectedKey } from './rows/keys.ts'
+import { hasPageRowFormat, verifyRow } from './rows/checksummed-row.ts'
+import { isPageRow, parseKey, unexpectedKey } from './rows/keys.ts'
 import { readRange } from './rows/read-rows.ts'
 import {
   decodeCheckpoint,
@@ -68,10 +69,11 @@ const ROWS_PER_REPORT = 4_096
 /**
  * Verifies every file and every row, then recovers the storage as a start does. Lists all corrupt
  * tables and rows, but only the first error of the recovery. Needs disk space for a copy of
- * LevelDB's logs, a few MiB.
+ * LevelDB's logs, a few MiB. A storage of release 0.1 or 0.2 is converted in that copy, which needs
+ * space for its pages too.
  *
  * Throws QuorumliteError: STORAGE_LOCKED if a process has opened the directory, INVALID_ARGUMENT if
- * it contains no storage or cannot be read.
+ * it contains no storage or cannot be read, DISK_FULL.
  */
 export async function inspectStorage(
   location: string,
@@ -207,6 +209,8 @@ async function inspectRows(
         inspectRow(key, bytes)
       } catch (error) {
         report(error)
+        // The directory row has the format of the whole storage, so the other rows are unknown too.
+        if (parseKey(key)?.kind === 'directory' && hasCode(error, 'FORMAT_VERSION')) break
       }
     }
   } catch (error) {
@@ -218,10 +222,11 @@ async function inspectRows(
 
 /** Verifies the checksum and the fields of a row. */
 function inspectRow(key: Uint8Array, bytes: Uint8Array): void {
+  if (isPageRow(key)) return void verifyRow(key, bytes, 0)
   const name = parseKey(key)
   switch (name?.kind) {
     case 'directory':
-      return void decodeDirectory(bytes)
+      return hasPageRowFormat(bytes) ? undefined : void decodeDirectory(bytes)
     case 'write':
       return void decodeWriteRow(key, bytes)
     case 'superblock':
@@ -254,8 +259,14 @@ async function inspectContent(
     await using storage = await LevelNodeStorage.recover({ level, blocks, files }, options)
     await inspect?.(storage, report)
   } catch (error) {
+    // A lack of space for the conversion of an old format says nothing about the data.
+    if (hasCode(error, 'DISK_FULL')) throw error
     report(error)
   }
+}
+
+function hasCode(error: unknown, code: ErrorCode): boolean {
+  return error instanceof QuorumliteError && error.code === code
 }
 
 /**

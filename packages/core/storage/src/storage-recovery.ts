@@ -64,16 +64,19 @@ export async function recoverStorage(
   files: JournalFiles,
   options: RecoveryOptions,
 ): Promise<RecoveredStorage> {
-  const { lastWrite, lastWriteOf } = await readWriteNumbers(level)
+  // The directory row has the format of the whole storage. It is read first, because other rows of a
+  // newer format would look corrupt.
   const directoryBytes = await getRow(level, directoryKey())
+  const directory = directoryBytes && decodeDirectory(directoryBytes)
+  const { lastWrite, lastWriteOf } = await readWriteNumbers(level)
   const superblock = await readSuperblock(level)
-  if (lastWrite === 0 && directoryBytes === undefined && !superblock) {
+  if (lastWrite === 0 && !directory && !superblock) {
     const created = await createStorage(files, options)
     const replay = new LogReplay(EMPTY_SUPERBLOCK)
     return { ...created, replica: await recoverReplica(level, replay, options.logCacheBytes) }
   }
-  if (directoryBytes === undefined) throw corrupted(describeKey(directoryKey()), 'it is missing')
-  const { journal: known, writeNumber, ...owner } = decodeDirectory(directoryBytes)
+  if (!directory) throw corrupted(describeKey(directoryKey()), 'it is missing')
+  const { journal: known, writeNumber, ...owner } = directory
   const recorded = {
     storageId: owner.storageId,
     range: known,

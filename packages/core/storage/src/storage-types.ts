@@ -63,6 +63,12 @@ export interface LevelOptions extends OpenOptions {
   readonly files: JournalFiles
 }
 
+export interface DiskSpace {
+  /** The size of the LevelDB files that hold the rows. */
+  readonly rowBytes: number
+  readonly freeBytes: number
+}
+
 export type StorageOptions = DirectoryOptions | LevelOptions
 
 /**
@@ -182,6 +188,11 @@ export interface Checkpoint {
   readonly confState: ConfState
   /** An encoded state machine. This package does not decode it. */
   readonly state: Uint8Array
+  /**
+   * Set if the pages were converted from release 0.1 or 0.2. Each page may then be from any index up
+   * to this one, and the caller has to write a checkpoint at this index before it uses the pages.
+   */
+  readonly convertedIndex?: number
 }
 
 export interface DatabasePage extends StoredPage {

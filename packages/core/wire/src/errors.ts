@@ -121,8 +121,12 @@ export function unknownFormat(
   return new QuorumliteError(
     'FORMAT_VERSION',
     `${what} has format ${found}; this release supports format ${known}`,
+    Number(found) > Number(known) ? { hint: NEWER_FORMAT_HINT } : {},
   )
 }
+
+export const NEWER_FORMAT_HINT =
+  'The data is not corrupt, but was written by a newer version of quorumlite. Run that version, or a later one.'
 
 /** Creates the error for received bytes that are invalid. */
 export function malformed(message: string, cause?: unknown): QuorumliteError {

@@ -45,6 +45,7 @@ export function verifyRow(
   key: Uint8Array,
   bytes: Uint8Array,
   fieldBytesMin: number,
+  known: number = formatOf(key),
 ): { readonly writeNumber: number; readonly view: DataView } {
   const isShort = bytes.length < ROW_HEADER_BYTES + fieldBytesMin
   if (bytes.length < ROW_HEADER_BYTES) throw truncated(key, bytes)
@@ -54,11 +55,18 @@ export function verifyRow(
     if (isShort) throw truncated(key, bytes)
     throw corrupted(describeKey(key), 'checksum mismatch')
   }
-  const [format, known] = [bytes[FORMAT_OFFSET]!, formatOf(key)]
+  const format = bytes[FORMAT_OFFSET]!
   if (format !== known) throw unknownFormat(describeKey(key), format, known)
   // The length is checked after the format, because rows of another format may be shorter.
   if (isShort) throw truncated(key, bytes)
   return { writeNumber: readU64(view, WRITE_NUMBER_OFFSET), view }
+}
+
+/** Whether this directory row is from release 0.1 or 0.2. Throws STORAGE_DAMAGED if it is corrupt. */
+export function hasPageRowFormat(directoryRow: Uint8Array): boolean {
+  const format = directoryRow[FORMAT_OFFSET]
+  verifyRow(directoryKey(), directoryRow, 0, format)
+  return format === 3 || format === 4
 }
 
 function formatOf(key: Uint8Array): number {

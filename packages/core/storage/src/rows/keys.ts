@@ -40,6 +40,16 @@ export const REPLICA_ROWS: KeyRange = {
   lt: Uint8Array.of(PREFIX.replica + 1),
 }
 
+/** The rows in which releases 0.1 and 0.2 store checkpoints and pages. */
+export const PAGE_ROWS: KeyRange = {
+  gte: key(PREFIX.replica, REPLICA_ID, KIND.superblock + 1),
+  lt: key(PREFIX.replica, REPLICA_ID, KIND.checkpoint),
+}
+
+export function isPageRow(bytes: Uint8Array): boolean {
+  return Buffer.compare(bytes, PAGE_ROWS.gte) >= 0 && Buffer.compare(bytes, PAGE_ROWS.lt) < 0
+}
+
 export function superblockKey(): Uint8Array {
   return key(PREFIX.replica, REPLICA_ID, KIND.superblock)
 }

@@ -74,7 +74,6 @@ export interface CheckpointRow {
   readonly nextBlock: number
 }
 
-/** The 8 bytes at offset 24 are unused, and 0. */
 const CHECKPOINT_FIELD_BYTES = 40
 
 export function encodeCheckpoint(
@@ -87,6 +86,7 @@ export function encodeCheckpoint(
   writeU64(view, ROW_HEADER_BYTES, checkpoint.index)
   writeU64(view, ROW_HEADER_BYTES + 8, checkpoint.term)
   writeU64(view, ROW_HEADER_BYTES + 16, nextBlock)
+  writeU64(view, ROW_HEADER_BYTES + 24, checkpoint.convertedIndex ?? 0)
   view.setUint32(ROW_HEADER_BYTES + 32, confState.length, true)
   view.setUint32(ROW_HEADER_BYTES + 36, encodedRoots.length, true)
   const bytes = Buffer.concat([fields, confState, encodedRoots, checkpoint.state])
@@ -102,12 +102,14 @@ export function decodeCheckpoint(
   const confStateOffset = ROW_HEADER_BYTES + CHECKPOINT_FIELD_BYTES
   const rootsOffset = confStateOffset + view.getUint32(ROW_HEADER_BYTES + 32, true)
   const stateOffset = rootsOffset + view.getUint32(ROW_HEADER_BYTES + 36, true)
+  const convertedIndex = readU64(view, ROW_HEADER_BYTES + 24)
   return {
     checkpoint: {
       index: readU64(view, ROW_HEADER_BYTES),
       term: readU64(view, ROW_HEADER_BYTES + 8),
       confState: parseJson(key, bytes.subarray(confStateOffset, rootsOffset)) as ConfState,
       state: new Uint8Array(bytes.subarray(stateOffset)),
+      ...(convertedIndex > 0 && { convertedIndex }),
     },
     roots: decodeRoots(bytes.subarray(rootsOffset, stateOffset)),
     nextBlock: readU64(view, ROW_HEADER_BYTES + 16),
