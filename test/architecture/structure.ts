@@ -54,6 +54,7 @@ export const DIRECTORY_ORDER: Readonly<Record<string, readonly (string | readonl
     'replica/reads',
     'replica/checkpoint',
     'replica/raft',
+    'replica/old-formats',
     'replica/state-machine',
     'monitoring',
     'api',

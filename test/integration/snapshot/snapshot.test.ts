@@ -165,7 +165,7 @@ describe('the receiver', () => {
   })
 
   const { stateFormat } = formatsOf(CLUSTER_VERSION)
-  const unknownFormats = [2, stateFormat + 1]
+  const unknownFormats = [1, stateFormat + 1]
   test.each(unknownFormats)(
     'refuses a state of format %i before it receives pages',
     async (format) => {

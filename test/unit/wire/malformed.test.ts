@@ -270,7 +270,7 @@ describe('invalid messages', () => {
   test.each([
     ['an entry without a body', () => decodeEntryPayload(Uint8Array.from([0x08, 0x01]))],
     ['an entry with a body of unknown kind', () => decodeEntryPayload(Uint8Array.from([0x7a, 0]))],
-    ...[5, 99].map((format): [string, () => unknown] => [
+    ...[1, 99].map((format): [string, () => unknown] => [
       `a state of format ${format}`,
       () => decodeReplicatedState(referenceEncode('ReplicatedState', { format, confState: {} })),
     ]),

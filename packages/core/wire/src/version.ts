@@ -1,4 +1,4 @@
-import { malformed, QuorumliteError, unknownFormat } from './errors.ts'
+import { malformed, NEWER_FORMAT_HINT, QuorumliteError, unknownFormat } from './errors.ts'
 import type { ClientRequestBody, WriteOperation } from './messages/client-request.ts'
 import type { FleetChange } from './messages/fleet.ts'
 
@@ -15,27 +15,26 @@ export interface ClusterFormats {
   readonly stateFormat: number
 }
 
-/** The lowest cluster version of this code. */
+/**
+ * The lowest cluster version at which a cluster runs. Stored data may have any lower one, which the
+ * first leader raises.
+ */
 export const CLUSTER_VERSION_MIN = 5
 
-/** One row for each cluster version, beginning with the lowest. Released rows never change. */
+/** The index is the cluster version. Rows are never changed or removed after their release. */
 const CLUSTER_FORMATS: readonly ClusterFormats[] = [
+  { protocol: 1, stateFormat: 2 },
+  { protocol: 2, stateFormat: 3 },
+  { protocol: 3, stateFormat: 4 },
+  { protocol: 4, stateFormat: 5 },
+  { protocol: 5, stateFormat: 6 },
   { protocol: 6, stateFormat: 7 },
   { protocol: 7, stateFormat: 8 },
   { protocol: 8, stateFormat: 9 },
 ]
 
 /** The highest cluster version of this code. */
-export const CLUSTER_VERSION: number = CLUSTER_VERSION_MIN + CLUSTER_FORMATS.length - 1
-
-/**
- * A node applies its log by the rules of the version in its last checkpoint, so it needs a new
- * checkpoint after the version has risen. A spare gets no log, and so never writes one.
- */
-const TOO_OLD_HINT =
-  'Run release 0.5 on all nodes, without the clusterVersionMax limit, until `quorumlite status` shows cluster version 5 for each node. ' +
-  'Then shut down each node gracefully, so that it writes a checkpoint at that version. For a spare, restart it with an empty data directory instead. ' +
-  'Finally, upgrade to 0.6, and then to this release.'
+export const CLUSTER_VERSION: number = CLUSTER_FORMATS.length - 1
 
 export interface VersionRange {
   readonly version: number
@@ -68,25 +67,17 @@ export function negotiate(remote: VersionRange, own: VersionRange = OWN_VERSIONS
 
 /** @throws QuorumliteError FORMAT_VERSION if this code does not know the version */
 export function formatsOf(clusterVersion: number): ClusterFormats {
-  if (clusterVersion < CLUSTER_VERSION_MIN) {
-    const message = `the cluster version is ${clusterVersion}, but this release requires at least ${CLUSTER_VERSION_MIN}`
-    throw new QuorumliteError('FORMAT_VERSION', message, { hint: TOO_OLD_HINT })
-  }
-  const formats = CLUSTER_FORMATS[clusterVersion - CLUSTER_VERSION_MIN]
+  const formats = CLUSTER_FORMATS[clusterVersion]
   if (formats) return formats
-  const message = `the cluster version is ${clusterVersion}, but this node only supports ${CLUSTER_VERSION_MIN} to ${CLUSTER_VERSION}`
-  throw new QuorumliteError('FORMAT_VERSION', message)
+  const message = `the cluster version is ${clusterVersion}, but this node only supports versions up to ${CLUSTER_VERSION}`
+  throw new QuorumliteError('FORMAT_VERSION', message, { hint: NEWER_FORMAT_HINT })
 }
 
 /** @throws QuorumliteError FORMAT_VERSION if this code does not know the format */
 export function clusterVersionOfState(format: number): number {
-  const known = CLUSTER_FORMATS.map(({ stateFormat }) => stateFormat)
-  if (known.includes(format)) return known.indexOf(format) + CLUSTER_VERSION_MIN
-  // Release 0.5 can upgrade only the format before the oldest known one.
-  if (format !== Math.min(...known) - 1)
-    throw unknownFormat('the replicated state', format, known.join(' or '))
-  const message = `the replicated state has format ${format}, which predates cluster version ${CLUSTER_VERSION_MIN}`
-  throw new QuorumliteError('FORMAT_VERSION', message, { hint: TOO_OLD_HINT })
+  const version = CLUSTER_FORMATS.findIndex(({ stateFormat }) => stateFormat === format)
+  if (version >= 0) return version
+  throw unknownFormat('the replicated state', format, formatsOf(CLUSTER_VERSION).stateFormat)
 }
 
 /**

@@ -5,6 +5,7 @@ import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { formatsOf, type Member } from '@quorumlite/wire'
 import { chooseSpread } from '../replica/membership/role-assignment.ts'
 import { voterTargetFor } from '../replica/membership/role-settings.ts'
+import { loadOldRules } from '../replica/old-formats/load-old-formats.ts'
 import { BOOTSTRAP_TERM } from '../replica/replica.ts'
 import { isSameNode, type JoiningNode } from '../replica/state-machine/member-table.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
@@ -66,7 +67,9 @@ export async function ensureFirstCheckpoint(
   const id = new Uint8Array(Buffer.from(clusterId, 'hex'))
   // The first timeline has the id of the cluster.
   const state = new StateMachine(id, id)
-  state.clusterVersion = foundingVersion!
+  // Directories at cluster version 1 may lack the field.
+  state.clusterVersion = foundingVersion ?? 1
+  await loadOldRules(state.clusterVersion)
   for (const member of founders) state.members.put(member)
   state.members.voterTarget = voterTargetFor(founders.length)
   const candidates = founders.filter(({ staysLearner }) => !staysLearner)

@@ -1,12 +1,6 @@
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { toHostPort, type HandshakeSide } from '@quorumlite/transport'
-import {
-  decodeReplicatedState,
-  formatsOf,
-  type Member,
-  QuorumliteError,
-  toRoleFields,
-} from '@quorumlite/wire'
+import { type Member, QuorumliteError, toRoleFields } from '@quorumlite/wire'
 import { type ResolvedNodeOptions, FIRST_KEY_GENERATION, KEY_FILE } from '../api/options.ts'
 import { assertNoOtherCluster } from '../formation/recovered-start.ts'
 import {
@@ -23,18 +17,6 @@ import { formerAddressesToAsk, type Place } from '../formation/node-place.ts'
 import { TimelineEndError, wasRemoved } from '../formation/store-end-reason.ts'
 import { awaitsFirstStart } from '../formation/timeline-state.ts'
 import { expired } from '../replica/membership/decommission.ts'
-
-/**
- * Runs before the first write of a start, so that a refused directory stays as it is. The checkpoint
- * decides, because the log after it is applied by the rules of its cluster version.
- *
- * @throws QuorumliteError FORMAT_VERSION if this release does not support that version
- */
-export function assertReadableState(storage: NodeStorage): void {
-  const { checkpoint } = storage.replica
-  if (checkpoint) decodeReplicatedState(checkpoint.state)
-  else if (storage.identity?.founders) formatsOf(storage.identity.foundingVersion ?? 0)
-}
 
 /**
  * Checks that a node may start from this data directory with these options.

@@ -22,6 +22,7 @@ import { removed } from '../replica/membership/decommission.ts'
 import { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { type Replica } from '../replica/replica.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
+import { loadOldFormats } from '../replica/old-formats/load-old-formats.ts'
 import { openReplica } from '../replica/wiring/open-replica.ts'
 import type { ReplicaOptions } from '../replica/wiring/replica-options.ts'
 import { AuditLog } from '../server/access/audit-log.ts'
@@ -32,7 +33,6 @@ import { StreamListener } from '../server/stream-listener.ts'
 import { announceStop, endRemoteWrites, stopGracefully } from './graceful-stop.ts'
 import {
   assertCanStart,
-  assertReadableState,
   establishIdentity,
   storeMembers,
   toHandshakeSide,
@@ -104,7 +104,7 @@ export class NodeServer {
     const storage = await platform.openStorage(options)
     let transport: Transport | undefined
     try {
-      assertReadableState(storage)
+      await loadOldFormats(storage)
       await adoptTimeline(storage)
       assertCanStart(options, storage)
       const disk = options.hasRestartHook && readSingleNodeState(storage)

@@ -9,6 +9,7 @@ import {
 } from '@quorumlite/storage'
 import { QuorumliteError, decodeEntryPayload, readCommitHeader } from '@quorumlite/wire'
 import { decodeConfChange, EntryType } from '@quorumlite/raft'
+import { loadOldFormats } from '../replica/old-formats/load-old-formats.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { STORAGE_DIRECTORY } from '../api/options.ts'
 import { checksumMismatch, verifyPages } from './verify-pages.ts'
@@ -38,7 +39,8 @@ export interface VerifiedDatabase {
 /**
  * Verifies a stopped node's data directory without modifying it. This checks all files and rows,
  * each page against its hash, the entire log, and each database against its checksum. Pages shared
- * between clones are read only once. Requires enough disk space for a copy of LevelDB's log.
+ * between clones are read only once. Requires enough disk space for a copy of LevelDB's log. A
+ * directory of release 0.1 or 0.2 is converted in a temporary copy, which needs space for its pages.
  *
  * @throws QuorumliteError STORAGE_LOCKED if the directory is in use, INVALID_ARGUMENT if it is not
  * a node's data directory
@@ -55,6 +57,7 @@ export async function verifyDirectory(
   const inspection = await inspectStorage(joinPath(dataDir, STORAGE_DIRECTORY), {
     ...(onProgress && { onProgress }),
     inspectContent: async (storage, report) => {
+      await loadOldFormats(storage)
       const stored = storage.replica
       content.entries = readEntries(stored, report)
       await verifyDatabases(stored, content, report, onProgress)

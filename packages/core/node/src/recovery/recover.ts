@@ -10,6 +10,7 @@ import {
   EXPIRY_FILE,
   QUARANTINE_SCRATCH_DIRECTORY,
 } from '../lifecycle/data-directory.ts'
+import { loadOldFormats } from '../replica/old-formats/load-old-formats.ts'
 import { beginTimeline, type TimelineOptions } from './begin-timeline.ts'
 import { describeSurvivor, planRecovery, type RecoveryPlan } from './recovery-plan.ts'
 
@@ -47,7 +48,9 @@ export async function recover(
   try {
     for (const dataDir of new Set(dataDirs.map((each) => resolve(each)))) {
       const storage = await openExisting(dataDir, options.salvage).catch(rethrowFor(dataDir))
-      if (storage) storages.set(dataDir, storage)
+      if (!storage) continue
+      storages.set(dataDir, storage)
+      await loadOldFormats(storage).catch(rethrowFor(dataDir))
     }
     const plan = planRecovery([...storages].flatMap((each) => describeSurvivor(...each) ?? []))
     if (!(await options.confirm(plan))) return plan
@@ -91,6 +94,7 @@ export async function setDataAside(dataDir: string): Promise<string | undefined>
 /** As `setDataAside`, for a member that has expired. The node deletes this copy by itself. */
 export async function quarantineExpiredData(dataDir: string): Promise<string> {
   await using storage = await openStorage({ location: join(dataDir, STORAGE_DIRECTORY) })
+  await loadOldFormats(storage)
   const expiry = describeExpiry(storage)
   await storage.close()
   return await moveToQuarantine(dataDir, expiry)

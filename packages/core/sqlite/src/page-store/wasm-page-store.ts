@@ -197,7 +197,12 @@ export class WasmPageStore implements StoreHandle {
     const flags =
       (options.speculative ? APPLY_SPECULATIVE : 0) | (options.unchecked ? APPLY_UNCHECKED : 0)
     const operation = `apply a commit to ${this.name}`
-    const code = exports[apply](store, copyIn(heap, bytes, operation), bytes.length, flags)
+    const code = exports[apply](
+      store,
+      copyIn(heap, withoutImportFlag(bytes), operation),
+      bytes.length,
+      flags,
+    )
     heap.trimScratch()
     if (code !== SQLITE_OK) throw pageStoreError(code, operation)
   }
@@ -309,4 +314,10 @@ export class WasmPageStore implements StoreHandle {
     heap.refresh()
     return heap.out
   }
+}
+
+/** Releases 0.1 and 0.2 set bit 0 of the flags in the commit of an import. It has no effect on the pages. */
+function withoutImportFlag(commit: Uint8Array): Uint8Array {
+  const flags = commit[1] ?? 0
+  return flags & 1 ? commit.with(1, flags & ~1) : commit
 }

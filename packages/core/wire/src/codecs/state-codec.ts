@@ -10,6 +10,7 @@ import { readPrincipalState, readTokenState } from './access-codec.ts'
 import { decodeMessage, encodeMessage, readEnum } from './protobuf.ts'
 
 const ROLES: readonly RoleChange['to'][] = ['voter', 'standby', 'spare', 'none']
+const FORMAT_TAG = 0x08
 
 export function encodeReplicatedState(state: ReplicatedState): Uint8Array {
   return encodeMessage(pb.ReplicatedState, {
@@ -28,10 +29,10 @@ export function encodeReplicatedState(state: ReplicatedState): Uint8Array {
  * FORMAT_VERSION for an unknown format.
  */
 export function decodeReplicatedState(bytes: Uint8Array): ReplicatedState {
+  // The format is the first field. The other fields of a newer format may not be decodable.
+  if (bytes[0] === FORMAT_TAG && bytes[1]) clusterVersionOfState(bytes[1])
   const { format, confState, drafts, ...state } = decodeMessage(pb.ReplicatedState, bytes, Infinity)
   if (format === 0) throw malformed('replicated state has no format version')
-  // The format is checked first, because a state of an unknown format may fail the other checks
-  // with a misleading error.
   const clusterVersion = clusterVersionOfState(format)
   if (!confState) throw malformed('replicated state has no Raft configuration')
   checkRoleRecords(state)

@@ -27,7 +27,7 @@ export function createLeadership(
 ): Leadership {
   const { raft, state, loop, network, messages, writes, databases, diskSpace, adminQueue } = others
   const { stalls } = others
-  const activation = new LeaderActivation(raft, state, writes, databases)
+  const activation = new LeaderActivation(raft, state, writes, databases, limits.clusterVersionMax)
   const transfers = new LeadershipTransfer({
     raft,
     state,

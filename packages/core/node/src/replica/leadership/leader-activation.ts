@@ -1,5 +1,6 @@
 import assert from 'node:assert'
 import type { RawNode } from '@quorumlite/raft'
+import { CLUSTER_VERSION_MIN } from '@quorumlite/wire'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { WriteService } from '../writes/write-service.ts'
@@ -19,17 +20,20 @@ export class LeaderActivation {
   readonly #state: StateMachine
   readonly #writes: WriteService
   readonly #databases: DatabaseAvailability
+  readonly #clusterVersionMax: number
 
   constructor(
     raft: RawNode,
     state: StateMachine,
     writes: WriteService,
     databases: DatabaseAvailability,
+    clusterVersionMax: number,
   ) {
     this.#raft = raft
     this.#state = state
     this.#writes = writes
     this.#databases = databases
+    this.#clusterVersionMax = clusterVersionMax
   }
 
   /**
@@ -50,6 +54,7 @@ export class LeaderActivation {
       'a leader replicates to every voter of its applied configuration',
     )
     this.#writes.beginTerm(term)
+    if (this.#state.clusterVersion < CLUSTER_VERSION_MIN) this.#raiseOldVersion()
     if (!this.#state.databases.isNew) return
     // If the term ends first, the next leader creates the database.
     this.#writes.createInternally(DEFAULT_DATABASE).catch(() => undefined)
@@ -64,5 +69,14 @@ export class LeaderActivation {
     const { term, isBusy } = this.#writes
     const isOver = term > 0 ? !isLeader || this.#raft.term !== term : !isLeader && isBusy
     if (isOver) this.#writes.endTerm()
+  }
+
+  /**
+   * No other release can run this cluster together with this one, so there is no downgrade to keep
+   * open and no member to wait for. If the term ends first, the next leader raises the version.
+   */
+  #raiseOldVersion(): void {
+    const value = { version: this.#clusterVersionMax }
+    this.#writes.proposeInternal({ kind: 'raiseClusterVersion', value }).catch(() => undefined)
   }
 }

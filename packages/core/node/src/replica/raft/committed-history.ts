@@ -3,7 +3,10 @@ import type { CommittedHistory } from '@quorumlite/wire'
 import { decodePayload, type StateMachine } from '../state-machine/state-machine.ts'
 import { termStartsAfter } from '../state-machine/term-starts.ts'
 
-export type AppliedHistory = Pick<StateMachine, 'termStarts' | 'appliedIndex' | 'appliedTerm'>
+export type AppliedHistory = Pick<
+  StateMachine,
+  'termStarts' | 'appliedIndex' | 'appliedTerm' | 'rules'
+>
 
 export interface CommittedLog {
   readonly commit: number
@@ -21,6 +24,7 @@ export function committedHistory(
   log: CommittedLog,
   commit: number = log.commit,
 ): CommittedHistory {
+  if (!applied.rules.recordsTermStarts) return { index: commit, termStarts: [] }
   let { termStarts, appliedIndex: index, appliedTerm: term } = applied
   for (; index < commit; index++) {
     const next = index + 1

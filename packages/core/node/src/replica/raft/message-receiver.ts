@@ -11,10 +11,10 @@ import type { Clock } from '@quorumlite/runtime'
 import {
   QuorumliteError,
   decodeEntryPayload,
-  decodeMemberChange,
   decodeRaftFrame,
   type RaftFrame,
 } from '@quorumlite/wire'
+import { oldestRules } from '../state-machine/version-rules.ts'
 import type { HistoryCheck } from './history-check.ts'
 import type { PeerNetwork } from './peer-network.ts'
 import type { ReadyLoop } from './ready-loop.ts'
@@ -200,6 +200,6 @@ function checkEntry({ type, data }: Entry): void {
     const change = decodeConfChange(data)
     if (!change)
       throw new QuorumliteError('MALFORMED', 'log entry contains an unknown configuration change')
-    if (change.context.length > 0) decodeMemberChange(change.context)
+    if (change.context.length > 0) oldestRules().decodeMemberChange(change.context)
   } else if (data.length > 0) decodeEntryPayload(data)
 }

@@ -13,6 +13,7 @@ import {
   type SnapshotResponse,
   type SnapshotBegin,
 } from '@quorumlite/wire'
+import { loadOldRules } from '../old-formats/load-old-formats.ts'
 import type { Compression } from './compression.ts'
 import { decodeChunk } from './page-chunk-codec.ts'
 import { STATE_CHUNK_BYTES, type SnapshotStream, unexpected } from './snapshot-stream.ts'
@@ -103,6 +104,7 @@ async function receiveBegin(stream: SnapshotStream): Promise<SnapshotHeader> {
       "the log position or membership in the snapshot's metadata does not match its replicated state",
     )
   }
+  await loadOldRules(tables.clusterVersion)
   const history = { index, termStarts: tables.termStarts ?? [] }
   return { ...first.value, state, databases: storedDatabases(tables), history }
 }

@@ -10,7 +10,6 @@ import {
 import {
   decodeEntryPayload,
   DATABASES_MAX,
-  decodeMemberChange,
   QuorumliteError,
   CLUSTER_VERSION_MIN,
   formatsOf,
@@ -44,11 +43,12 @@ import { AccessTable, isJoinToken } from './access-table.ts'
 import type { ApplyResult, RejectionReason } from './apply-result.ts'
 import { DatabaseCatalog, type Database } from './database-catalog.ts'
 import { timeAfter } from './entry-time.ts'
-import { applyFleetChange, isHome, needsFleetClient, recordDrop } from './fleet-changes.ts'
+import { isHome } from './fleet-changes.ts'
 import { MemberTable } from './member-table.ts'
 import { FragmentedCommits } from './fragmented-commits.ts'
 import { termStartsAfter } from './term-starts.ts'
 import { SessionTable } from './session-table.ts'
+import { rulesOf, type VersionRules } from './version-rules.ts'
 
 const NONE: ApplyResult = { kind: 'none' }
 const NO_OTHERS: readonly RequestOutcome[] = []
@@ -160,6 +160,10 @@ export class StateMachine {
     })
   }
 
+  get rules(): VersionRules {
+    return rulesOf(this.clusterVersion)
+  }
+
   /** Whether no fragmented commit is open. A checkpoint or a snapshot may only be taken then. */
   get isAtCommitBoundary(): boolean {
     return this.fragments.firstIndex === Infinity
@@ -187,7 +191,7 @@ export class StateMachine {
     if (entry.type === EntryType.confChange) result = this.#configure(entry, applyConfChange)
     else if (payload) result = this.#applyPayload(entry, payload)
     const applied = { index: entry.index, isFirstOfTerm, timeMs: payload?.timeMs }
-    this.termStarts = termStartsAfter(this.termStarts, applied)
+    if (this.rules.recordsTermStarts) this.termStarts = termStartsAfter(this.termStarts, applied)
     this.appliedIndex = entry.index
     this.appliedTerm = entry.term
     return result
@@ -359,7 +363,7 @@ export class StateMachine {
     if (result) return this.#completeUnchanged(entry, copy.request, result)
     const source = this.databases.find(copy.source)
     if (!source) return this.#completeUnchanged(entry, copy.request, this.#absent(copy.source))
-    const pagesMax = this.databases.pagesMaxOf(source)
+    const pagesMax = this.rules.copyPagesMax(this.databases, source)
     if (source.pageCount > pagesMax) {
       const error = databaseFull(source.name, source.pageCount, pagesMax)
       return this.#completeUnchanged(entry, copy.request, failure(error))
@@ -393,9 +397,10 @@ export class StateMachine {
     }
     if (this.databases.provisional.has(request.name)) return failed('DATABASE_EXISTS', request.name)
     const isDirectory = request.name === DIRECTORY_DATABASE
-    if (needsFleetClient(this) && !isDirectory) return failed('FLEET_REQUIRED', 'create a database')
+    if (this.rules.needsFleetClient(this) && !isDirectory)
+      return failed('FLEET_REQUIRED', 'create a database')
     // A cluster that has the maximum of databases must be able to bootstrap the fleet that relieves it.
-    if (isDirectory) return undefined
+    if (isDirectory && this.rules.exemptsDirectory) return undefined
     return this.databases.size < DATABASES_MAX ? undefined : failed('LIMIT_REACHED', '')
   }
 
@@ -418,7 +423,7 @@ export class StateMachine {
   #dropDatabase(database: Database): ApplyResult {
     this.databases.drop(database)
     this.fragments.discard(database.id)
-    recordDrop(this, database)
+    this.rules.recordDrop(this, database)
     // Another cluster of a fleet gets its grants from the home.
     if (!this.fleet || isHome(this.fleet)) this.access.onDropped(database.name)
     return { kind: 'dropped', database }
@@ -427,7 +432,7 @@ export class StateMachine {
   #changeAccess(entry: Entry, { change, request }: ChangeAccess): ApplyResult {
     const reason = this.#whyNotNew(request)
     if (reason) return { kind: 'rejected', reason }
-    if (needsFleetClient(this) && !this.#concernsJoinToken(change))
+    if (this.rules.needsFleetClient(this) && !this.#concernsJoinToken(change))
       return this.#completeUnchanged(entry, request, failed('FLEET_REQUIRED', 'change permissions'))
     const hasDatabase = (name: string): boolean => this.databases.find(name) !== undefined
     const error = this.access.apply(change, entry.index, hasDatabase)
@@ -444,7 +449,7 @@ export class StateMachine {
   #changeFleet(entry: Entry, change: ChangeFleet): ApplyResult {
     const reason = this.#whyNotNew(change.request)
     if (reason) return { kind: 'rejected', reason }
-    const outcome = applyFleetChange(this, change, entry.index)
+    const outcome = this.rules.applyFleetChange(this, change, entry.index)
     if (outcome instanceof QuorumliteError)
       return this.#completeUnchanged(entry, change.request, failure(outcome))
     if (outcome.kind === 'dropped') this.fragments.discard(outcome.database.id)
@@ -473,13 +478,14 @@ export class StateMachine {
     if (!change) throw unknownConfChange(entry)
     this.confState = applyConfChange(change)
     if (change.context.length > 0) {
-      const context = decodeMemberChange(change.context)
+      const context = this.rules.decodeMemberChange(change.context)
       this.members.apply(context, entry.index)
       this.access.onJoined(context.member.peerId)
     }
     for (const single of change.changes) {
       if (single.type === ConfChangeType.remove) this.members.remove(single.nodeId)
     }
+    this.rules.onConfigured?.(this.members, this.confState)
     return { kind: 'configured', confState: this.confState }
   }
 
