@@ -2,7 +2,7 @@
 // CHANGELOG.md, then creates a commit and a tag. It does not push or publish anything.
 
 import { execFileSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import getReleasePlan from '@changesets/get-release-plan'
 
@@ -15,6 +15,14 @@ if (!release) refuse("There is nothing to release. Run 'npx changeset' to descri
 const version = release.newVersion
 const tag = `v${version}`
 if (run('git', 'tag', '--list', tag)) refuse(`The tag ${tag} already exists.`)
+// Every later release is tested against these recordings.
+const series = version.split('.', 2).join('.')
+const isRecorded = (scenario) => existsSync(`test/upgrades/directories/${series}-${scenario}.br`)
+if (!['clean', 'killed', 'fleet'].every(isRecorded)) {
+  refuse(
+    `Release ${series} has no recorded data directories. Build, run 'node test/upgrades/record-release.mjs . ${series}', and commit the files.`,
+  )
+}
 
 run('npx', '--no-install', 'changeset', 'version')
 run('npm', 'install', '--package-lock-only')

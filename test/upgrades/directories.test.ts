@@ -1,132 +1,184 @@
-// Opens the data directories that make-directory.mjs has recorded with each release.
-//
-// That of cluster version 4 is too old for this release.
+// Opens the clusters that record-release.mjs has recorded with each release, as a user would: all
+// nodes are stopped, and are started with this release.
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { brotliDecompressSync, crc32 } from 'node:zlib'
-import type { DatabaseInfo, WriteHandle } from '@quorumlite/client'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { freeMachinePorts } from '@quorumlite/harness/supervised-machines'
+import { until } from '@quorumlite/harness/wait'
 import { verifyDirectory } from '@quorumlite/node'
-import { openStorage } from '@quorumlite/storage'
-import { CLUSTER_VERSION, CLUSTER_VERSION_MIN } from '@quorumlite/wire'
-import { open } from 'quorumlite'
+import { CLUSTER_VERSION, CLUSTER_VERSION_MIN, PRODUCT_VERSION } from '@quorumlite/wire'
+import { type Client, connect, open, type OpenOptions, type Quorumlite } from 'quorumlite'
 import { recover } from 'quorumlite/admin'
 import { changes } from 'quorumlite/changes'
-import { expect, test } from 'vitest'
-import { read } from '../architecture/sources.ts'
-import { type Rows, Scratch, withBlocks, withRows } from '../support/node-directory.ts'
+import { describe, expect, test } from 'vitest'
+import { readStoredCursors } from '../../packages/extensions/feed/src/capture/stored-cursors.ts'
+import { Scratch } from '../support/node-directory.ts'
+import { NOTES, pathOf, type Recording, RELEASES, unpack } from './recordings.ts'
 
-interface RecordedDirectory {
-  readonly databases: DatabaseInfo[]
-  readonly writes: WriteHandle[]
-  /** Of the change feed, before both writes. */
-  readonly cursor: string
-  /** By path: compressed with Brotli, in lines of base64. */
-  readonly files: Record<string, string[]>
-}
+const FLEET_RELEASES = RELEASES.slice(RELEASES.indexOf('0.4'))
+/** The addresses of the recording. At any others, a fleet counts as a copy and is fenced. */
+const FLEET_PEERS = [0, 1, 2, 3, 4, 5].map((i) => `127.0.0.1:${14_100 + i}`)
+const PATIENT = { timeoutMs: 120_000 }
 
-const TOO_OLD = { code: 'FORMAT_VERSION', hint: expect.stringContaining('Run release 0.5') }
+test('every release has recorded directories', () => {
+  expect(RELEASES).toContain(PRODUCT_VERSION.split('.', 2).join('.'))
+  const paths = [
+    ...RELEASES.flatMap((release) => [pathOf(release, 'clean'), pathOf(release, 'killed')]),
+    ...FLEET_RELEASES.map((release) => pathOf(release, 'fleet')),
+  ]
+  expect(paths.filter((path) => !existsSync(path))).toEqual([])
+})
 
-const VERSIONS = Array.from(
-  { length: CLUSTER_VERSION - CLUSTER_VERSION_MIN + 1 },
-  (_, i) => CLUSTER_VERSION_MIN + i,
-)
+// Most of the time is spent waiting for elections.
+describe.concurrent.each(RELEASES)('a cluster of release %s', (release) => {
+  test('has all its data after a graceful shutdown, and survives a failover', async () => {
+    await using cluster = await unpackCluster(release, 'clean')
+    const { recording, start } = cluster
+    // The oldest release needs all old formats, which the worker's bundle has to contain too.
+    const threads = release === RELEASES[0] ? 'workers' : 'inline'
+    const nodes = await Promise.all([0, 1, 2].map((i) => start(i, { threads })))
+    await expectRecordedData(nodes[0]!, cluster)
+    const { clusterVersion } = await nodes[0]!.cluster.status()
+    // The previous release can take over until all members have run this one for a while.
+    if (recording.clusterVersion >= CLUSTER_VERSION_MIN)
+      expect(clusterVersion).toBeGreaterThanOrEqual(recording.clusterVersion)
+    else expect(clusterVersion).toBe(CLUSTER_VERSION)
+    await expectFailover(nodes)
+  })
 
-const RECORDINGS = [
-  ...VERSIONS.map((version) => ({ recording: `cluster-version-${version}`, version })),
-  // Cluster version 5 was recorded before release 0.6.0, which stores more at the same version.
-  { recording: 'release-0.6.0', version: 5 },
-]
+  test('keeps what only a majority had at SIGKILL, and drops what only its leader had', async () => {
+    await using cluster = await unpackCluster(release, 'killed')
+    const { recording, start } = cluster
+    const { leader, follower, lagging } = recording.roles
+    const nodes = await Promise.all([start(lagging), start(follower)])
+    await expectRecordedData(nodes[0], cluster)
+    await expectFailover([...nodes, await start(leader)])
+  })
 
-test.each(RECORDINGS)(
-  'the directory $recording has all its data and sessions',
-  async ({ recording, version }) => {
-    await using scratch = await Scratch.create('upgrades')
-    const { databases, writes, cursor } = unpack(recording, scratch.path)
-    expect((await verifyDirectory(scratch.path)).findings).toEqual([])
-
-    await using opened = await open({
-      dataDir: scratch.path,
-      threads: 'inline',
-      limits: { clusterVersionMax: version },
-      client: { timeoutMs: 120_000 },
-    })
-    const { client, node } = opened
-    expect(await client.databases()).toMatchObject(databases)
-    expect((await client.status(node.nodeId)).clusterVersion.current).toBe(version)
-    expect(await client.database('copy').query('select text from notes')).toEqual([
-      { text: 'in the checkpoint' },
-      { text: 'in the log' },
-    ])
-    expect(await Promise.all(writes.map((write) => client.outcomeOf(write)))).toMatchObject([
-      { kind: 'executed', results: [{ lastInsertRowid: 1 }] },
-      { kind: 'executed', results: [{ lastInsertRowid: 2 }] },
-    ])
-    expect(await opened.cluster.access.tokens()).toMatchObject([{ principal: 'shop' }])
-    const fed = []
-    for await (const batch of changes(client, { after: cursor, follow: false }))
-      fed.push(...batch.changes)
-    expect(fed).toMatchObject([
-      { op: 'insert', table: 'notes', after: { id: 1, text: 'in the checkpoint' } },
-      { op: 'insert', table: 'notes', after: { id: 2, text: 'in the log' } },
-    ])
+  test('passes verification, and can be recovered from one node', async () => {
+    await using cluster = await unpackCluster(release, 'killed')
+    const { recording, dataDirOf, start } = cluster
+    for (const i of [0, 1, 2]) {
+      const { findings, databases } = await verifyDirectory(dataDirOf(i))
+      expect(findings).toEqual([])
+      expect(databases).toContainEqual(expect.objectContaining({ name: 'main' }))
+    }
+    const { follower, lagging } = recording.roles
+    const { recovered } = await recover([lagging, follower].map(dataDirOf), { confirm: () => true })
+    expect(recovered?.dataDir).toBe(dataDirOf(follower))
+    const { client } = await start(follower)
+    expect(await client.databases()).toMatchObject(
+      recording.databases.map(({ name, checksum }) => ({ name, checksum })),
+    )
     await client.execute('delete from filler')
-    expect(await client.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
+  })
+})
+
+test.each(FLEET_RELEASES)(
+  'a fleet of release %s keeps its databases and moves them',
+  async (release) => {
+    await using cluster = await unpackCluster(release, 'fleet', FLEET_PEERS)
+    const { recording, peers, start } = cluster
+    const nodes = await Promise.all(
+      peers.map((_, i) => start(i, { peers: undefined, fleet: { peers } })),
+    )
+    const fleet = nodes[0]!.fleet!
+    const notes = ['before the move', 'after the move']
+    expect((await fleet.databases()).map(({ name }) => name).toSorted()).toEqual([
+      'main',
+      'moved',
+      'stayed',
+    ])
+    expect(await fleet.locate('moved')).toMatchObject({ cluster: 'c2' })
+    await fleet.move('moved', 'c1')
+    await fleet.move('stayed', 'c2')
+    for (const name of ['moved', 'stayed'])
+      expect(await textsOf(fleet.database(name))).toEqual(notes)
+    expect(await changedTexts(fleet.database('moved'), recording.cursor!)).toEqual(notes)
+    await using shop = await connect({
+      addresses: peers.slice(0, 3),
+      token: recording.token!,
+      ...PATIENT,
+    })
+    expect(await textsOf(shop.database('moved'))).toEqual(notes)
+    await fleet.createDatabase('dropped')
+    await until(async () => (await fleet.overview()).problems.length === 0, 'a healthy fleet')
   },
 )
 
-test('a directory that is too old is refused, and keeps its content', async () => {
-  await using scratch = await Scratch.create('upgrades')
-  const dataDir = scratch.path
-  unpack('cluster-version-4', dataDir)
-  const before = await readContent(dataDir)
-  // The higher generation of the key would be the first thing that a start writes.
-  await expect(open({ dataDir, threads: 'inline', keyGeneration: 2 })).rejects.toMatchObject(
-    TOO_OLD,
-  )
-  await expect(recover([dataDir], { confirm: () => true })).rejects.toMatchObject(TOO_OLD)
-  expect((await verifyDirectory(dataDir)).findings).toMatchObject([{ code: TOO_OLD.code }])
-  expect(await readContent(dataDir)).toEqual(before)
-})
-
-test('an initial member of a cluster below the lowest version does not write its first checkpoint', async () => {
-  await using scratch = await Scratch.create('upgrades')
-  const dataDir = scratch.path
-  {
-    await using storage = await openStorage({ location: join(dataDir, 'storage') })
-    const identity = { nodeId: 1, clusterId: '00', peerId: 'peer', members: [] }
-    await storage.writeIdentity({ ...identity, founders: [], foundingVersion: 4 })
+async function unpackCluster(release: string, scenario: string, addresses?: string[]) {
+  const scratch = await Scratch.create('upgrades')
+  const recording = unpack(release, scenario, scratch.path)
+  const peers = addresses ?? (await freeMachinePorts(3)).map(({ node }) => `127.0.0.1:${node}`)
+  const secret = { file: join(scratch.path, 'cluster.secret') }
+  const dataDirOf = (i: number) => join(scratch.path, `node-${i}`)
+  const started: Promise<Quorumlite>[] = []
+  const start = (i: number, options?: Partial<OpenOptions>) => {
+    const place = { dataDir: dataDirOf(i), listen: [peers[i]!], peers, secret }
+    started.push(open({ ...place, threads: 'inline', client: PATIENT, ...options }))
+    return started.at(-1)!
   }
-  const before = await readContent(dataDir)
-  await expect(open({ dataDir, threads: 'inline' })).rejects.toMatchObject(TOO_OLD)
-  expect(await readContent(dataDir)).toEqual(before)
-})
-
-function unpack(recording: string, dataDir: string): RecordedDirectory {
-  const text = read(`test/upgrades/directories/${recording}.json`)
-  const recorded = JSON.parse(text) as RecordedDirectory
-  for (const [name, lines] of Object.entries(recorded.files)) {
-    const path = join(dataDir, name)
-    mkdirSync(dirname(path), { recursive: true })
-    writeFileSync(path, brotliDecompressSync(Buffer.from(lines.join(''), 'base64')), {
-      mode: 0o600,
-    })
+  const dispose = async () => {
+    await Promise.allSettled(started.map(async (node) => (await node).close({ drainMs: 0 })))
+    await scratch[Symbol.asyncDispose]()
   }
-  return recorded
+  return { recording, peers, dataDirOf, start, [Symbol.asyncDispose]: dispose }
 }
 
-/** LevelDB rearranges its files whenever it is opened, so its rows are compared instead of them. */
-async function readContent(dataDir: string): Promise<string[]> {
-  const content: string[] = []
-  const addRows = async (rows: Rows): Promise<void> => {
-    for await (const [key, value] of rows.iterator()) content.push(`${key.join()}: ${crc32(value)}`)
+async function expectRecordedData(
+  { client, node }: Quorumlite,
+  { recording, peers }: { recording: Recording; peers: string[] },
+) {
+  const { clusterId, members, databases, writes, cursor, token } = recording
+  expect(await client.databases()).toMatchObject(databases)
+  expect(await textsOf(client)).toEqual(NOTES)
+  expect(await textsOf(client.database('copy'))).toEqual(NOTES.slice(0, 2))
+  for (const name of ['imported', 'late'])
+    expect(await client.database(name).query('select v from t')).toEqual([{ v: 'imported' }])
+  expect(await client.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
+  expect(await Promise.all(writes.map((write) => client.outcomeOf(write)))).toMatchObject(
+    NOTES.map((_, i) => ({ kind: 'executed', results: [{ lastInsertRowid: i + 1 }] })),
+  )
+  const status = await client.status(node.nodeId)
+  expect(Buffer.from(status.clusterId).toString('hex')).toBe(clusterId)
+  expect(status.members).toMatchObject(members)
+  if (token) {
+    await using shop = await connect({ addresses: peers, token, ...PATIENT })
+    expect(await textsOf(shop)).toEqual(NOTES)
+    await expect(textsOf(shop.database('copy'))).rejects.toMatchObject({
+      code: 'PERMISSION_DENIED',
+    })
   }
-  await withRows(dataDir, addRows)
-  if (existsSync(join(dataDir, 'storage', 'blocks'))) await withBlocks(dataDir, addRows)
-  for (const name of readdirSync(dataDir, { recursive: true, encoding: 'utf8' }).toSorted()) {
-    if (/(\.ldb|\.log|CURRENT|LOCK|LOG(\.old)?|MANIFEST-\d+|OPEN)$/.test(name)) continue
-    const path = join(dataDir, name)
-    content.push(statSync(path).isFile() ? `${name}: ${crc32(readFileSync(path))}` : name)
+  if (cursor) {
+    expect(await readStoredCursors(client)).toEqual(new Map([['consumer', cursor]]))
+    expect(await changedTexts(client, cursor)).toEqual(NOTES)
   }
-  return content
+}
+
+/** Stops the leader without a transfer, once all nodes have the same data. */
+async function expectFailover(nodes: Quorumlite[]) {
+  const { client, cluster } = nodes[0]!
+  await client.execute("insert into notes (text) values ('upgraded')")
+  await until(async () => (await cluster.status()).healthy, 'a healthy cluster')
+  for (const { db } of nodes) {
+    const readLocally = () => db.local.query('select text from notes').map(({ text }) => text)
+    await until(() => readLocally().includes('upgraded'), 'the write on each node')
+    expect(readLocally()).toEqual([...NOTES, 'upgraded'])
+  }
+  const leaderId = await client.waitForLeader()
+  await nodes.find(({ node }) => node.nodeId === leaderId)!.close({ drainMs: 0 })
+  const survivors = nodes.filter(({ node }) => node.nodeId !== leaderId)
+  await survivors[0]!.client.execute("insert into notes (text) values ('after the failover')")
+  expect(await textsOf(survivors[1]!.client)).toEqual([...NOTES, 'upgraded', 'after the failover'])
+}
+
+async function textsOf(db: Pick<Client, 'query'>) {
+  return (await db.query('select text from notes')).map(({ text }) => text)
+}
+
+async function changedTexts(db: Parameters<typeof changes>[0], after: string) {
+  const texts = []
+  for await (const batch of changes(db, { after, follow: false }))
+    texts.push(...batch.changes.map((change) => change.op === 'insert' && change.after['text']))
+  return texts
 }
