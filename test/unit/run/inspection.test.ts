@@ -11,7 +11,8 @@ import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import {
   exposedAddress,
   findDatabaseWriter,
-  inspectFiles,
+  listMappedFiles,
+  listOpenDatabases,
   isDatabaseFile,
 } from '../../../packages/extensions/run/src/program/inspection.ts'
 import { readText } from '../../../packages/extensions/run/src/program/proc.ts'
@@ -42,7 +43,7 @@ describe('the inspection', () => {
     expect([at('fifo'), at('missing'), directory].filter(isDatabaseFile)).toEqual([])
     const opens = "3<>'a b' 4<>'a b' 5<read 6<>deleted 7>>log.db 8<>fifo"
     const pid = await start('sh', `exec ${opens}; rm deleted; echo; read line`)
-    expect(inspectFiles([pid, 2 ** 30])).toEqual({ databases: [at('a b')], mapped: [] })
+    expect(listOpenDatabases([pid, 2 ** 30])).toEqual([at('a b')])
   })
 
   test('lists shared writable mappings, without the index of a WAL', async ({ skip }) => {
@@ -53,7 +54,7 @@ modes = {'db': ACCESS_READ, 'db-shm': ACCESS_WRITE, 'a\\nb-shm': ACCESS_WRITE, '
 files = [open(name, 'r+b') for name in modes]
 maps = [mmap(file.fileno(), 0, access=modes[file.name]) for file in files] + [mmap(-1, 1)]
 input('ready')`
-    expect(inspectFiles([await start('python3', script)]).mapped).toEqual([at('a\nb-shm')])
+    expect(listMappedFiles([await start('python3', script)])).toEqual([at('a\nb-shm')])
   })
 
   test('finds another process that writes below a directory', async () => {

@@ -15,6 +15,13 @@ import { canRunUnder, SERVICE, type StartOptions } from './support/machine.ts'
 
 const HAS_PYTHON = spawnSync('python3', ['-V']).status === 0
 
+/** Sets the first byte to the letter that is written to the FIFO `letters`, and answers there. */
+const WRITE_ON_REQUEST = `os.mkfifo('../letters')
+print('mapped', flush=True)
+while True:
+    mapping[0] = ord(open('../letters').read())
+    open('../letters', 'w').close()`
+
 /** Starts a service whose child process first changes `note` to 'First' through mmap. */
 async function startWithMapping(ending: 'exit' | 'keep running') {
   const deployment = await Deployment.forTest(1)
@@ -23,7 +30,7 @@ async function startWithMapping(ending: 'exit' | 'keep running') {
   const python = `import mmap, os
 mapping = mmap.mmap(os.open('note', os.O_RDWR), 0)
 mapping[0] = ord('F')
-${ending === 'exit' ? '' : "input('mapped')"}`
+${ending === 'exit' ? '' : WRITE_ON_REQUEST}`
   const service = deployment.path('mapping.cjs')
   fs.writeFileSync(
     service,
@@ -92,10 +99,18 @@ describe.runIf(CAN_RUN)('the set-up', () => {
     expect(machine.log).toContain('the targets of these symlinks are not replicated: link')
   })
 
-  test.runIf(HAS_PYTHON)('is reported if the program keeps a file mapped for writing', async () => {
+  test.runIf(HAS_PYTHON)('commits writes through mmap before the next response', async () => {
     const { machine, readStored } = await startWithMapping('keep running')
     expect(machine.log).toContain('the program writes to note through mmap')
-    await expect.poll(readStored).toBe('First')
+    const letters = join(machine.directory, '../letters')
+    for (const letter of 'abc') {
+      const before = await machine.metric('changed_bytes_total')
+      await fs.promises.writeFile(letters, letter)
+      await fs.promises.readFile(letters)
+      expect(await machine.request('/check')).toBe('ok')
+      expect(await machine.metric('changed_bytes_total')).toBeGreaterThan(before)
+    }
+    expect(await readStored()).toBe('cirst')
   })
 
   test.runIf(HAS_PYTHON)('is reported if a file has changed without an event', async () => {

@@ -12,6 +12,8 @@ export interface Writers {
   pause(changing: ReadonlySet<Path>): void
   resume(): void
   readonly listUnlinked?: ListUnlinked
+  /** Returns the files that they can write through mmap, which inotify does not report. */
+  readonly listMapped?: () => readonly Path[]
 }
 
 /** The writers are paused if files still change after this many scans, or after this time. */
@@ -29,6 +31,8 @@ export class Snapshotter implements Disposable {
   readonly #options: ScanOptions
   /** While the directory is open, a new one in its place cannot get the same inode. */
   readonly #rootFd: number
+  /** The files that were mapped during the last snapshot, and may have changed since. */
+  #mapped: readonly Path[] = []
 
   constructor(tree: Tree, writers: Writers, options: Omit<ScanOptions, 'watcher'>) {
     this.tree = tree
@@ -41,8 +45,9 @@ export class Snapshotter implements Disposable {
 
   /**
    * Reports the changes up to a single instant during the call, so the result is crash-consistent.
-   * It rereads changed paths until a pass finds no new changes. Pausing the writers only makes that
-   * loop terminate, and is not needed for safety. Calls must not overlap or follow a failed call.
+   * It rereads changed paths until a pass finds no new changes. Pausing the writers makes that
+   * loop terminate, and keeps mapped files from changing unnoticed while they are read. Calls must
+   * not overlap or follow a failed call.
    *
    * @throws InaccessibleFilesError
    */
@@ -70,7 +75,10 @@ export class Snapshotter implements Disposable {
 
   async #scanUntilQuiet(sink: ChangeSink): Promise<void> {
     const startMs = systemClock.nowMs()
-    let isPaused = false
+    const mapped = this.#writers.listMapped?.() ?? []
+    for (const path of [...this.#mapped, ...mapped]) this.suspect(path)
+    this.#mapped = mapped
+    let isPaused = mapped.length > 0
     try {
       for (let scans = 0; ; scans++) {
         const changed = await this.#watcher.takeChanged()

@@ -22,20 +22,16 @@ const TCP_LISTEN = '0A'
 /** A line of /proc/PID/maps has the range, the permissions, the offset, device, inode and path. */
 const SHARED_WRITABLE_MAPPING = /^\S+ .w.s \S+ \S+ \S+ +(\/.*)$/gm
 
-export interface OpenFiles {
-  /** The absolute paths of the SQLite files that are open for writing, and not deleted. */
-  readonly databases: string[]
-  /** The regular files that are mapped shared and writable, without SQLite's `-shm` files. */
-  readonly mapped: string[]
+/** Returns the absolute paths of the SQLite files that are open for writing, and not deleted. */
+export function listOpenDatabases(pids: readonly number[]): string[] {
+  return [...new Set(pids.flatMap((pid) => writtenDatabases(pid, '/')))]
 }
 
-export function inspectFiles(pids: readonly number[]): OpenFiles {
-  return {
-    databases: [...new Set(pids.flatMap((pid) => writtenDatabases(pid, '/')))],
-    mapped: [...new Set(pids.flatMap(mappedPaths))].filter(
-      (path) => ifReadable(() => statSync(path).isFile()) && !isWalIndex(path),
-    ),
-  }
+/** Returns the regular files that are mapped shared and writable, without SQLite's `-shm` files. */
+export function listMappedFiles(pids: readonly number[]): string[] {
+  return [...new Set(pids.flatMap(mappedPaths))].filter(
+    (path) => ifReadable(() => statSync(path).isFile()) && !isWalIndex(path),
+  )
 }
 
 /** Returns `DEVICE:INODE` of each file that is open under a name that has been unlinked. */

@@ -107,6 +107,10 @@ export class PrimaryTerm implements Writers {
     return this.#sideCommands.isEmpty && !pids.some(isHidden) ? listUnlinkedFiles(pids) : undefined
   }
 
+  listMapped(): Path[] {
+    return this.#run?.setup.findMapped(this.#run.program?.pids() ?? []) ?? []
+  }
+
   /** Returns a snapshotter of the directory, which has exactly the files of the claim. */
   async #takeFiles(): Promise<Snapshotter> {
     const { monitor, log } = this.#context

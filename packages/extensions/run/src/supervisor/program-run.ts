@@ -1,6 +1,5 @@
 import { AbortScope, onAbort, sleep, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { Path } from '../directory/records.ts'
 import type { Snapshotter } from '../directory/snapshotter.ts'
 import type { Serving } from '../gate/gate.ts'
 import type { Program } from '../program/program.ts'
@@ -31,7 +30,6 @@ export class ProgramRun {
   /** Aborts, with the problem as a string, if the program has to be killed. */
   readonly #broken = new AbortController()
   #serving: Serving | undefined
-  #mapped: readonly Path[] = []
   #roundsUntilInspection = 0
 
   constructor(context: Context, snapshotter: Snapshotter, replication: Replication) {
@@ -74,7 +72,6 @@ export class ProgramRun {
       return undefined
     } finally {
       await kill()
-      for (const path of this.#mapped) this.#snapshotter.suspect(path)
     }
   }
 
@@ -131,8 +128,7 @@ export class ProgramRun {
     for (;;) {
       await sleep(systemClock, INSPECT_MS, signal)
       if (signal.aborted) return
-      if (--this.#roundsUntilInspection <= 0 || this.#mapped.length > 0)
-        await this.#inspect(program)
+      if (--this.#roundsUntilInspection <= 0) await this.#inspect(program)
       await this.#snapshotter.releaseWatches()
     }
   }
@@ -149,10 +145,8 @@ export class ProgramRun {
   }
 
   async #inspect(program: Program): Promise<void> {
-    const { mapped, misplaced } = this.setup.checkOpenFiles(program.pids())
+    const misplaced = this.setup.checkOpenFiles(program.pids())
     this.#roundsUntilInspection = IDLE_ROUNDS
-    this.#mapped = mapped
-    for (const path of mapped) this.#snapshotter.suspect(path)
     if (misplaced === undefined) return
     // The program may just have created a database in the directory as well.
     await this.#replication.confirm()

@@ -8,19 +8,18 @@ import { isWithin, statOf } from '../directory/file-system.ts'
 import { describePaths, type Path, ROOT, toPath, toText } from '../directory/records.ts'
 import type { Tree } from '../directory/tree.ts'
 import type { Log } from '../log.ts'
-import { exposedAddress, inspectFiles, isDatabaseFile, isHidden } from '../program/inspection.ts'
+import {
+  exposedAddress,
+  isDatabaseFile,
+  isHidden,
+  listMappedFiles,
+  listOpenDatabases,
+} from '../program/inspection.ts'
 
 /** From this size on, comparing a database takes longer than replicating a commit. */
 const LARGE_DATABASE_BYTES = 30 * 1_024 * 1_024
 /** At most this many databases and warnings are remembered. */
 const NAMES_MAX = 1_000
-
-export interface Findings {
-  /** The files that the program may write through mmap. */
-  readonly mapped: readonly Path[]
-  /** Describes the problem if the program's only databases are not replicated. */
-  readonly misplaced: string | undefined
-}
 
 /** Watches what one run of the program does with its files and its port. */
 export class SetupCheck {
@@ -82,28 +81,34 @@ export class SetupCheck {
     )
   }
 
-  checkOpenFiles(pids: readonly number[]): Findings {
+  /** Describes the problem if the program's only databases are not replicated. */
+  checkOpenFiles(pids: readonly number[]): string | undefined {
     const { directory } = this.#tree
     if (pids.length > 0 && pids.every(isHidden)) {
       this.#warnOnce(
-        `cannot inspect the program's open files, so databases outside ${directory} will not be detected. Grant the supervisor the SYS_PTRACE capability`,
+        `cannot inspect the program's open files, so databases outside ${directory} and writes through mmap will not be detected in time. Grant the supervisor the SYS_PTRACE capability`,
       )
     }
-    const { databases, mapped } = inspectFiles(pids)
+    const databases = listOpenDatabases(pids)
     const elsewhere = databases.filter((location) => this.#pathOf(location) === undefined)
     const problems = elsewhere.map((location) => {
       const where = isWithin(directory, location) ? 'excluded' : `outside ${directory}`
       return `the program writes to the database ${location}, which is ${where} and not replicated`
     })
     for (const problem of problems) this.#warnOnce(problem)
-    const paths = mapped.flatMap((location) => this.#pathOf(location) ?? [])
+    const usesDirectory = this.hasDatabase || elsewhere.length < databases.length
+    return usesDirectory ? undefined : problems[0]
+  }
+
+  /** Returns the replicated files that the program can write through mmap. */
+  findMapped(pids: readonly number[]): Path[] {
+    const paths = listMappedFiles(pids).flatMap((location) => this.#pathOf(location) ?? [])
     for (const path of paths) {
       this.#warnOnce(
-        `the program writes to ${toText(path)} through mmap. These writes are only replicated once per second, so the most recent ones can be lost`,
+        `the program writes to ${toText(path)} through mmap, so it is paused while each snapshot compares that whole file. If the file is a cache, exclude it`,
       )
     }
-    const usesDirectory = this.hasDatabase || elsewhere.length < databases.length
-    return { mapped: paths, misplaced: usesDirectory ? undefined : problems[0] }
+    return paths
   }
 
   /** Returns undefined for a location that is not replicated. */
