@@ -1,14 +1,24 @@
 import type { Command, Option } from '@commander-js/extra-typings'
+import { checkPath, takesPath } from './check-paths.ts'
 import { usage } from './command-types.ts'
-import { describeRename, RENAMED_FLAGS } from './renamed-flags.ts'
 
 /** These flags take the path of a file. A variable with the shorter name would hold its content. */
 const OF_FILES: ReadonlySet<string> = new Set(['secret', 'join-token'])
 
 /** `--memory-mib` becomes QUORUMLITE_MEMORY_MIB. */
-function variableOf(flag: string): string {
-  const name = flag.slice('--'.length)
+export function variableOf(option: Option): string {
+  const name = option.name()
   return `QUORUMLITE_${name}${OF_FILES.has(name) ? '_FILE' : ''}`.toUpperCase().replaceAll('-', '_')
+}
+
+/**
+ * Whether Kubernetes has set this variable for a Service, such as one named `quorumlite-http`. The
+ * value tells a Service's NAME_PORT from the variable of a flag such as `--port`.
+ * See https://kubernetes.io/docs/concepts/services-networking/service/#environment-variables.
+ */
+export function isServiceLink(name: string, value: string): boolean {
+  if (name.endsWith('_PORT') && /^(tcp|udp|sctp):\/\//.test(value)) return true
+  return /_(SERVICE_(HOST|PORT(_\w+)?)|PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)$/.test(name)
 }
 
 /**
@@ -18,14 +28,12 @@ function variableOf(flag: string): string {
  * @throws a usage error that includes the variable's name
  */
 export function applyEnvironment(command: Command, environment: NodeJS.ProcessEnv): void {
-  for (const [oldFlag, flag] of RENAMED_FLAGS) {
-    if (environment[variableOf(oldFlag)] && command.options.some(({ long }) => long === flag))
-      throw usage(describeRename(variableOf(oldFlag), variableOf(flag)))
-  }
   for (const option of command.options) {
-    const [variable, key] = [variableOf(`--${option.name()}`), option.attributeName()]
+    const [variable, key] = [variableOf(option), option.attributeName()]
     const text = environment[variable]
-    if (!text || command.getOptionValueSource(key) === 'cli') continue
+    if (!text || isServiceLink(variable, text)) continue
+    if (command.getOptionValueSource(key) === 'cli') continue
+    if (takesPath(option)) checkPath(variable, text)
     try {
       const value = parse(option, text)
       if (value !== undefined) command.setOptionValueWithSource(key, value, 'env')
@@ -45,7 +53,10 @@ function parse(option: Option, text: string): unknown {
     if (!/^(1|true|0|false)$/.test(text)) throw usage('It must be 1 or 0.')
     return /^(1|true)$/.test(text) ? !option.negate : undefined
   }
+  if (/^(["']).*\1\s*$/.test(text)) throw usage('It must not be in quotes.')
   const value: unknown = option.parseArg?.(text, undefined) ?? text
+  if (typeof value === 'string' && /\p{Cc}/u.test(value))
+    throw usage('It must not contain a control character, such as a carriage return.')
   // A flag that can be repeated takes a list with commas.
   return Array.isArray(value) ? splitList(text) : value
 }

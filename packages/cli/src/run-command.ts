@@ -1,9 +1,10 @@
 import { Command, CommanderError, type ParseOptionsResult } from '@commander-js/extra-typings'
 import { QuorumliteError, PRODUCT_VERSION } from '@quorumlite/wire'
+import { checkEnvironment } from './check-environment.ts'
+import { checkPaths } from './check-paths.ts'
 import { usage, type CommandIo } from './command-types.ts'
 import { COMMANDS } from './commands/index.ts'
 import { toJson } from './output.ts'
-import { describeRename, RENAMED_FLAGS } from './renamed-flags.ts'
 
 const EXIT_FAILURE = 1
 const EXIT_USAGE = 2
@@ -28,6 +29,11 @@ export async function runCommand(args: readonly string[], io: CommandIo): Promis
       define(command, io, (code) => (exitCode = code))
     })
   }
+  program.hook('preAction', async (_, action) => {
+    checkPaths(action)
+    // A probe reads no variables, and its failure would get a healthy service restarted.
+    if (called !== 'quorumlite health') await checkEnvironment(action, process.env, io)
+  })
   try {
     // `help COMMAND` is rewritten, because commander's own help command would not run the hook that
     // loads the command.
@@ -86,8 +92,6 @@ class Subcommand extends Command {
     // without it.
     const [name] = unknown[0]?.split('=') ?? []
     if (!name || find(name)) return { operands, unknown }
-    const renamed = RENAMED_FLAGS.get(name)
-    if (renamed && find(renamed)) throw usage(describeRename(name, renamed))
     // Commander does not suggest an option of which a word was left out, such as --fixed-role for
     // --role.
     const longer = this.options.find(({ long }) => `${long}-`.includes(`-${name.slice(2)}-`))

@@ -123,12 +123,21 @@ test('a guest warns once per owner of services that the owner does not run', asy
   const options = { dataDir: directoryForTest(), bootstrap: true }
   const http = { listen: '127.0.0.1:0' }
   const logger = { debug: vi.fn(), info: vi.fn(), error: vi.fn(), warn: vi.fn() }
-  const first = await opened(options)
-  await opened({ ...options, guest: true, archive: { url: directoryForTest() }, http, logger })
+  const archive = { url: directoryForTest() }
+  const first = await opened({ ...options, archive, http })
+  await opened({ ...options, guest: true, archive, http, logger })
   await first.close()
+  const second = await opened(options)
+  await expect(open({ ...options, guest: true, archive })).rejects.toMatchObject({
+    option: 'archive',
+  })
+  const unused = () =>
+    logger.warn.mock.calls.filter(([{ event }]) => event === 'unusedOptions').map(([, it]) => it)
+  await expect.poll(unused).toHaveLength(1)
+  await second.close()
   await opened({ ...options, http })
   await expect
-    .poll(() => logger.warn.mock.calls.flat().filter((text) => /have no effect/.test(String(text))))
+    .poll(unused)
     .toEqual([
       expect.stringContaining('without them: archive, http. Restart'),
       expect.stringContaining('without them: archive. Restart'),

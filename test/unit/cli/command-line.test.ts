@@ -1,6 +1,6 @@
 import { PRODUCT_VERSION } from '@quorumlite/wire'
 import { generateSecret } from '@quorumlite/transport'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { COMMANDS } from '../../../packages/cli/src/commands/index.ts'
 import { quorumlite } from '../../support/command-line.ts'
 
@@ -88,7 +88,10 @@ test.each([
   ['restore a -o b --at noon', 'expected a time or a log position'],
   ['sql --at latest vacuum', 'require --archive URL'],
   ['start -d a --archive-keep 1d', 'require --archive URL'],
-  ['status --timeout-ms 500', '--timeout-ms was replaced by --timeout, which takes a duration'],
+  ['status --timeout-ms 500', "unknown option '--timeout-ms'. Did you mean --timeout?"],
+  ['backup a --every 1h', "unknown option '--every'"],
+  ['start -d a --fleet --fleet-home a:1 --fleet-cluster b', 'makes this the home cluster'],
+  ['start -d a --bootstrap --fixed-role standby', 'cannot be combined with bootstrap'],
   ['status --timeout 500', 'must be a duration'],
   ['archive prune a', '--keep DURATION is required'],
   ['recover --inspect --rejoin', 'cannot be used with'],
@@ -110,14 +113,6 @@ test.each([
   const secret = generateSecret()
   const error = await refusal(line + secret)
   for (const part of [secret.slice(4, 12), secret.slice(-8)]) expect(error).not.toContain(part)
-})
-
-test('the environment variable of a renamed flag is refused', async () => {
-  vi.stubEnv('QUORUMLITE_DRAIN_MS', '5000')
-  onTestFinished(() => void vi.unstubAllEnvs())
-  expect(await refusal('start')).toContain(
-    'QUORUMLITE_DRAIN_MS was replaced by QUORUMLITE_DRAIN_TIMEOUT',
-  )
 })
 
 test('--json also applies to a refusal', async () => {

@@ -24,9 +24,8 @@ export interface ArchiveSettings extends Pick<
    *
    * - `'refuse'` (default): startup fails with ARCHIVE_IN_USE.
    * - `'restore'`: one node restores the latest state, and the others join it. The nodes first wait
-   *   until the previous cluster has shut down or has sent no heartbeat for `silenceTimeoutMs`. They
-   *   also wait if the backup storage is unavailable. If the archive is empty, they bootstrap an
-   *   empty cluster, unless `joinOnly` is set.
+   *   until the previous cluster has shut down or has sent no heartbeat for `silenceTimeoutMs`. If
+   *   the archive is empty, they bootstrap an empty cluster, unless `joinOnly` is set.
    * - `'start-anew'`: the nodes bootstrap an empty cluster, which is archived alongside the
    *   existing backup. Set this for a single startup only. It also clears ARCHIVE_IN_USE from a
    *   running cluster's status.
@@ -36,6 +35,16 @@ export interface ArchiveSettings extends Pick<
    * `'start-anew'` keeps the local data.
    */
   readonly ifExists?: 'refuse' | 'restore' | 'start-anew' | undefined
+  /**
+   * What to do if the archive cannot be read when empty nodes are about to bootstrap a cluster, or
+   * when a single-node cluster starts. Other nodes never wait for the archive.
+   *
+   * - `'wait'` (default): the node logs the reason, passes its liveness check, and keeps trying.
+   * - `'start'`: for emergencies. The node starts, and may serve an empty or outdated database. It
+   *   supersedes nothing in the archive, and reports ARCHIVE_IN_USE once it finds newer data there.
+   *   If the archive can be read, `ifExists` applies as usual.
+   */
+  readonly ifUnavailable?: 'wait' | 'start' | undefined
   /**
    * Keeps client tokens valid after an automatic restore (`ifExists: 'restore'`), including any
    * token whose revocation had not yet been archived. By default, all tokens are invalidated, as in
@@ -98,7 +107,7 @@ const at = rule.where("a Date, a log position, or a string such as '10 minutes a
   return typeof value === 'string' || (Number.isSafeInteger(index) && index >= 0)
 })
 
-const { boolean, callback, signal, text } = rule
+const { boolean, callback, path, signal, text } = rule
 const ARCHIVER = {
   url,
   everyMs: interval,
@@ -112,6 +121,7 @@ const ARCHIVER = {
 const SETTINGS: OptionRules<ArchiveSettings> = {
   ...ARCHIVER,
   ifExists: rule.oneOf('refuse', 'restore', 'start-anew'),
+  ifUnavailable: rule.oneOf('wait', 'start'),
   keepTokens: boolean,
   silenceTimeoutMs: finiteMs(1_000),
   closeTimeoutMs: interval,
@@ -170,9 +180,9 @@ export const RULES: Readonly<Record<Call, OptionRule>> = {
   }),
   list: rule.object<api.TimelineOptions & { signal: unknown }>({ timeline: text, signal }),
   restoreFile: rule.object<api.RestoreFileOptions>(FILE),
-  restoreInto: rule.object<api.RestoreIntoOptions>({ ...FILE, as: text, scratchDirectory: text }),
-  readCluster: rule.object<api.ReadClusterOptions>({ ...RESTORE, scratchDirectory: text }),
-  verify: rule.object<api.VerifyOptions>({ ...PROGRESS, timeline: text, scratchDirectory: text }),
+  restoreInto: rule.object<api.RestoreIntoOptions>({ ...FILE, as: text, scratchDirectory: path }),
+  readCluster: rule.object<api.ReadClusterOptions>({ ...RESTORE, scratchDirectory: path }),
+  verify: rule.object<api.VerifyOptions>({ ...PROGRESS, timeline: text, scratchDirectory: path }),
   prune: rule.object<api.PruneOptions>({
     keepMs: rule.required(keepMs),
     dryRun: boolean,
@@ -200,6 +210,10 @@ export const RULES: Readonly<Record<Call, OptionRule>> = {
 export function checkArchiveOptions(settings: ArchiveSettings, name = 'archive'): void {
   checkOption(name, settings, rule.required(rule.object(SETTINGS)))
   intervalsOf(settings, `${name}.`)
+  if (settings.credentials !== undefined && 'path' in Object(locate(settings.url))) {
+    const problem = `requires an s3:// URL, but ${name}.url is a directory on this machine`
+    throw new OptionError(`${name}.credentials`, problem)
+  }
 }
 
 /**

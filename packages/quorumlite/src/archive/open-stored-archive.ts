@@ -1,4 +1,5 @@
 import { openArchive, type StoreOptions } from '@quorumlite/archive'
+import { checkOption, rule } from '@quorumlite/wire'
 import type { Archive } from './archive-types.ts'
 import { openPastDatabase } from './past-database.ts'
 import { restoreCluster } from './restore-cluster.ts'
@@ -10,7 +11,10 @@ export async function openStoredArchive(url: string, store?: StoreOptions): Prom
   return {
     url: archive.url,
     list: (options) => archive.list(options),
-    restoreFile: (name, path, options) => archive.restoreFile(name, path, options),
+    async restoreFile(name, path, options) {
+      checkOption('path', path, rule.required(rule.path))
+      return await archive.restoreFile(name, path, options)
+    },
     restoreInto: (client, name, options) => archive.restoreInto(client, name, options),
     async verify(options = {}) {
       const result = await archive.verify(options)

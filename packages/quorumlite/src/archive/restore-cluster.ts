@@ -57,7 +57,7 @@ export async function restoreCluster(
   automatic?: AutomaticRestore,
   clusterVersion?: number,
 ): Promise<RestoredCluster> {
-  checkOption('dataDir', dataDir, rule.required(rule.text))
+  checkOption('dataDir', dataDir, rule.required(rule.path))
   checkOption('withoutPrincipals', withoutPrincipals, rule.boolean)
   checkOption('keepTokens', keepTokens, rule.boolean)
   checkOption('withoutFleet', withoutFleet, rule.boolean)

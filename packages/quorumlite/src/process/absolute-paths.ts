@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { looksLikeKey } from '@quorumlite/wire'
+import { looksLikeKey, rule } from '@quorumlite/wire'
 import type { OpenOptions } from '../open-types.ts'
 
 /**
@@ -26,12 +26,18 @@ function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
+/** Matches a URL, including one with a mistake that `resolve` would hide, such as `s3//bucket`. */
+const URL_START = /^([a-z][a-z\d+.-]*:|(s3|file);?)\/\//i
+
 /**
- * Leaves non-path values unchanged, so that option validation can reject them without revealing a
- * key.
+ * Leaves non-path values unchanged, so that option validation sees them as they were given, and can
+ * reject them without revealing a key.
  */
 function toAbsolute<Path>(path: Path): Path | string {
-  return typeof path === 'string' && path !== '' && !looksLikeKey(path) ? resolve(path) : path
+  if (typeof path !== 'string' || path === '') return path
+  return looksLikeKey(path) || URL_START.test(path) || rule.problemOfPath(path)
+    ? path
+    : resolve(path)
 }
 
 function unlessUrl<Path>(path: Path): Path | string {

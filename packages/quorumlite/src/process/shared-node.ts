@@ -18,7 +18,7 @@ import {
 } from '@quorumlite/node'
 import { AbortScope, sleep, systemClock, withResolvers } from '@quorumlite/runtime'
 import { type Channel, dialLocally } from '@quorumlite/transport'
-import { QuorumliteError } from '@quorumlite/wire'
+import { OptionError, QuorumliteError } from '@quorumlite/wire'
 import type { FleetNode } from '../fleet/prepare-fleet-node.ts'
 import { observeNodeMetrics } from '../open-telemetry-metrics.ts'
 import type { CloseResult, OpenOptions } from '../open-types.ts'
@@ -333,7 +333,11 @@ export class SharedNode implements LocalNode {
     else this.#markOpen()
   }
 
-  /** This is not an error, because a rolling reload that adds an option starts as such a guest. */
+  /**
+   * A rolling reload that adds an option starts as such a guest, and applies it in its takeover.
+   *
+   * @throws OptionError on startup, if this process never takes over
+   */
   #warnOfUnusedOptions({ pid, ownerId, services }: OwnerState): void {
     if (this.#checkedOwner === ownerId) return
     this.#checkedOwner = ownerId
@@ -341,6 +345,10 @@ export class SharedNode implements LocalNode {
       (name) => this.#options[name] && !services.includes(name),
     )
     if (unused.length === 0) return
+    if (this.#options.guest && !this.#isOpen) {
+      const problem = `cannot take effect, because guest is set and process ${pid} runs the node without it. Set it in that process`
+      throw new OptionError(unused[0]!, problem)
+    }
     const message = `these options have no effect, because process ${pid} runs the node without them: ${unused.join(', ')}. Restart that process with the same options.`
     this.#warn('unusedOptions', message)
   }

@@ -59,8 +59,8 @@ test('a text names a limit without describeLimit only if that is a stable one', 
   ])
 })
 
-test('the error for transactionIdleMs says what replaces it', () => {
-  expect(() => parseLimit('transactionIdleMs=60000')).toThrow(/timeoutMs.*transactionTotalMs/)
+test('a name that is not a limit is unknown', () => {
+  expect(() => parseLimit('transactionIdleMs=60000')).toThrow('is unknown')
 })
 
 test('the error for a full database, which the state machine records, is that of 0.2.0', () => {

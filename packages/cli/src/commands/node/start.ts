@@ -134,7 +134,7 @@ the node failed.
 Every option can also be set with an environment variable. For example, --memory-mib is
 QUORUMLITE_MEMORY_MIB, and --no-metrics is QUORUMLITE_NO_METRICS=1. The exceptions to this naming
 are --secret (QUORUMLITE_SECRET_FILE) and --join-token (QUORUMLITE_JOIN_TOKEN_FILE). Separate list
-values with commas. Command-line options take precedence.`)
+values with commas. Command-line options take precedence. Unknown QUORUMLITE_ variables are rejected.`)
     .option('-d, --data <DIR>', 'data directory; created if it does not exist')
     .option(
       '-p, --peers <LIST>',
@@ -264,6 +264,11 @@ values with commas. Command-line options take precedence.`)
       oneOf(['refuse', 'restore', 'start-anew'] as const),
     )
     .option(
+      '--archive-if-unavailable <ACTION>',
+      'what to do if the archive cannot be read before a bootstrap, or when a single node starts: wait (default), or in an emergency, start with data that may be empty or outdated',
+      oneOf(['wait', 'start'] as const),
+    )
+    .option(
       '--archive-silence-timeout <DURATION>',
       'how long an automatic restore waits for a heartbeat from a cluster that did not shut down gracefully (default: 30s)',
       duration,
@@ -306,6 +311,10 @@ export function unlessAborted(cause: unknown): undefined {
 
 function toFleetOptions(options: StartFlags): FleetOptions | undefined {
   const { fleet, fleetPeers: peers, fleetHome: home, fleetCluster: cluster } = options
+  if (fleet && (home ?? cluster) !== undefined)
+    throw usage(
+      '--fleet makes this the home cluster, so it cannot be used with --fleet-home or --fleet-cluster',
+    )
   if (!(fleet ?? peers ?? home ?? cluster)) return undefined
   return { ...(peers && { peers }), ...(home && { home }), ...(cluster && { cluster }) }
 }
@@ -317,6 +326,7 @@ function toArchiveOptions(options: StartFlags): ArchiveOptions | undefined {
     keepMs: options.archiveKeep,
     verifyEveryMs: options.archiveVerifyEvery,
     ifExists: options.archiveIfExists,
+    ifUnavailable: options.archiveIfUnavailable,
     keepTokens: options.archiveKeepTokens,
     silenceTimeoutMs: options.archiveSilenceTimeout,
     closeTimeoutMs: options.archiveCloseTimeout,

@@ -1,10 +1,9 @@
 import { existsSync, statSync } from 'node:fs'
-import { Option } from '@commander-js/extra-typings'
 import { describeMoment, locate } from '@quorumlite/archive'
 import { describeBytes, QuorumliteError } from '@quorumlite/wire'
 import { backup } from 'quorumlite/archive'
 import { keyFile, KEYS_HELP, showProgress, URL_HELP } from '../../archive-flags.ts'
-import { usage, type DefineCommand } from '../../command-types.ts'
+import type { DefineCommand } from '../../command-types.ts'
 import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { counted, toJson } from '../../output.ts'
 import { duration, integer } from '../../option-parsers.ts'
@@ -32,13 +31,8 @@ ${URL_HELP}`)
       'after the backup, delete data that is not needed for this retention period, such as 30d',
       duration,
     )
-    .addOption(new Option('--every <DURATION>').hideHelp())
     .action(async (url, options) => {
       const { node: readFrom, stale, timeout: timeoutMs, keys, quick, keep: keepMs } = options
-      if (options.every !== undefined)
-        throw usage(
-          "--every is no longer supported; use 'quorumlite archive run URL --keep DURATION' instead",
-        )
       refuseDatabaseFile(url)
       await using client = await connectToAllBy(options)
       const result = await backup(client, url, {

@@ -231,9 +231,10 @@ const FAILURE_DOMAIN_LENGTH_MAX = 128
 const INTERVAL_RULE = rule.integer(1, 3_600_000)
 
 export const NODE_RULES: OptionRules<NodeOptions> = {
-  dataDir: rule.required(
-    rule.where('a path', (it) => typeof it === 'string' && it !== '' && !looksLikeKey(it)),
-  ),
+  dataDir: rule.required({
+    ...rule.path,
+    accepts: (it) => typeof it === 'string' && it !== '' && !looksLikeKey(it) && !isUrl(it),
+  }),
   peers: rule.array(ADDRESS_RULE),
   size: rule.integer(1, MEMBERS_MAX),
   joinOnly: rule.boolean,
@@ -251,9 +252,11 @@ export const NODE_RULES: OptionRules<NodeOptions> = {
   keyGeneration: rule.integer(FIRST_KEY_GENERATION),
   threads: rule.internal(rule.oneOf('workers', 'inline')),
   readerThreads: rule.integer(0, READER_THREADS_MAX),
-  functions: rule.where('the path or file URL of a module', (it) =>
-    typeof it === 'string' ? it !== '' : Object(it).protocol === 'file:',
-  ),
+  functions: {
+    ...rule.path,
+    expected: 'the path or file URL of a module',
+    accepts: (it) => rule.path.accepts(it) || Object(it).protocol === 'file:',
+  },
   readLeases: rule.boolean,
   timing: rule.object<RaftTiming>({
     tickMs: rule.internal(INTERVAL_RULE),
@@ -286,6 +289,11 @@ export function resolveNodeOptions(
       'requires the address of at least one cluster member in peers',
     )
   }
+  if (options.fixedRole && options.bootstrap)
+    throw new OptionError(
+      'fixedRole',
+      'cannot be combined with bootstrap, whose node is the only voter',
+    )
   const { metrics = true, limits } = options
   if (options.exposeUsage && (options.health === undefined || !metrics))
     throw new OptionError('exposeUsage', 'requires the health option, and metrics must be enabled')
@@ -317,6 +325,10 @@ export function resolveNodeOptions(
     hasRestartHook: false,
     pipeline: true,
   }
+}
+
+function isUrl(text: string): boolean {
+  return /^[a-z][a-z\d+.-]+:\/\//i.test(text)
 }
 
 /** A small container on a large machine sees all its cores, so the memory bounds the threads too. */

@@ -120,12 +120,6 @@ function ruleOf(table: typeof STABLE_LIMITS | typeof EXPERIMENTAL_LIMITS, nested
     ...rule.object({ ...Object.fromEntries(rules), ...nested }),
     whyRefused(name) {
       if (name === 'databaseBytesMax') return 'cannot be set here: use setSizeLimit instead'
-      if (name === 'transactionIdleMs')
-        return 'is no longer supported: set timeoutMs on each transaction instead, up to transactionTotalMs'
-      if (name === 'importCheckMs')
-        return 'is no longer supported: an import is limited by its timeoutMs, and also by longWriteTimeLimitMs if the client uses a token'
-      if (name === 'evictIdleMs')
-        return 'is no longer supported: pages are now evicted when they exceed pageMemoryBytes'
       return known.includes(name)
         ? `cannot be set here: it refers to the ${describeLimit(name)}`
         : undefined

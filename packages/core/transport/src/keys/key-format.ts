@@ -7,7 +7,7 @@
 import { createHash } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
 import type { Random } from '@quorumlite/runtime'
-import { QuorumliteError, type OptionRule, looksLikeKey } from '@quorumlite/wire'
+import { QuorumliteError, type OptionRule, looksLikeKey, rule } from '@quorumlite/wire'
 import { readPrivateFile } from './private-file.ts'
 
 const RANDOM_BYTES = 32
@@ -36,8 +36,10 @@ export const KEY_SOURCE_RULE: OptionRule = {
     const { file, ...others } = (value ?? {}) as Record<string, unknown>
     return typeof file === 'string' && file !== '' && Object.keys(others).length === 0
   },
-  problemOf: (value) =>
-    looksLikeKey((value as { file?: string }).file ?? '') ? MISPLACED : undefined,
+  problemOf(value) {
+    const { file = '' } = value as { file?: string }
+    return looksLikeKey(file) ? MISPLACED : rule.problemOfPath(file)
+  },
 }
 
 export function generateKey(kind: KeyKind, random: Random): string {

@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto'
 import { chmod, chown, link, open, readFile, realpath, rename, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { syncDirectory, syncFile } from '@quorumlite/runtime'
-import { QuorumliteError, looksLikeKey } from '@quorumlite/wire'
+import { checkOption, QuorumliteError, looksLikeKey, rule } from '@quorumlite/wire'
 
 /**
  * The file's bytes, or undefined if there is none.
@@ -55,6 +55,7 @@ export async function createPrivateFile(file: string, bytes: Uint8Array): Promis
       'invalid file name: the value looks like a secret or token',
     )
   }
+  checkOption('file', file, rule.path)
   try {
     // Unlike rename(), link() fails if the file exists, so that only one of two processes creates
     // it.

@@ -68,7 +68,9 @@ function checkFields(prefix: string, given: Record<string, unknown>, parent: Opt
     const shown = 'value' in facts ? `(${facts.value}) ` : ''
     const why = whyRefused?.(name)
     if (why) throw new OptionError(prefix + name, shown + why, facts)
-    const [nearest, { expected }] = nearestTo(name, optionsOf(prefix, fields))
+    const known = new Map(optionsOf(prefix, fields))
+    const nearest = nearestName(name, [...known.keys()])
+    const { expected } = known.get(nearest)!
     const nested = nearest.split('.').reduceRight((inner, key) => `{ ${key}: ${inner} }`, '...')
     const problem =
       nearest === prefix + name
@@ -109,9 +111,10 @@ function optionsOf(prefix: string, fields: Rules): NamedRule[] {
     ])
 }
 
-function nearestTo(name: string, known: readonly NamedRule[]): NamedRule {
+/** Returns the known name that is most similar to a misspelled one. */
+export function nearestName(name: string, known: readonly string[]): string {
   const given = name.split('.').at(-1)!.toLowerCase()
-  const cost = ([path]: NamedRule): number => {
+  const cost = (path: string): number => {
     const last = path.split('.').at(-1)!.toLowerCase()
     // A word that was left out, as in `role` for `fixedRole`, counts less than one wrong letter.
     return distance(given, last) / (last.includes(given) ? last.length : 1)

@@ -1,3 +1,5 @@
+export { path, problemOfPath } from './path-rule.ts'
+
 /** The values that an option may have. */
 export interface OptionRule {
   /** Describes the valid values. In an error message it follows the words "must be". */

@@ -4,6 +4,7 @@
 
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { rule } from '@quorumlite/wire'
 
 export interface Bucket {
   readonly name: string
@@ -45,8 +46,8 @@ const CONTROL_CHARACTER = /\p{Cc}/u
 /** Parses the URL of an archive. If it is invalid, returns a text that describes the problem. */
 export function locate(text: string): Location | string {
   if (typeof text !== 'string' || text === '') return FORMS
-  if (text !== text.trim() || CONTROL_CHARACTER.test(text))
-    return 'must not begin or end with a space, or contain a line break or tab'
+  const problem = rule.problemOfPath(text)
+  if (problem) return problem
   // A scheme needs at least two characters, because a single letter is a Windows drive.
   if (!/^[a-z][a-z\d+.-]+:/i.test(text)) return locatePath(text)
   if (text.includes('#'))
@@ -76,7 +77,6 @@ function locatePath(text: string): Location | string {
   const isMistyped = /^(s3|file);?\/\//i.test(text) || (!isDrive && /^[a-z]:\/|:\/\//i.test(text))
   if (isMistyped || HAS_PARAMETER.test(text))
     return `${FORMS}, but looks like a mistyped URL (if it really is a directory name, use file:///PATH)`
-  if (/^~([/\\]|$)/.test(text)) return "must not begin with '~', which only a shell expands"
   return { path: resolve(text) }
 }
 
@@ -84,7 +84,8 @@ function locateFile(text: string): Location | string {
   if (text.includes('?'))
     return "must not have query parameters with the file: scheme (encode a literal '?' as %3F)"
   // The class URL would read the relative `file:backup` as `/backup`.
-  if (/^file:[^/]/i.test(text)) return locatePath(decodeURIComponent(text.slice('file:'.length)))
+  const [, relative] = /^file:([^/].*)/i.exec(text) ?? []
+  if (relative) return rule.problemOfPath(relative) ?? locatePath(decodeURIComponent(relative))
   if (/^file:\/{0,2}$/i.test(text)) return FORMS
   const path = fileURLToPath(text)
   return CONTROL_CHARACTER.test(path) ? FORMS : { path: resolve(path) }

@@ -5,6 +5,7 @@ import { readFile, realpath } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { createDirectory } from '@quorumlite/runtime'
+import { rule } from '@quorumlite/wire'
 import { Factory } from 'wa-sqlite'
 import createModule from 'wa-sqlite/dist/wa-sqlite.mjs'
 import { MemoryVFS } from 'wa-sqlite/src/examples/MemoryVFS.js'
@@ -38,6 +39,8 @@ const directories = new Map<string, string>()
 export function file(directory: string): DeviceStorage {
   return {
     async open(name) {
+      const problem = rule.problemOfPath(directory)
+      if (problem) throw new SyncError('INVALID_ARGUMENT', `the storage directory ${problem}`)
       const { module } = await (engine ??= loadEngine())
       await createDirectory(join(directory, name))
       const deviceDirectory = await realpath(join(directory, name))
