@@ -51,9 +51,9 @@ export interface OpenOptions extends NodeOptions {
    * docs/guides/archive.md. Use the same settings on all nodes. The leader writes the archive from
    * a background thread.
    *
-   * If the backup storage is unusable, the node reports the problem in its log and status, and
-   * continues to serve requests. If the archive already contains a previous cluster's backup, nodes
-   * with empty data directories do not bootstrap a new cluster (see `ifExists`). By default,
+   * If the backup storage fails, a running node reports the problem in its log and status, and
+   * continues to serve requests. Empty nodes and a single-node cluster wait for the archive on
+   * startup (see `ifUnavailable`), and do not start if it has newer data (see `ifExists`). By default,
    * archiving is disabled and its code is not loaded.
    *
    * @example

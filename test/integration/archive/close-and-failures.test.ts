@@ -53,7 +53,12 @@ test('wrong credentials are reported without themselves, and the node serves', a
   })
   const service = new Service()
   const { events } = service
-  await using ql = await service.start({ url, credentials, closeTimeoutMs: 500 })
+  await using ql = await service.start({
+    url,
+    credentials,
+    closeTimeoutMs: 500,
+    ifUnavailable: 'start',
+  })
   await ql.db.execute('create table t (a)')
   await expect.poll(() => problemsOf(ql)).toMatch(/cannot write to the archive.*ARCHIVE_REFUSED/)
   await expect

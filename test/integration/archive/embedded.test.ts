@@ -2,10 +2,11 @@
 
 import * as fs from 'node:fs'
 import { join } from 'node:path'
+import { inspect } from 'node:util'
 import { freeAddresses, open, type OpenOptions, type Quorumlite, generateSecret } from 'quorumlite'
 import { recover } from 'quorumlite/admin'
 import { openArchive } from 'quorumlite/archive'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { directoryForSuite } from '../../support/directories.ts'
 import { valuesOf } from '../recovery/support.ts'
 
@@ -110,16 +111,12 @@ test('the archiver moves with the leader, and the status names nodes that would 
   await expect.poll(() => problemsOf(ql)).toContain('ARCHIVE_NOT_SHARED')
 })
 
-test('a wrong URL is a warning of the process, and a wrong interval an error', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-  onTestFinished(() => warn.mockRestore())
+test('a wrong URL or interval is an error, before anything is created', async () => {
+  const archive = { url: at('archive'), everyMs: 1 }
+  await expect(start('never', { archive })).rejects.toMatchObject({ option: 'archive.everyMs' })
   const url = 's3://id:hidden@bucket/path'
-  await expect(start('never', { archive: { url, everyMs: 1 } })).rejects.toMatchObject({
-    option: 'archive.everyMs',
-  })
+  const error = await start('never', { archive: { url } }).catch((it: Error) => it)
+  expect(error).toMatchObject({ message: expect.stringContaining('must not contain credentials') })
+  expect(inspect(error)).not.toContain('hidden')
   expect(fs.existsSync(at('never'))).toBe(false)
-  await using ql = await start('wrong-url', { archive: { url }, threads: 'inline' })
-  await ql.db.execute('create table t (a)')
-  await expect.poll(() => JSON.stringify(warn.mock.calls)).toContain('must not contain credentials')
-  expect(JSON.stringify(warn.mock.calls) + (await problemsOf(ql))).not.toContain('hidden')
 })

@@ -124,7 +124,7 @@ async function startDuringOutage(respond: () => Promise<Response>): Promise<void
   const before = objects()
   let isDown = true
   const url = await serveS3((...request) => (isDown ? respond() : s3.fetch(...request)))
-  const ql = await service.start({ url, ...RESTORE })
+  const ql = await service.start({ url, ...RESTORE, ifUnavailable: 'start' })
   isDown = false
   expect(JSON.stringify(service.events)).toContain('is starting without checking')
   await insert(ql, 3)
@@ -135,14 +135,26 @@ async function startDuringOutage(respond: () => Promise<Response>): Promise<void
   expect(objects()).toEqual(before)
 }
 
-test('a node starts with rejected credentials, and reports the fork later', () =>
+test('the override starts a node with rejected credentials, which reports the fork later', () =>
   startDuringOutage(
     async () => new Response('<Error><Code>AccessDenied</Code></Error>', { status: 403 }),
   ))
 
-test('a node starts while the store hangs, and reports the fork later', { tags: ['nightly'] }, () =>
+test('the override also applies to a store that hangs', { tags: ['nightly'] }, () =>
   startDuringOutage(() => new Promise(() => undefined)),
 )
+
+test('an older disk is not served during an outage, and is refused afterward', async () => {
+  const service = new Service()
+  const s3 = await service.useS3()
+  await rollBackOneCommit(service)
+  let isDown = true
+  const denied = async () =>
+    new Response('<Error><Code>AccessDenied</Code></Error>', { status: 403 })
+  const url = await serveS3((...request) => (isDown ? denied() : s3.fetch(...request)))
+  const onWaiting = (reason: string): void => void (isDown &&= !reason.includes('AccessDenied'))
+  await expect(service.start({ url }, { onWaiting })).rejects.toMatchObject(REFUSAL)
+})
 
 test(
   'three older disks start without manual steps, and report the fork',

@@ -92,7 +92,7 @@ describe('after the loss of its disk, a node', () => {
     )
   })
 
-  test('reports the other cluster later if the store was out of reach, until it is told to start anew', async () => {
+  test('reports the other cluster later if it has skipped the store, until it is told to start anew', async () => {
     const service = new Service()
     const s3 = await service.useS3()
     await service.runJob(1)
@@ -100,7 +100,7 @@ describe('after the loss of its disk, a node', () => {
     service.loseDisk()
     s3.fault = () => '500'
     {
-      await using ql = await service.start()
+      await using ql = await service.start({ ifUnavailable: 'start' })
       s3.fault = () => undefined
       await insert(ql, 2)
       await expect.poll(() => problemsOf(ql)).toMatch(/another cluster's history.*ARCHIVE_IN_USE/)

@@ -2,8 +2,7 @@
 
 import { readdirSync, renameSync, symlinkSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { connect, open, type OpenOptions } from 'quorumlite'
-import { addSecret } from 'quorumlite/admin'
+import { connect, generateSecret, open, type OpenOptions } from 'quorumlite'
 import { addArchiveKey, backup, openArchive } from 'quorumlite/archive'
 import { file } from 'quorumlite/sync/node'
 import { afterEach, expect, test, vi } from 'vitest'
@@ -42,7 +41,11 @@ test.for(Object.entries(MISTAKES))('open() refuses %s in any path', async ([, sp
     'archive.url': [
       { archive: { url: path } },
       { archive: { url: spoil('s3://bucket/path') } },
-      { archive: { url: path }, fleet: { home: ['127.0.0.1:1'], cluster: 'c2' } },
+      {
+        archive: { url: path },
+        secret: generateSecret(),
+        fleet: { home: ['127.0.0.1:1'], cluster: 'c2' },
+      },
     ],
     'archive.keys': [{ archive: { url: join(directory, 'archive'), keys: { file: path } } }],
     'http.tls.key': [{ http: { listen: '127.0.0.1:0', tls: { cert: pem, key: { file: path } } } }],
@@ -67,7 +70,6 @@ test('the other functions that take a path refuse it too', async () => {
   const path = join(directory, 'other\r')
   for (const call of [
     () => connect({ addresses: ql.node.addresses, token: { file: path } }),
-    () => addSecret(path),
     () => addArchiveKey(path),
     () => backup(ql.client, path),
     () => backup(ql.client, 'file:~/backups'),
@@ -103,7 +105,8 @@ test('every flag, argument and variable that takes a path is checked', async () 
   for (const [command] of COMMANDS) {
     const { out } = await quorumlite(command, '--help')
     const [, usage = ''] = /^Usage: quorumlite \S+ (.*)/.exec(out) ?? []
-    const operands = command === 'run' ? ['true'] : (usage.match(/<(FILE|DIRECTORY|URL)>/g) ?? [])
+    const operands =
+      command === 'run' ? ['true'] : (usage.match(/^(FILE|URL)|<(FILE|DIRECTORY|URL)>/g) ?? [])
     if (/<(NODE|ID|ADDRESS)/.test(usage)) continue
     for (const [, flag = ''] of out.matchAll(/^ {2}(?:-\w, )?(--[\w-]+) <(?:FILE|DIR|URL)>/gm)) {
       count++

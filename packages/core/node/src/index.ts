@@ -28,6 +28,7 @@ export type {
   ReadMetrics,
   RestartContext,
   RestartDecision,
+  StartupContext,
 } from './api/node.ts'
 export {
   DEFAULT_TIMING,

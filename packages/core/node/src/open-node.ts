@@ -7,6 +7,7 @@ import { QuorumliteError, toPrometheusText } from '@quorumlite/wire'
 import { isKeyFile, loadSecrets } from '@quorumlite/transport'
 import type { NodeEvent, NodeEventListener } from './api/events.ts'
 import type {
+  BootstrapDelay,
   DiskState,
   NodeWithMonitoring,
   Node,
@@ -168,7 +169,7 @@ async function startNode(
   monitor: HealthMonitor,
   log: NodeLog,
   onEvent: NodeEventListener,
-  { beforeBootstrap, beforeRestart }: StartupHooks,
+  { beforeOpen, beforeBootstrap, beforeRestart }: StartupHooks,
 ): Promise<Node> {
   const { signal } = options
   const onHealth = (health: NodeHealth): void => {
@@ -177,8 +178,9 @@ async function startNode(
   }
   const onWaiting = (reason: string): void =>
     onHealth({ live: true, ready: false, leader: false, reason })
+  await beforeOpen?.({ onWaiting, emit: onEvent })
   let fillDirectory: (() => Promise<void>) | undefined
-  const askToBootstrap = async (isBootstrapNode: boolean): Promise<string | undefined> => {
+  const askToBootstrap = async (isBootstrapNode: boolean): Promise<BootstrapDelay | undefined> => {
     // A guest has seen this node with data, which must have been deleted during the takeover.
     if (resolved.isTakeover) throw storageLost(resolved.dataDir)
     const scratchDirectory = join(resolved.dataDir, SEED_SCRATCH_DIRECTORY)
@@ -188,7 +190,7 @@ async function startNode(
       emit: onEvent,
       scratchDirectory,
     })
-    if (decision?.kind !== 'fill') return decision?.kind === 'wait' ? decision.reason : undefined
+    if (decision?.kind !== 'fill') return decision?.kind === 'wait' ? decision : undefined
     fillDirectory = decision.fill
     throw new QuorumliteError('ABORTED', 'startup was interrupted to populate the data directory')
   }

@@ -16,19 +16,18 @@ import {
   type NodeWithMonitoring,
   readUnfinishedRestore,
   setDataAside,
+  type StartupContext,
 } from '@quorumlite/node'
-import { AbortScope, onAbort, sleep, systemClock } from '@quorumlite/runtime'
+import { AbortScope, onAbort, settlesWithin, sleep, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { OpenOptions } from '../open-types.ts'
 import { type NodeArchiveOptions, storeOptionsOf } from '../options/archive-options.ts'
+import { CHECKING_ARCHIVE, readAtStartup, reasonToRetry } from './startup-read.ts'
 
-export type StartOptions = Pick<
-  OpenOptions,
-  'dataDir' | 'fleet' | 'joinOnly' | 'limits' | 'logger' | 'onWaiting' | 'signal'
->
+export type StartOptions = Pick<OpenOptions, 'dataDir' | 'fleet' | 'joinOnly' | 'limits' | 'signal'>
 
-/** A store that does not answer in this time does not keep a new cluster from being bootstrapped. */
-const CHECK_MS = 10_000
+/** While the archive does not respond, the node looks for a cluster to join at this interval. */
+const SURVEY_MS = 1_000
 const RETRY_MS = 2_000
 /**
  * Progress is reported in steps of this size, because each new reason for waiting becomes a line of
@@ -43,10 +42,13 @@ export class BootstrapCheck {
   readonly #archive: NodeArchiveOptions
   readonly #options: StartOptions
   /**
-   * The check for `'refuse'` runs only once, because a later one could find the archive of the very
-   * cluster that is being bootstrapped.
+   * The archive's timelines, or undefined if the archive was skipped. They are listed only once,
+   * because a later listing could find the very cluster that is being bootstrapped.
    */
-  #refusal: Promise<void> | undefined
+  #listing: Promise<string[] | undefined> | undefined
+  /** Ends the listing, which a node that has joined a cluster does not need. */
+  readonly #starting = new AbortController()
+  #reason = CHECKING_ARCHIVE
   #steps: AutomaticRestore | undefined
   /** Whether the cluster of this node may just have been restored, and is archived at once. */
   #awaitsFirstCopy = false
@@ -62,37 +64,41 @@ export class BootstrapCheck {
    * becoming ready. If another node has since taken its place, its data is stale and is
    * quarantined.
    *
-   * @throws QuorumliteError ABORTED, and any permanent backup storage error
+   * @throws the same errors as `readAtStartup`
    */
-  async resume(): Promise<void> {
-    const { dataDir, fleet, logger, onWaiting, signal } = this.#options
-    const clusterId = this.#archive.ifExists === 'restore' && (await readUnfinishedRestore(dataDir))
+  async resume(context: StartupContext): Promise<void> {
+    const { dataDir, fleet, signal } = this.#options
+    const { ifExists, ifUnavailable } = this.#archive
+    const clusterId = ifExists === 'restore' && (await readUnfinishedRestore(dataDir))
     if (!clusterId) return
     const steps = (this.#steps = new AutomaticRestore(this.#archive))
-    using _listener = onAbort(signal, () => void this.close())
-    for (;;) {
-      try {
-        if (await steps.isSuperseded(clusterId)) await setDataAside(dataDir)
-        else this.#awaitsFirstCopy = !fleet
-        return
-      } catch (error) {
-        const reason = reasonToRetry(error)
-        logger?.warn({ event: 'waiting' }, reason)
-        onWaiting?.(reason)
-      }
-      await sleep(systemClock, RETRY_MS, signal)
-    }
+    const isSuperseded = await readAtStartup({ ...context, ifUnavailable, signal }, () =>
+      steps.isSuperseded(clusterId),
+    )
+    if (isSuperseded) await setDataAside(dataDir)
+    this.#awaitsFirstCopy = isSuperseded === false && !fleet
   }
 
-  /** Implements the hook of `openNode`. */
+  /** Implements the hook of `openNode`. @throws QuorumliteError ARCHIVE_IN_USE */
   async decide(context: BootstrapContext): Promise<BootstrapDecision> {
     const { ifExists = 'refuse', member } = this.#archive
     // Outside the home, the fleet fences empty nodes if their name has databases, and admits them if
     // its former cluster was drained.
-    if (ifExists === 'refuse' && !member) await (this.#refusal ??= this.#refuseIfUsed())
-    if (ifExists !== 'restore') return BOOTSTRAP
-    using _listener = onAbort(this.#options.signal, () => void this.close())
-    return await this.#decideRestore(context).catch((error: unknown) => wait(reasonToRetry(error)))
+    if (ifExists === 'start-anew' || (ifExists === 'refuse' && member)) return BOOTSTRAP
+    this.#listing ??= this.#listWhenAvailable(context)
+    if (!(await settlesWithin(systemClock, SURVEY_MS, this.#listing)))
+      return { kind: 'wait', reason: this.#reason, blocksPeers: true }
+    const timelines = await this.#listing
+    if (!timelines) return BOOTSTRAP
+    if (ifExists === 'restore') {
+      using _listener = onAbort(this.#options.signal, () => void this.close())
+      return await this.#decideRestore(context).catch((error: unknown) =>
+        wait(reasonToRetry(error)),
+      )
+    }
+    if (timelines.length === 0) return BOOTSTRAP
+    const message = `cannot bootstrap a new cluster: this node has no data, but its archive already contains a backup of another cluster: ${timelines.at(-1)}`
+    throw new QuorumliteError('ARCHIVE_IN_USE', message)
   }
 
   /**
@@ -100,6 +106,7 @@ export class BootstrapCheck {
    * first copy of its history, because all writes until then would be lost with its disk.
    */
   async finish(node: NodeWithMonitoring): Promise<void> {
+    this.#starting.abort()
     using _hold = this.#awaitsFirstCopy
       ? node.holdReadiness(
           'the cluster is uploading the restored databases to the archive as its initial backup',
@@ -118,6 +125,7 @@ export class BootstrapCheck {
 
   /** Lets other nodes restore the archive, if this one has claimed that. It never rejects. */
   async close(): Promise<void> {
+    this.#starting.abort()
     await this.#steps?.close()
   }
 
@@ -199,18 +207,15 @@ export class BootstrapCheck {
     emit({ kind: 'archiveRestored', message: sentences.filter(Boolean).join('. ') })
   }
 
-  /** @throws QuorumliteError ARCHIVE_IN_USE, ABORTED */
-  async #refuseIfUsed(): Promise<void> {
-    const { signal } = this.#options
-    using scope = new AbortScope(signal).abortAfter(systemClock, CHECK_MS)
-    const ids = await this.#listTimelines(scope.signal).catch(
-      // A store that cannot be used counts as empty. The archiver reports that store, and later any
-      // other cluster in it.
-      (error: unknown) => (signal?.aborted ? Promise.reject(error) : []),
+  async #listWhenAvailable({ emit }: StartupContext): Promise<string[] | undefined> {
+    const { joinOnly, signal } = this.#options
+    using scope = new AbortScope(signal, this.#starting.signal)
+    // A node that skipped the archive would bootstrap an empty cluster, which `joinOnly` forbids.
+    const ifUnavailable = joinOnly ? 'wait' : this.#archive.ifUnavailable
+    const onWaiting = (reason: string): void => void (this.#reason = reason)
+    return await readAtStartup({ ifUnavailable, signal: scope.signal, onWaiting, emit }, (until) =>
+      this.#listTimelines(until),
     )
-    if (ids.length === 0) return
-    const message = `cannot bootstrap a new cluster: this node has no data, but its archive already contains a backup of another cluster: ${ids.at(-1)}`
-    throw new QuorumliteError('ARCHIVE_IN_USE', message)
   }
 
   #listTimelines(signal?: AbortSignal): Promise<string[]> {
@@ -220,13 +225,4 @@ export class BootstrapCheck {
 
 function wait(reason: string): BootstrapDecision {
   return { kind: 'wait', reason }
-}
-
-/**
- * Describes a transient failure, and rethrows any other. A user who requested a restore must not
- * end up with an empty cluster because the backup storage is down.
- */
-function reasonToRetry(error: unknown): string {
-  if (!(error instanceof QuorumliteError) || error.code !== 'ARCHIVE_UNAVAILABLE') throw error
-  return `waiting for the archive to become available, because a restore may be required: ${error.message}`
 }

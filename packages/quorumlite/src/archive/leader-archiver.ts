@@ -23,7 +23,6 @@ import {
 import {
   type ArchiveCheck,
   type NodeStatus,
-  OptionError,
   QuorumliteError,
   throwIfAborted,
 } from '@quorumlite/wire'
@@ -199,6 +198,7 @@ async function archiveWhileLeading(
     (await briefStatus(client, nodeId, until))?.role === 'leader'
   const {
     ifExists,
+    ifUnavailable: _ifUnavailable,
     keepTokens: _keepTokens,
     closeTimeoutMs: _closeTimeout,
     silenceTimeoutMs: _silenceTimeout,
@@ -230,9 +230,6 @@ async function archiveWhileLeading(
       const role = { planDrain, onReplaced, onlyChecks: awaitsPredecessor && term.aborted }
       await runReportingArchiver(client, { ...options, signal: term }, nodeId, role)
     } catch (error) {
-      // The URL is wrong, which `checkStore` has reported. A restart would not help, so this waits
-      // for the stop.
-      if (error instanceof OptionError) await whenAborted(signal)
       if (isLast || (error as QuorumliteError).code !== 'ARCHIVE_INCOMPLETE') throw error
     }
   }

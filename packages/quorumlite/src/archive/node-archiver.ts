@@ -1,13 +1,13 @@
 // The host's side of the `archive` option.
 
 import assert from 'node:assert'
-import { checkArchiveOptions } from '@quorumlite/archive'
 import type {
   BeforeBootstrap,
   BeforeRestart,
   NodeWithMonitoring,
   NodeEvent,
   NodeOptions,
+  StartupContext,
 } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
 import { keepRunning, runService } from '../services/run-service.ts'
@@ -36,6 +36,8 @@ interface Attached {
 
 /** Runs the archiver beside a node, and restarts it whenever it fails. */
 export class NodeArchiver {
+  readonly beforeOpen = (context: StartupContext): Promise<void> =>
+    this.#bootstrapCheck.resume(context)
   readonly beforeBootstrap: BeforeBootstrap = (context) => this.#bootstrapCheck.decide(context)
   readonly beforeRestart: BeforeRestart
   readonly #bootstrapCheck: BootstrapCheck
@@ -43,24 +45,11 @@ export class NodeArchiver {
   readonly #stopping = new AbortController()
   #attached: Attached | undefined
 
-  /**
-   * Validates the option without starting anything. An invalid URL is not an error here, because,
-   * like a backup storage outage, it must not prevent the node from serving.
-   *
-   * @throws OptionError
-   */
+  /** `archive` must have been checked. */
   constructor(archive: NodeArchiveOptions, options: StartOptions & Pick<NodeOptions, 'secret'>) {
-    const { url, member: _member, ...settings } = archive
-    checkArchiveOptions({ ...settings, url: typeof url === 'string' ? '.' : url })
     this.#bootstrapCheck = new BootstrapCheck(archive, options)
     this.beforeRestart = (context) => checkRestart(archive, options, context)
     this.#task = { archive, secret: secretOf(options) }
-  }
-
-  /** To be called before the node is opened. @throws the same errors as `BootstrapCheck.resume` */
-  prepare(): Promise<void> {
-    assert(!this.#attached, "a running node's data must not be quarantined")
-    return this.#bootstrapCheck.resume()
   }
 
   attach(node: NodeWithMonitoring): void {

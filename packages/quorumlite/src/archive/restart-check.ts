@@ -1,29 +1,19 @@
 // A single node has no peer that could tell it that its disk was restored from a snapshot. So it
 // compares the disk with its archive before it serves, and then does what `ifExists` says.
 
-import {
-  type ArchiveEnd,
-  findHistories,
-  findNewerHistory,
-  isDiskArchived,
-} from '@quorumlite/archive'
+import { findNewerHistory, isDiskArchived } from '@quorumlite/archive'
 import { type RestartContext, type RestartDecision, setDataAside } from '@quorumlite/node'
-import { AbortScope, sleep, systemClock, whenAborted } from '@quorumlite/runtime'
 import { QuorumliteError, throwIfAborted } from '@quorumlite/wire'
 import { type NodeArchiveOptions, storeOptionsOf } from '../options/archive-options.ts'
 import type { StartOptions } from './bootstrap-check.ts'
+import { readAtStartup, type StartupRead } from './startup-read.ts'
 
-/** A store that has not responded within this time is considered down. */
-const RESPONSE_TIMEOUT_MS = 10_000
-/** A store that does respond gets longer, because it may be distant or have many timelines. */
-const READ_TIMEOUT_MS = 30_000
-const RETRY_MS = 500
 const START: RestartDecision = { kind: 'start' }
 
 /**
  * Implements the `BeforeRestart` hook of `openNode`.
  *
- * @throws QuorumliteError ARCHIVE_IN_USE, ABORTED
+ * @throws QuorumliteError ARCHIVE_IN_USE; the same errors as `readAtStartup`
  */
 export async function checkRestart(
   archive: NodeArchiveOptions,
@@ -32,8 +22,11 @@ export async function checkRestart(
 ): Promise<RestartDecision> {
   // The archiver reports any timeline that it supersedes because of this option.
   if (archive.ifExists === 'start-anew') return START
-  const { disk, emit } = context
-  const newer = await compareWithArchive(archive, context, signal)
+  const { disk, emit, onWaiting } = context
+  const { url, ifUnavailable } = archive
+  const newer = await readAtStartup({ ifUnavailable, signal, onWaiting, emit }, (until) =>
+    findNewerHistory(url, disk, { ...storeOptionsOf(archive), signal: until }),
+  )
   if (!newer) return START
   const problem = `the data directory ${dataDir} is older than its archive, which can happen after restoring a disk snapshot: its log ends at #${disk.position.index} and is missing entries from timeline ${newer.timeline}, which reaches #${newer.index}`
   if (archive.ifExists !== 'restore') throw refusal(problem, 'start')
@@ -53,39 +46,17 @@ export async function checkRestart(
   return { kind: 'replace', replace }
 }
 
-/** An unusable store is only reported. The archiver repeats the comparison once the store is back. */
-async function compareWithArchive(
-  archive: NodeArchiveOptions,
-  { disk, emit, onWaiting }: RestartContext,
-  startup: AbortSignal | undefined,
-): Promise<ArchiveEnd | undefined> {
-  const { url } = archive
-  const store = storeOptionsOf(archive)
-  onWaiting('the node is comparing its data with its archive')
-  try {
-    await retryFor(RESPONSE_TIMEOUT_MS, startup, (signal) =>
-      findHistories(url, { ...store, signal }),
-    )
-    return await retryFor(READ_TIMEOUT_MS, startup, (signal) =>
-      findNewerHistory(url, disk, { ...store, signal }),
-    )
-  } catch (error) {
-    throwIfAborted(startup)
-    const message = `the node is starting without checking whether its disk is older than its archive: ${(error as Error).message}. If the disk was restored from a snapshot, stop the node until the archive can be read`
-    emit({ kind: 'archiveFailed', message })
-    return undefined
-  }
-}
-
 /** Returns the reason why an operator has to decide on the restore, if there is one. */
 async function findRestoreObstacle(
   archive: NodeArchiveOptions,
-  { disk, canStartEmpty }: RestartContext,
+  { disk, canStartEmpty, onWaiting, emit }: RestartContext,
   startup: AbortSignal | undefined,
 ): Promise<string | undefined> {
   if (!canStartEmpty) return 'a restore requires the bootstrap or peers option'
+  // The disk is known to be outdated, so `ifUnavailable` does not apply.
+  const waiting: StartupRead = { signal: startup, onWaiting, emit }
   try {
-    const isArchived = await retryFor(READ_TIMEOUT_MS, startup, (signal) =>
+    const isArchived = await readAtStartup(waiting, (signal) =>
       isDiskArchived(archive.url, disk, { ...storeOptionsOf(archive), signal }),
     )
     return isArchived ? undefined : 'the disk may contain writes that are missing from the archive'
@@ -93,35 +64,6 @@ async function findRestoreObstacle(
     throwIfAborted(startup)
     return `reading the archive failed: ${(error as Error).message}`
   }
-}
-
-/** Retries while the store is unavailable, as it may be while the machine is still booting. */
-async function retryFor<Result>(
-  timeoutMs: number,
-  startup: AbortSignal | undefined,
-  read: (signal: AbortSignal) => Promise<Result>,
-): Promise<Result> {
-  using scope = new AbortScope(startup).abortAfter(systemClock, timeoutMs)
-  const { signal } = scope
-  let failure = new QuorumliteError(
-    'ARCHIVE_UNAVAILABLE',
-    `timed out after ${timeoutMs / 1000} s waiting for the backup storage`,
-  )
-  while (!signal.aborted) {
-    try {
-      // A call into a hung network file system ignores the signal.
-      return await Promise.race([
-        read(signal),
-        whenAborted(signal).then(() => Promise.reject(signal.reason)),
-      ])
-    } catch (error) {
-      if (signal.aborted) break
-      if (!(error instanceof QuorumliteError) || error.code !== 'ARCHIVE_UNAVAILABLE') throw error
-      failure = error
-    }
-    await sleep(systemClock, RETRY_MS, signal)
-  }
-  throw failure
 }
 
 function refusal(message: string, restoreSteps: string): QuorumliteError {

@@ -55,6 +55,8 @@ async function claimAndStart(
   checked: Promise<void>,
   isTakeover: boolean,
 ): Promise<NodeWithServices | undefined> {
+  // A guest checks this too, so that an invalid option does not first show in its takeover.
+  if (options.archive) (await import('@quorumlite/archive')).checkArchiveOptions(options.archive)
   const fleet =
     options.fleet &&
     (await (await import('../fleet/prepare-fleet-node.ts')).prepareFleetNode(options))
@@ -87,7 +89,6 @@ async function startAsOwner(
   const { archive, http } = fleet ?? { archive: ownArchive, http: ownHttp }
   const archiver =
     archive && new (await import('../archive/node-archiver.ts')).NodeArchiver(archive, options)
-  await archiver?.prepare()
   // The gateway listens first, so that a wrong option or a port in use creates no directory.
   const gateway =
     http && (await (await import('../gateway/node-gateway.ts')).serveNodeGateway(http, options))

@@ -235,20 +235,30 @@ export interface LocalAnswer {
   readonly rows: BudgetedRows | SlowPath
 }
 
-export interface BootstrapContext {
-  /** Whether this node bootstraps the cluster next. Otherwise one of its peers will. */
-  readonly isBootstrapNode: boolean
+export interface StartupContext {
   /** Reports what the start waits for, to the log, `onWaiting` and the health of the node. */
   readonly onWaiting: (reason: string) => void
   readonly emit: (event: NodeEvent) => void
+}
+
+export interface BootstrapContext extends StartupContext {
+  /** Whether this node bootstraps the cluster next. Otherwise one of its peers will. */
+  readonly isBootstrapNode: boolean
   /** A path for temporary files, on the disk of the node. The next start deletes it. */
   readonly scratchDirectory: string
 }
 
+/** The node keeps looking for a cluster to join, and asks again soon. */
+export interface BootstrapDelay {
+  readonly kind: 'wait'
+  readonly reason: string
+  /** If true, the node's peers cannot bootstrap the cluster either. */
+  readonly blocksPeers?: boolean
+}
+
 export type BootstrapDecision =
   | { readonly kind: 'bootstrap' }
-  /** The node keeps looking for a cluster to join, and asks again soon. */
-  | { readonly kind: 'wait'; readonly reason: string }
+  | BootstrapDelay
   /**
    * Only for the bootstrap node. The node releases its directory, calls `fill`, and starts again.
    * If the directory is still empty then, it asks again.
@@ -271,7 +281,7 @@ export interface DiskState extends LogHistory {
   readonly awaitsFirstStart: boolean
 }
 
-export interface RestartContext extends Pick<BootstrapContext, 'onWaiting' | 'emit'> {
+export interface RestartContext extends StartupContext {
   readonly disk: DiskState
   /** Whether the node's options would also let it start with an empty directory. */
   readonly canStartEmpty: boolean
@@ -289,6 +299,8 @@ export type RestartDecision =
 export type BeforeRestart = (context: RestartContext) => Promise<RestartDecision>
 
 export interface StartupHooks {
+  /** Called before the data directory is opened, while the health checks are already served. */
+  readonly beforeOpen?: ((context: StartupContext) => Promise<void>) | undefined
   readonly beforeBootstrap?: BeforeBootstrap | undefined
   readonly beforeRestart?: BeforeRestart | undefined
 }

@@ -19,6 +19,7 @@
 import { sleep } from '@quorumlite/runtime'
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { REDIAL_BACKOFF_RATIO } from '@quorumlite/transport'
+import type { BootstrapDelay } from '../api/node.ts'
 import { startAborted } from '../monitoring/health-monitor.ts'
 import { noMajorityRemedy } from '../replica/replica-health.ts'
 import type { JoiningNode } from '../replica/state-machine/member-table.ts'
@@ -39,9 +40,9 @@ export interface FormationOptions {
   /**
    * Rejects if no cluster may be bootstrapped. Every listed node calls it when it has found all others
    * empty, and only afterwards tells them that it is ready. `isBootstrapNode` is true if this node is
-   * about to bootstrap the cluster. It resolves with a reason if the bootstrap node has to wait.
+   * about to bootstrap the cluster. It resolves with a delay if the node has to wait.
    */
-  readonly askToBootstrap: (isBootstrapNode: boolean) => Promise<string | undefined>
+  readonly askToBootstrap: (isBootstrapNode: boolean) => Promise<BootstrapDelay | undefined>
 }
 
 const PAUSE_MIN_MS = 50
@@ -87,8 +88,8 @@ async function approve(
   const isBootstrapNode = step.kind === 'bootstrap'
   if (!isBootstrapNode && !(step.kind === 'wait' && step.isReady)) return step
   try {
-    const reason = await askToBootstrap(isBootstrapNode)
-    return reason ? wait(reason, true) : step
+    const delay = await askToBootstrap(isBootstrapNode)
+    return delay ? wait(delay.reason, !delay.blocksPeers) : step
   } catch (error) {
     // This node still answers the next surveys of the others before it ends. They then refuse for
     // the same reason, instead of waiting for a node that does not answer.
@@ -105,7 +106,7 @@ export async function waitToBootstrapAlone({
   onWaiting,
 }: FormationOptions): Promise<void> {
   let reported: string | undefined
-  for (let reason; (reason = await askToBootstrap(true)); reported = reason) {
+  for (let reason; (reason = (await askToBootstrap(true))?.reason); reported = reason) {
     if (reason !== reported) onWaiting(reason)
     await sleep(caller.clock, PAUSE_MIN_MS, signal)
     if (signal?.aborted) throw startAborted(reason)

@@ -69,8 +69,10 @@ export function planFormation(
 
   // A node that is not ready may have a longer list, with a member of a cluster.
   const unready = others.filter(({ phase }) => phase !== 'ready')
-  if (unready.length > 0)
-    return wait(`some nodes cannot reach all of their peers yet: ${addressesOf(unready)}`, true)
+  if (unready.length > 0) {
+    const reason = `some nodes cannot read their archive, or cannot reach all of their peers yet: ${addressesOf(unready)}`
+    return wait(reason, true)
+  }
   // The node with the lowest peer id bootstraps the cluster. Safety does not depend on this choice; it
   // only keeps bootstrap nodes from blocking each other.
   if (nodes.some(({ peerId }) => peerId < self.peerId))

@@ -4,7 +4,7 @@ import type { MessagePort } from 'node:worker_threads'
 import type { ErrorCodec } from '@quorumlite/runtime'
 import { errorToFailure, type Failure, failureToError, type NodeMetrics } from '@quorumlite/wire'
 import type { NodeEvent } from '../api/events.ts'
-import type { DiskState, NodeHealth, NodeInfo } from '../api/node.ts'
+import type { BootstrapDelay, DiskState, NodeHealth, NodeInfo } from '../api/node.ts'
 import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import type { CallingThreadQueries } from '../monitoring/request-metrics.ts'
 import type { ConnectRequest } from './thread-channel.ts'
@@ -36,7 +36,7 @@ export interface HostFunctions {
    */
   openBlocks(location: string): Promise<LevelFailure | undefined>
   /** See `FormationOptions.askToBootstrap`. */
-  askToBootstrap(isBootstrapNode: boolean): Promise<string | undefined>
+  askToBootstrap(isBootstrapNode: boolean): Promise<BootstrapDelay | undefined>
   /** See `BeforeRestart`. */
   askToRestart(disk: DiskState): Promise<void>
   onReady(info: NodeInfo): void

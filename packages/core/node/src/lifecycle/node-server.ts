@@ -8,6 +8,7 @@ import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { AddressTracker } from '../formation/address-tracker.ts'
 import { Discovery } from '../formation/discovery.ts'
+import type { FormationOptions } from '../formation/form-cluster.ts'
 import { NodePlace, toPlace } from '../formation/node-place.ts'
 import { ConflictingNodes } from '../formation/conflicting-nodes.ts'
 import { SplitBrainGuard } from '../formation/split-brain-guard.ts'
@@ -54,7 +55,7 @@ export interface NodeServerEvents {
   readonly onEvent?: NodeEventListener
   readonly onHealth?: (health: NodeHealth) => void
   /** Lets the host refuse or delay bootstrapping a cluster: see `FormationOptions`. */
-  readonly askToBootstrap?: ((isBootstrapNode: boolean) => Promise<string | undefined>) | undefined
+  readonly askToBootstrap?: FormationOptions['askToBootstrap'] | undefined
   /** Lets the host refuse the data of a single node: see `BeforeRestart`. */
   readonly askToRestart?: ((disk: DiskState) => Promise<void>) | undefined
   /** Aborts the start while the node waits for other nodes. */
@@ -156,11 +157,11 @@ export class NodeServer {
     await discovery.listen()
     const onWaiting = (reason: string): void =>
       onHealth({ live: true, ready: false, leader: false, reason })
-    const askToBootstrap = async (isBootstrapNode: boolean): Promise<string | undefined> => {
+    const askToBootstrap: FormationOptions['askToBootstrap'] = async (isBootstrapNode) => {
       // The host goes first, because quarantined data rules out an empty cluster but not a restore.
-      const reason = await events.askToBootstrap?.(isBootstrapNode)
-      if (!reason && !options.bootstrap) await platform.assertMayBootstrap?.(options)
-      return reason
+      const delay = await events.askToBootstrap?.(isBootstrapNode)
+      if (!delay && !options.bootstrap) await platform.assertMayBootstrap?.(options)
+      return delay
     }
     const formation = {
       caller,
