@@ -6,6 +6,7 @@ import type { ArchivedState, ArchivedTimeline, VerifyResult } from './api/result
 import { RULES } from './check-options.ts'
 import { checkKeys } from './encryption/check-keys.ts'
 import { type ClusterStores, findOrigin, openStores, withTimeline } from './fleet-stores.ts'
+import { TIMELINE_ID } from './objects/object-layout.ts'
 import { packTimeline } from './packing.ts'
 import { readCluster } from './read/read-cluster.ts'
 import { restoreFile } from './read/restore-file.ts'
@@ -24,6 +25,7 @@ import { openStore } from './open-store.ts'
 import { Lineage } from './lineage/lineage.ts'
 import { chooseHistory } from './lineage/link-history.ts'
 import { deleteRotatingKeys } from './lineage/rotating-key.ts'
+import type { ObjectStore } from './stores/object-store.ts'
 
 /**
  * Opens the archive at `url`, which is the URL that the archiver writes to. Checks that the archive
@@ -56,12 +58,16 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
     const { signal } = scope
     // These calls write no segments, so they also work on a store without conditional writes.
     const settings = { ...options, singleArchiver: true }
-    return await work(await openStores(url, settings, signal), { ...given, clock, signal })
+    return await work(await openAll(settings, signal), { ...given, clock, signal })
   }
 
   using opening = new AbortScope()
   const first = openStore(url, { ...options, isPatient: true }, opening.signal)
-  for await (const _ of first.list('')) break
+  const oldFormat = (await isBackupV1(first)) && (await import('./old-formats/backup-v1.ts'))
+  const openAll = async (settings: StoreOptions, signal: AbortSignal): Promise<ClusterStores> =>
+    oldFormat
+      ? [{ store: await oldFormat.openBackupV1(openStore(url, settings, signal)) }]
+      : await openStores(url, settings, signal)
   await checkKeys(first)
   return {
     url,
@@ -94,7 +100,7 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
       checkOptions(given, RULES.readCluster)
       const { signal, abort } = new AbortScope(given.signal)
       try {
-        const [store] = await withTimeline(await openStores(url, options, signal), given.timeline)
+        const [store] = await withTimeline(await openAll(options, signal), given.timeline)
         const { reader, target } = await locate(store!, given, clock.wallMs())
         return await readCluster(reader, target, { ...given, clock, signal }, abort)
       } catch (error) {
@@ -147,4 +153,14 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
         return { timeline: layout.id, replaced: await chooseHistory(layout) }
       }),
   }
+}
+
+/** Whether the store has the manifest or the checksums of a backup of release 0.2, and no timeline. */
+async function isBackupV1(store: ObjectStore): Promise<boolean> {
+  let hasOldFile = false
+  for await (const name of store.list('')) {
+    if (TIMELINE_ID.test(name.slice(0, -1))) return false
+    hasOldFile ||= name === 'manifest.json' || name === 'SHA256SUMS'
+  }
+  return hasOldFile
 }

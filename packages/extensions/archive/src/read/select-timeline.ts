@@ -289,7 +289,8 @@ export async function describeTimeline(
     const own = clip(ranges, created, last)
     const path = withFiles.has(id) && !last ? layout.database({ id, name }) : undefined
     // Litestream cannot read an encrypted archive.
-    const litestreamUrl = path && !layout.store.authenticate ? layout.store.urlOf(path) : undefined
+    const isReadable = !layout.store.authenticate && !layout.store.isView
+    const litestreamUrl = path && isReadable ? layout.store.urlOf(path) : undefined
     const bytes = pageCount * PAGE_BYTES
     const described = { id, name, dropped: !!last, ranges: own, bytes, litestreamUrl }
     if (own.length > 0) databases.push({ ...described, ...(placement && { placement }) })

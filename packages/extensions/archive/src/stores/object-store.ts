@@ -28,6 +28,8 @@ export interface ObjectStore {
   readonly kind: 'directory' | 's3'
   /** How many calls should run at once. */
   readonly concurrency: number
+  /** Set if the objects are computed from other files, so that no other program can read them. */
+  readonly isView?: boolean
   /**
    * Returns the URL of an object, or of the store itself for the key `''`. The URL contains no
    * credentials.
