@@ -12,6 +12,7 @@ import { packTimeline } from '../../packages/extensions/archive/src/packing.ts'
 import { openStore } from '../../packages/extensions/archive/src/open-store.ts'
 import { sample, type Sample, sha256Of, TABLE } from '../integration/archive/archived-cluster.ts'
 import { directoryForTest } from '../support/directories.ts'
+import { scrubbed } from '../support/scrubbed-file.ts'
 import { buildPreviousRelease, fileOf } from './previous-release.ts'
 
 const release = buildPreviousRelease()
@@ -51,7 +52,7 @@ test.runIf(release)(
       await (
         await build.openArchive(url)
       ).restoreFile('main', path, { at: position, replace: true })
-      return sha256Of(readFileSync(path))
+      return sha256Of(scrubbed(readFileSync(path)))
     }
     for (const build of [previous, current, previous, current]) {
       await archiveWith(build)

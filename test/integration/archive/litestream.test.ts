@@ -1,7 +1,7 @@
 // The real Litestream reads an archive in a directory. reference-implementations.test.ts adds MinIO
 // and large databases.
 
-import { createReadStream } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { backup, openArchive } from '@quorumlite/archive'
 import { litestreamRestore, versionOf } from '@quorumlite/harness/minio'
@@ -9,7 +9,8 @@ import { digest } from '@quorumlite/harness/sample-database'
 import { createTestDatabase } from 'quorumlite/testing'
 import { expect, test } from 'vitest'
 import { directoryForTest } from '../../support/directories.ts'
-import { TABLE } from './archived-cluster.ts'
+import { scrubbed } from '../../support/scrubbed-file.ts'
+import { sha256Of, TABLE } from './archived-cluster.ts'
 
 test.runIf(versionOf('litestream'))('Litestream restores the state of each backup', async () => {
   const directory = directoryForTest()
@@ -30,6 +31,6 @@ test.runIf(versionOf('litestream'))('Litestream restores the state of each backu
   for (const [i, { options, sha256 }] of [...backups, latest].entries()) {
     const path = join(directory, `restored-${i}`)
     await litestreamRestore(litestreamUrl!, path, {}, ...options)
-    expect(await digest(createReadStream(path)), options.join(' ')).toBe(sha256)
+    expect(sha256Of(scrubbed(readFileSync(path))), options.join(' ')).toBe(sha256)
   }
 })

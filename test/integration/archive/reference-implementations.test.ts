@@ -1,8 +1,9 @@
 // The archive in the real MinIO, and read by the real Litestream. .ci/nightly installs both.
 
-import { createReadStream } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import {
   addArchiveKey,
   backup,
@@ -19,6 +20,7 @@ import { freeAddresses } from 'quorumlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { SeededRandom } from '../../sim/random.ts'
 import { directoryForTest } from '../../support/directories.ts'
+import { scrubbed } from '../../support/scrubbed-file.ts'
 import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
 import { change } from './workload.ts'
@@ -97,7 +99,7 @@ describe.skipIf(!versionOf('minio') || !versionOf('litestream'))('MinIO and Lite
     const restoredBy = async (restore: () => Promise<unknown>): Promise<string> => {
       await rm(path, { force: true })
       await restore()
-      const sum = await digest(createReadStream(path))
+      const sum = await digest(Readable.from([scrubbed(readFileSync(path))]))
       expect(await runShell(path, 'pragma integrity_check')).toBe('ok')
       return sum
     }
@@ -144,7 +146,7 @@ describe.skipIf(!versionOf('minio') || !versionOf('litestream'))('MinIO and Lite
     const { litestreamUrl } = (await plain.list())[0]!.databases[0]!
     const litestream = async (name: string, ...flags: string[]): Promise<string> => {
       await litestreamRestore(litestreamUrl!, join(directory, name), {}, ...flags)
-      return digest(createReadStream(join(directory, name)))
+      return digest(Readable.from([scrubbed(readFileSync(join(directory, name)))]))
     }
     expect(await litestream('latest')).toBe(await digest(client.database('main').export()))
     expect(await litestream('first', '-timestamp', new Date(timeMs + 1).toISOString())).toBe(before)

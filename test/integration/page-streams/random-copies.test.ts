@@ -8,6 +8,7 @@ import { expect, test } from 'vitest'
 import { scriptToFile } from '../../../packages/cli/src/load/script-to-file.ts'
 import { SeededRandom } from '../../sim/random.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
+import { scrubbed } from '../../support/scrubbed-file.ts'
 import { scaled } from '../../support/scale.mjs'
 import { seeds } from '../../support/seed.ts'
 import { PageCopy } from './page-copy.ts'
@@ -168,7 +169,7 @@ test.each(seeds(ROUNDS))('copies equal the replicas, with seed %i', async (seed)
   expect(notices).toEqual(new Map(listed.map(({ name, sequence }) => [name, sequence])))
   for (const { id, name } of listed) {
     const exported = await cluster.run(buffer(client.database(name).export()))
-    for (const { copy } of followers) expect(copy.file(id).equals(exported)).toBe(true)
+    for (const { copy } of followers) expect(scrubbed(copy.file(id)).equals(exported)).toBe(true)
   }
   for (const [index, event] of [...reloading.events, ...slow.events])
     expect(steady.events.get(index)).toBe(event)

@@ -155,7 +155,8 @@ export interface Database {
 
   /**
    * Streams a snapshot of the whole database as the bytes of an SQLite file. Writers are not
-   * blocked.
+   * blocked. Free space in the file is zeroed, and the change feed and the samples of ANALYZE are
+   * left out, because they contain deleted rows.
    *
    * @throws StreamError during iteration
    * @example

@@ -180,7 +180,8 @@ export class RemoteExportStream
         this.#checkOffset(chunk)
         this.chunks.consume()
         this.delivered += chunk.data.length
-        yield chunk.data
+        // An empty chunk only shows that the node is making progress.
+        if (chunk.data.length > 0) yield chunk.data
       }
     } finally {
       this.chunks.close()

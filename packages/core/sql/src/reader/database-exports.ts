@@ -9,6 +9,7 @@ import {
   PAGE_BYTES,
   QuorumliteError,
   errorToFailure,
+  scrubPages,
 } from '@quorumlite/wire'
 import { isUnreadable, readError } from '../execution/errors.ts'
 import type { MemoryReclaimer } from '../execution/heap-usage.ts'
@@ -17,6 +18,10 @@ import type { SendReport } from '../protocol/messages.ts'
 import type { OpenSnapshot, ReadServices } from './snapshot-registry.ts'
 
 const CHUNK_PAGES = EXPORT_CHUNK_BYTES_MAX / PAGE_BYTES
+/** The number of pages that one time slice reads ahead. */
+const SLICE_PAGES = 256
+/** After this many time slices without a page, an empty chunk shows the client that there is progress. */
+const SILENT_SLICES_MAX = 16
 
 interface RunningExport extends OpenSnapshot {
   /** The time of the last chunk, so that an export only becomes too old if it makes no progress. */
@@ -25,14 +30,17 @@ interface RunningExport extends OpenSnapshot {
   readonly pin: PinnedVersion
   /** The log index of the pinned version. */
   readonly index: number
+  readonly pages: Iterator<Uint8Array | undefined, void>
   nextPgno: number
+  silentSlices: number
   /** The number of chunks that may be sent before the client grants more. */
   credit: number
 }
 
 /**
- * Sends databases as SQLite files. An export reads one pinned version and blocks no other request.
- * It ends, as any snapshot, when the old pages that it keeps take too much memory.
+ * Sends databases as SQLite files, without deleted rows. An export reads one pinned version and
+ * blocks no other request. It ends, as any snapshot, when the old pages that it keeps take too much
+ * memory.
  */
 export class DatabaseExports {
   readonly #services: ReadServices
@@ -47,10 +55,13 @@ export class DatabaseExports {
   }
 
   start(requestId: number, store: PageStore, credit: number): void {
+    const pin = this.#memory.retry(() => store.pin())
     const running: RunningExport = {
       requestId,
       stores: [store],
-      pin: this.#memory.retry(() => store.pin()),
+      pin,
+      pages: scrubPages(pin.pageCount, (pgno) => readVerified(pin, pgno)),
+      silentSlices: 0,
       index: this.#services.versions.index,
       openedAtMs: this.#services.scheduler.clock.nowMs(),
       ageLimit: 'exportAgeMaxMs',
@@ -85,21 +96,23 @@ export class DatabaseExports {
   }
 
   #sendChunk(running: RunningExport): void {
-    const { requestId, pin, index, nextPgno } = running
+    const { requestId, pin, index } = running
     const { pageCount } = pin
-    const pages = Math.min(CHUNK_PAGES, pageCount - nextPgno + 1)
     let data: Uint8Array
     try {
-      data = readPages(pin, nextPgno, pages)
+      data = readChunk(running)
     } catch (error) {
       if (isUnreadable(error)) return this.#refuse(running, readError(error))
       if (!(error instanceof ClosedError)) throw error
       return this.#refuse(running, new QuorumliteError('SNAPSHOT_TOO_OLD', error.message))
     }
-    running.nextPgno += pages
-    running.credit--
+    running.nextPgno += data.length / PAGE_BYTES
     running.openedAtMs = this.#services.scheduler.clock.nowMs()
     const last = running.nextPgno > pageCount
+    if (data.length === 0 && !last && ++running.silentSlices < SILENT_SLICES_MAX)
+      return this.#sendLater(running)
+    running.silentSlices = 0
+    running.credit--
     this.#report(
       { kind: 'exportChunk', requestId, index, pageCount, data, last },
       transferable(data),
@@ -122,19 +135,25 @@ export class DatabaseExports {
 }
 
 /**
- * Copies pages for the exported file, after verifying them. Pages without content are zeros. The
- * file is set to rollback-journal mode, so that it can be opened on a read-only medium.
+ * Returns the next pages of the file: fewer than a full chunk, or none, if many had to be read
+ * ahead. The file is set to rollback-journal mode, so that it can be opened on a read-only medium.
  */
-function readPages(pin: PinnedVersion, first: number, count: number): Uint8Array {
-  const { corrupt } = pin.verify(first, count)
-  if (corrupt.length > 0) {
-    throw new QuorumliteError('DIVERGED', `page ${corrupt[0]} does not match its hash`)
+function readChunk({ pages, pin, nextPgno }: RunningExport): Uint8Array {
+  const data = new Uint8Array(Math.min(CHUNK_PAGES, pin.pageCount - nextPgno + 1) * PAGE_BYTES)
+  let bytes = 0
+  for (let readAhead = 0; bytes < data.length && readAhead < SLICE_PAGES;) {
+    const page = pages.next().value
+    if (page) {
+      data.set(page, bytes)
+      bytes += PAGE_BYTES
+    } else readAhead++
   }
-  const data = new Uint8Array(count * PAGE_BYTES)
-  for (let i = 0; i < count; i++) {
-    const page = pin.page(first + i)
-    if (page) data.set(page, i * PAGE_BYTES)
-  }
-  if (first === 1) setRollbackMode(data)
-  return data
+  if (nextPgno === 1 && bytes > 0) setRollbackMode(data)
+  return bytes < data.length ? data.slice(0, bytes) : data
+}
+
+function readVerified(pin: PinnedVersion, pgno: number): Uint8Array | undefined {
+  if (pin.verify(pgno, 1).corrupt.length > 0)
+    throw new QuorumliteError('DIVERGED', `page ${pgno} does not match its hash`)
+  return pin.page(pgno)
 }

@@ -1,5 +1,6 @@
 import { closeSync, ftruncateSync, openSync, read, readSync, writeSync } from 'node:fs'
 import { open } from 'node:fs/promises'
+import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { Page } from '@quorumlite/client'
 import { syncFile } from '@quorumlite/runtime'
@@ -9,6 +10,8 @@ import {
   PAGE_RECORD,
   applyPageRecord,
   forEachPageRecord,
+  scrubPages,
+  throwIfAborted,
 } from '@quorumlite/wire'
 import type { LtxPage } from '../ltx/ltx-encoder.ts'
 import { hashPage } from '../ltx/page-hash.ts'
@@ -153,6 +156,24 @@ export class PageFile implements Disposable {
     }
   }
 
+  /** Removes the remains of deleted rows, as an export does. Call it after `checksum`. */
+  async scrub(signal: AbortSignal | undefined): Promise<void> {
+    const stored = Buffer.alloc(PAGE_BYTES)
+    let storedPgno = 0
+    const readPage = (pgno: number): Buffer => {
+      if (pgno !== storedPgno) readSync(this.#fd, stored, 0, PAGE_BYTES, (pgno - 1) * PAGE_BYTES)
+      storedPgno = pgno
+      return stored
+    }
+    let [pgno, steps] = [0, 0]
+    for (const page of scrubPages(this.#pageCount, readPage)) {
+      if (page && !readPage(++pgno).equals(page)) this.#writeAt(pgno, page)
+      if (++steps % BATCH_PAGES !== 0) continue
+      await setImmediate()
+      throwIfAborted(signal)
+    }
+  }
+
   /**
    * Syncs the file. Like an export, it is first set to rollback-journal mode, so that it can be
    * opened on a read-only medium: https://sqlite.org/fileformat2.html#file_format_version_numbers
@@ -199,7 +220,7 @@ export class PageFile implements Disposable {
   }
 
   /** Writes at most a batch of pages. */
-  #writeAt(pgno: number, bytes: Buffer): void {
+  #writeAt(pgno: number, bytes: Uint8Array): void {
     for (const each of [pgno, pgno + bytes.length / PAGE_BYTES - 1])
       this.#written.add(Math.floor((each - 1) / BATCH_PAGES))
     for (let at = 0; at < bytes.length;)

@@ -17,11 +17,12 @@ import { runPlan } from './apply-restore-plan.ts'
 import type { TimelineReader } from './timeline-reader.ts'
 import { locate, describeTimeline } from './select-timeline.ts'
 
+/** Like an export, the file has no remains of deleted rows, unless `keepsPages` is set. */
 export async function restoreFile(
   store: ObjectStore,
   name: string,
   path: string,
-  options: RestoreFileOptions & { readonly clock: Clock },
+  options: RestoreFileOptions & { readonly clock: Clock; readonly keepsPages?: boolean },
 ): Promise<RestoredDatabase> {
   checkDatabaseName(name)
   const partial = join(dirname(path), `.${basename(path)}.partial-${randomUUID().slice(0, 8)}`)
@@ -32,6 +33,7 @@ export async function restoreFile(
     {
       using file = new PageFile(partial)
       restored = await restoreByName(reader, target, name, file, options)
+      if (!options.keepsPages) await file.scrub(options.signal)
       await file.finish()
     }
     await checkFree(path, options)

@@ -34,6 +34,7 @@ export async function restoreInto(
   const path = join(scratch.path, 'database')
   const restored = await restoreFile(origin.store, database, path, {
     ...options,
+    keepsPages: true,
     timeline: origin.timeline ?? options.timeline,
   })
   const size = restored.pageCount * PAGE_BYTES

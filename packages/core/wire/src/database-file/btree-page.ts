@@ -1,0 +1,173 @@
+// Reads the b-tree pages of an SQLite file whose pages have no reserved bytes.
+// https://sqlite.org/fileformat2.html#b_tree_pages
+
+import { PAGE_BYTES } from '../limits.ts'
+
+const INDEX_INTERIOR = 2
+const TABLE_INTERIOR = 5
+const INDEX_LEAF = 10
+export const TABLE_LEAF = 13
+
+const FILE_HEADER_BYTES = 100
+/** The payload bytes in an overflow page, after the number of the next page. */
+export const OVERFLOW_BYTES: number = PAGE_BYTES - 4
+const TABLE_LOCAL_MAX = PAGE_BYTES - 35
+const INDEX_LOCAL_MAX = Math.floor(((PAGE_BYTES - 12) * 64) / 255) - 23
+const LOCAL_MIN = Math.floor(((PAGE_BYTES - 12) * 32) / 255) - 23
+
+/** Thrown for bytes that violate the file format. */
+export class DamagedFile extends Error {}
+
+/** The part of a cell's payload that is stored in overflow pages. */
+export interface Overflow {
+  readonly firstPgno: number
+  readonly bytes: number
+}
+
+export interface Payload {
+  /** A view of the part that is stored in the b-tree page. */
+  readonly local: Uint8Array
+  readonly overflow: Overflow | undefined
+}
+
+/** Reads the variable-length integers of the format. Values above 2^53 are rounded. */
+export class VarintReader {
+  readonly #bytes: Uint8Array
+  at: number
+
+  constructor(bytes: Uint8Array, at: number) {
+    this.#bytes = bytes
+    this.at = at
+  }
+
+  next(): number {
+    let value = 0
+    for (let i = 0; i < 8; i++) {
+      const byte = this.#bytes[this.at++] ?? 0
+      value = value * 128 + (byte & 127)
+      if (byte < 128) return value
+    }
+    return value * 256 + (this.#bytes[this.at++] ?? 0)
+  }
+}
+
+/** For the page that is being cleared: where the used range that starts at each offset ends. */
+const rangeEnds = new Uint16Array(PAGE_BYTES)
+
+/** A view of a b-tree page. The constructor and all methods can throw DamagedFile. */
+export class BtreePage {
+  readonly #page: Buffer
+  readonly #header: number
+  readonly #type: number
+  readonly #cellCount: number
+  readonly #pointers: number
+  readonly #reader: VarintReader
+  /** These describe the cell that `#readCell` has read last. */
+  #localStart = 0
+  #localEnd = 0
+  #overflow: Overflow | undefined
+
+  constructor(pgno: number, page: Buffer) {
+    this.#page = page
+    this.#header = pgno === 1 ? FILE_HEADER_BYTES : 0
+    this.#type = page[this.#header]!
+    this.#cellCount = page.readUInt16BE(this.#header + 3)
+    this.#pointers = this.#header + (this.isLeaf ? 8 : 12)
+    this.#reader = new VarintReader(page, 0)
+    const isKnown = this.isLeaf || this.#type === TABLE_INTERIOR || this.#type === INDEX_INTERIOR
+    if (!isKnown || this.#pointersEnd > PAGE_BYTES) throw new DamagedFile()
+  }
+
+  get isLeaf(): boolean {
+    return this.#type === TABLE_LEAF || this.#type === INDEX_LEAF
+  }
+
+  children(): number[] {
+    if (this.isLeaf) return []
+    const left = Array.from({ length: this.#cellCount }, (_, i) =>
+      this.#page.readUInt32BE(this.#startOf(i)),
+    )
+    return [...left, this.#page.readUInt32BE(this.#header + 8)]
+  }
+
+  payloads(): Payload[] {
+    if (this.#type === TABLE_INTERIOR) return []
+    return Array.from({ length: this.#cellCount }, (_, i) => {
+      this.#readCell(this.#startOf(i))
+      const local = this.#page.subarray(this.#localStart, this.#localEnd)
+      return { local, overflow: this.#overflow }
+    })
+  }
+
+  /**
+   * Overwrites the unallocated space, the freeblocks and the fragments with zeros. Returns the
+   * overflows of the cells. It changes nothing if it throws.
+   */
+  clearUnused(): Overflow[] {
+    const page = this.#page
+    const overflows: Overflow[] = []
+    rangeEnds.fill(0)
+    let rangeCount = this.#cellCount
+    for (let i = 0; i < this.#cellCount; i++) {
+      const start = this.#startOf(i)
+      rangeEnds[start] = this.#readCell(start)
+      if (this.#overflow) overflows.push(this.#overflow)
+    }
+    // The first four bytes of a freeblock link it to the next one, at a higher offset.
+    for (let at = page.readUInt16BE(this.#header + 1), end = this.#pointersEnd; at !== 0;) {
+      if (at < end || at > PAGE_BYTES - 4 || rangeEnds[at] !== 0) throw new DamagedFile()
+      rangeEnds[at] = end = at + 4
+      rangeCount++
+      at = page.readUInt16BE(at)
+    }
+    const gaps: number[] = []
+    for (let at = this.#pointersEnd; at < PAGE_BYTES;) {
+      const gapStart = at
+      while (at < PAGE_BYTES && rangeEnds[at] === 0) at++
+      if (at > gapStart) gaps.push(gapStart, at)
+      if (at === PAGE_BYTES) break
+      at = rangeEnds[at]!
+      rangeCount--
+    }
+    // A range that was skipped overlaps another one.
+    if (rangeCount !== 0) throw new DamagedFile()
+    for (let i = 0; i < gaps.length; i += 2) page.fill(0, gaps[i], gaps[i + 1])
+    return overflows
+  }
+
+  get #pointersEnd(): number {
+    return this.#pointers + 2 * this.#cellCount
+  }
+
+  #startOf(cell: number): number {
+    const at = this.#pointers + 2 * cell
+    const start = (this.#page[at]! << 8) | this.#page[at + 1]!
+    if (start < this.#pointersEnd || start > PAGE_BYTES - 4) throw new DamagedFile()
+    return start
+  }
+
+  /** Returns the offset at which the cell ends. */
+  #readCell(start: number): number {
+    const reader = this.#reader
+    reader.at = this.isLeaf ? start : start + 4
+    const bytes = this.#type === TABLE_INTERIOR ? 0 : reader.next()
+    const hasRowid = this.#type === TABLE_LEAF || this.#type === TABLE_INTERIOR
+    if (hasRowid) reader.next()
+    const local = localBytes(bytes, hasRowid ? TABLE_LOCAL_MAX : INDEX_LOCAL_MAX)
+    this.#localStart = reader.at
+    this.#localEnd = reader.at + local
+    const end = this.#localEnd + (local < bytes ? 4 : 0)
+    if (end > PAGE_BYTES) throw new DamagedFile()
+    this.#overflow =
+      local < bytes
+        ? { firstPgno: this.#page.readUInt32BE(this.#localEnd), bytes: bytes - local }
+        : undefined
+    return end
+  }
+}
+
+function localBytes(payloadBytes: number, localMax: number): number {
+  if (payloadBytes <= localMax) return payloadBytes
+  const surplus = LOCAL_MIN + ((payloadBytes - LOCAL_MIN) % OVERFLOW_BYTES)
+  return surplus <= localMax ? surplus : LOCAL_MIN
+}
