@@ -43,7 +43,8 @@ export interface ConnectOptions {
   /**
    * How 64-bit integers are returned. `number` (the default) throws INTEGER_OUT_OF_RANGE for values
    * above 2^53-1, `mixed` returns such values as bigints, and `bigint` returns every integer as a
-   * bigint.
+   * bigint. For the rows that a write returns, `number` acts like `mixed`, because the write has
+   * already run.
    */
   readonly integers?: IntegerMode
   /** The maximum size of the rows that a query or a write returns, in bytes. Default: 128 MiB. */

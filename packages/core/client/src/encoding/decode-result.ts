@@ -37,15 +37,25 @@ export interface RowFormat {
 
 /**
  * Decodes rows to objects, or to arrays of values. The result does not refer to the encoded bytes.
+ * If the statement has changed rows, it is too late to fail, so large integers become bigints.
  */
 export function formatRows(
-  { cells, rowCount }: { readonly cells: Uint8Array; readonly rowCount: number },
+  {
+    cells,
+    rowCount,
+    changes,
+  }: { readonly cells: Uint8Array; readonly rowCount: number; readonly changes?: number },
   columns: readonly string[],
   { values, integers }: RowFormat,
 ): (Row | SqlValue[])[] {
-  const rows = decodeRows(cells, rowCount, columns, integers)
+  const rows = decodeRows(cells, rowCount, columns, changes ? afterWrite(integers) : integers)
   for (const row of rows) copyBlobs(row)
   return values ? rows : rows.map((row) => toRow(columns, row))
+}
+
+/** Returns the mode for the rows of a write that has run already. It accepts every integer. */
+export function afterWrite(integers: IntegerMode): IntegerMode {
+  return integers === 'number' ? 'mixed' : integers
 }
 
 /**

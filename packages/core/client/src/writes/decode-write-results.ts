@@ -2,6 +2,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 import type { ExecuteResult } from '../api/result.ts'
 import { WriteError } from '../api/write-error.ts'
 import {
+  afterWrite,
   decodeInSteps,
   decodeStatementResult,
   needsSteps,
@@ -16,8 +17,9 @@ import type { ExecutedWrite } from './exactly-once-requests.ts'
 export function decodeWriteResults(
   { results, position }: ExecutedWrite,
   count: number,
-  format: RowFormat,
+  given: RowFormat,
 ): ExecuteResult[] | Promise<ExecuteResult[]> {
+  const format = { values: given.values, integers: afterWrite(given.integers), meter: given.meter }
   try {
     if (results.length !== count) {
       const message = `wrong number of statement results: expected ${count}, got ${results.length}`
@@ -35,10 +37,9 @@ export function decodeWriteResults(
 function throwExecuted(cause: unknown): never {
   if (!(cause instanceof QuorumliteError)) throw cause
   const { code, message, hint } = cause
+  const text = `the write was committed, but its result could not be returned: ${message}`
   // These are the refusals of a gateway's meter.
-  if (code === 'RESULT_TOO_LARGE' || code === 'TOO_MANY_REQUESTS') {
-    const text = `the write was committed, but its result could not be returned: ${message}`
+  if (code === 'RESULT_TOO_LARGE' || code === 'TOO_MANY_REQUESTS')
     throw new WriteError('RESULT_NOT_KEPT', 'executed', text, { cause })
-  }
-  throw new WriteError(code, 'executed', `${message} (the write was executed)`, { cause, hint })
+  throw new WriteError(code, 'executed', text, { cause, hint })
 }
