@@ -74,6 +74,22 @@ export function testWrites(on: DatabaseHarness): void {
     await expect(db.execute('update t set v = ?', [2n ** 63n])).rejects.toMatchObject(outOfRange)
   })
 
+  test('return a large integer as a bigint, because it is too late to fail', async () => {
+    const [{ db }, v] = [on, 2n ** 53n + 1n]
+    const { rows } = await db.execute('insert into t values (?, 1) returning *', [v])
+    expect(rows).toEqual([{ v, w: 1 }])
+    const [, selected] = await db.batch(['update t set w = 2', 'select * from t'])
+    expect(selected!.rows).toEqual([{ v, w: 2 }])
+    const deleted = await db.transaction((tx) => tx.execute('delete from t returning v'))
+    expect(deleted.rows).toEqual([{ v }])
+  })
+
+  test('in chunks report the rows that were committed before an error', async () => {
+    const options = { commit: 'chunk', chunkRows: 2 } as const
+    const inserted = on.db.executeMany('insert into t (v) values (?)', [[1], [2], [1]], options)
+    await expect(inserted).rejects.toThrow('the first 2 rows were committed')
+  })
+
   test("store large blobs, and do not detach the caller's buffer", async () => {
     const bytes = new Uint8Array(1 << 20).fill(7)
     await on.db.execute('insert into t values (1, ?)', [bytes])

@@ -1,6 +1,7 @@
 // Invalid options are rejected before anything is sent. A malformed request would close the connection, which other requests share.
 
 import type { Client } from '@quorumlite/client'
+import { clusterOf } from '@quorumlite/cluster'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FakeCluster } from './support/fake-cluster.ts'
 
@@ -101,6 +102,44 @@ describe('conflicting options', () => {
   ] as const)("do not include the client's defaults or options that hold: %o", async (options) => {
     const client = await cluster.connect({ concurrent: true, pipelined: false })
     expect(await cluster.settle(client.transaction(async () => 1, options))).toBe(1)
+  })
+})
+
+describe('an option that a call would ignore', () => {
+  const WRITES = [
+    'createDatabase',
+    'dropDatabase',
+    'copyDatabase',
+    'importDatabase',
+    'setSizeLimit',
+  ]
+  const calls: Record<string, Call> = {
+    ...CALLS,
+    dropDatabase: (client, options) => client.dropDatabase('other', options),
+    copyDatabase: (client, options) => client.copyDatabase('main', 'other', options),
+    importDatabase: (client, options) => client.importDatabase('other', new Uint8Array(), options),
+    setSizeLimit: (client, options) => client.setSizeLimit(null, options),
+    removeNode: (client, options) => clusterOf(client).removeNode(2, options),
+    grant: (client, options) => clusterOf(client).access.grant('app', 'read', 'main', options),
+    statement: (client, options) => client.transaction((tx) => tx.execute('insert', [], options)),
+  }
+
+  it.each<[object, string[]]>([
+    [{ readOnly: true }, [...WRITES, 'removeNode', 'grant', 'execute', 'statement']],
+    [{ ifEmpty: true }, ['dropDatabase', 'execute']],
+    [{ ifNotExists: true }, ['importDatabase', 'dropDatabase']],
+    [{ replace: true }, ['createDatabase', 'copyDatabase']],
+    [{ foreignKeysOff: true }, ['transaction', 'begin', 'statement']],
+    [{ migration: true }, ['transaction', 'statement']],
+    [{ retries: 3 }, ['begin']],
+  ])('is rejected: %o', async (options, names) => {
+    const client = await cluster.connect()
+    const [option] = Object.keys(options)
+    for (const name of names) {
+      const error = await cluster.failure((async () => calls[name]!(client, options as never))())
+      expect(error, name).toMatchObject({ code: 'INVALID_ARGUMENT', option })
+    }
+    expect(cluster.leader!.received('write')).toEqual([])
   })
 })
 

@@ -4,7 +4,8 @@
 // This import comes first because it defines Symbol.dispose, which Node 20 may lack.
 import '@quorumlite/runtime'
 
-export { checkCallOptions, CLIENT_RULES, CONNECT_RULE } from './api/check-options.ts'
+export { checkApplicable } from './api/applicable-options.ts'
+export { CALL_RULES, checkCallOptions, CLIENT_RULES, CONNECT_RULE } from './api/check-options.ts'
 export {
   checkConcurrencyConflicts,
   checkReadConflicts,

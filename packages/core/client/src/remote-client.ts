@@ -19,6 +19,7 @@ import {
   QuorumliteError,
   type WriteOperation,
 } from '@quorumlite/wire'
+import { checkApplicable } from './api/applicable-options.ts'
 import { checkHandle, checkCallOptions } from './api/check-options.ts'
 import type { Client, DatabaseInfo, ImportSource } from './api/client.ts'
 import type { CommitNotice, CommitStream, CommitStreamOptions } from './api/commit-stream-types.ts'
@@ -154,12 +155,14 @@ export class RemoteClient extends RemoteDatabase implements Client {
 
   async createDatabase(name: string, options: CreateDatabaseOptions = {}): Promise<void> {
     checkDatabaseName(name)
+    checkApplicable('createDatabase', options)
     const { ifNotExists = false } = options
     await this.#write({ kind: 'createDatabase', value: { name, ifNotExists } }, options)
   }
 
   async dropDatabase(name: string, options: DropDatabaseOptions = {}): Promise<void> {
     checkDatabaseName(name)
+    checkApplicable('dropDatabase', options)
     const { ifExists = false } = options
     await this.#write({ kind: 'dropDatabase', value: { name, ifExists } }, options, name)
   }
@@ -171,11 +174,13 @@ export class RemoteClient extends RemoteDatabase implements Client {
   ): Promise<void> {
     checkDatabaseName(source)
     checkDatabaseName(name)
+    checkApplicable('copyDatabase', options)
     const { ifNotExists = false } = options
     await this.#write({ kind: 'copyDatabase', value: { source, name, ifNotExists } }, options)
   }
 
   async setSizeLimit(bytes: number | null, options: SizeLimitOptions = {}): Promise<void> {
+    checkApplicable('setSizeLimit', options)
     // In the request, the empty name means all databases. A caller who passes it explicitly has
     // made a mistake, so it is refused.
     const { database = '', ...call } = options
@@ -227,6 +232,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     options: ImportOptions = {},
   ): Promise<void> {
     checkDatabaseName(name)
+    checkApplicable('importDatabase', options)
     const { timeoutMs = IMPORT_TIMEOUT_MS } = options
     const send = toSendImport(name, content, options)
     using deadline = this.createDeadline({ ...options, timeoutMs })
@@ -310,6 +316,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
   }
 
   async administer(body: AdminRequest, options: OperationOptions = {}): Promise<void> {
+    checkApplicable(body.kind === 'changeRole' ? 'setRole' : body.kind, options)
     using deadline = this.createDeadline(options)
     await this.#options.router.requestLeader(body, 'done', deadline)
     // Refresh the members now: by the next periodic refresh, all the members that this client knows
@@ -317,8 +324,9 @@ export class RemoteClient extends RemoteDatabase implements Client {
     void this.#options.members.refresh()
   }
 
-  changeAccess(change: AccessChange, options: OperationOptions = {}): Promise<void> {
-    return this.#write({ kind: 'changeAccess', value: change }, options)
+  async changeAccess(change: AccessChange, options: OperationOptions = {}): Promise<void> {
+    checkApplicable(change.kind, options)
+    await this.#write({ kind: 'changeAccess', value: change }, options)
   }
 
   /** The clients of all clusters that accept the tokens of this one. A fleet has several. */

@@ -11,6 +11,7 @@ import {
   limitExceeded,
   writeWithAttachments,
 } from '@quorumlite/wire'
+import { checkApplicable } from './api/applicable-options.ts'
 import { callError } from './api/call-error.ts'
 import { checkCallOptions } from './api/check-options.ts'
 import {
@@ -119,6 +120,7 @@ export class RemoteDatabase implements Database {
         'INVALID_ARGUMENT',
         'invalid argument: expected a database from open() or connect()',
       )
+    checkApplicable(request.kind, options)
     const { name, context } = database
     context.transactions.checkOutsideTransaction(name)
     using deadline = database.createDeadline(options)
@@ -144,7 +146,7 @@ export class RemoteDatabase implements Database {
     try {
       const encoded = encodeStatement(statement, params, options?.columnTypes)
       const span = this.#tracer.startStatement(encoded.sql)
-      const [result] = await traced(span, this.#executeBatch([encoded], options))
+      const [result] = await traced(span, this.#executeBatch('execute', [encoded], options))
       return result as ExecuteResult<T>
     } catch (error) {
       throw callError(error, this.context, statement, params)
@@ -165,7 +167,10 @@ export class RemoteDatabase implements Database {
       for (const statement of statements)
         encoded.push(encodeStatement(statement, undefined, options?.columnTypes))
       const span = this.#tracer.startBatch(encoded)
-      return (await traced(span, this.#executeBatch(encoded, options))) as ExecuteResult<T>[]
+      return (await traced(
+        span,
+        this.#executeBatch('batch', encoded, options),
+      )) as ExecuteResult<T>[]
     } catch (error) {
       const index = error instanceof QuorumliteError ? error.details.statementIndex : undefined
       throw callError(error, this.context, statements[index ?? encoded.length])
@@ -179,17 +184,28 @@ export class RemoteDatabase implements Database {
   ): Promise<ExecuteManyResult> {
     checkCallOptions(options)
     checkWriteConflicts(options)
+    checkApplicable('executeMany', options)
     // The scope counts as an open call, so a closing client that drains waits for all commits of
     // this call, not only for the current one.
     using _scope = this.#createScope(options)
+    let committedRows = 0
+    const onCommit = (rowCount: number): void => {
+      committedRows = rowCount
+      options.onCommit?.(rowCount)
+    }
     try {
       const span = this.#tracer.startStatement(sql)
       return await traced(
         span,
-        executeMany(sql, rows, options, (chunks) => this.#executeBatch(chunks, options)),
+        executeMany(sql, rows, { ...options, onCommit }, (chunks) =>
+          this.#executeBatch('executeMany', chunks, options),
+        ),
       )
     } catch (error) {
-      throw callError(error, this.context, sql)
+      const own = callError(error, this.context, sql)
+      if (own instanceof QuorumliteError && committedRows > 0)
+        own.message += ` (the first ${committedRows} rows were committed)`
+      throw own
     }
   }
 
@@ -265,7 +281,7 @@ export class RemoteDatabase implements Database {
     work: (tx: Transaction) => Promise<T>,
     options: TransactionOptions = {},
   ): Promise<T> {
-    using scope = this.#createTransactionScope(options)
+    using scope = this.#createTransactionScope('transaction', options)
     scope.throwIfEnded()
     const defaults = this.#transactionDefaults(options)
     return await this.#tracer.traceTransaction(() =>
@@ -274,7 +290,7 @@ export class RemoteDatabase implements Database {
   }
 
   async begin(options: BeginOptions = {}): Promise<OpenTransaction> {
-    const scope = this.#createTransactionScope(options)
+    const scope = this.#createTransactionScope('begin', options)
     scope.throwIfEnded()
     const defaults = this.#transactionDefaults(options)
     return this.context.transactions.begin(this.name, options, defaults, scope)
@@ -398,6 +414,7 @@ export class RemoteDatabase implements Database {
   }
 
   async #executeBatch(
+    call: 'execute' | 'batch' | 'executeMany',
     statements: readonly Statement[],
     options: ExecuteOptions,
   ): Promise<ExecuteResult[]> {
@@ -405,6 +422,7 @@ export class RemoteDatabase implements Database {
     checkCounters(statements)
     if (toAttachments(options as AttachOptions)) throw writeWithAttachments()
     checkWriteConflicts(options)
+    checkApplicable(call, options)
     const { foreignKeysOff = false, migration = false } = options
     if (migration && options.foreignKeysOff === false)
       throw new OptionError('migration', 'cannot be combined with foreignKeysOff: false')
@@ -498,8 +516,9 @@ export class RemoteDatabase implements Database {
     return { timeoutMs, openScope: () => this.#createScope(options) }
   }
 
-  #createTransactionScope(options: BeginOptions): Deadline {
+  #createTransactionScope(call: 'transaction' | 'begin', options: BeginOptions): Deadline {
     checkCallOptions(options)
+    checkApplicable(call, options)
     // Adapters and SQL sessions pass the same defaults to every kind of transaction. They check the
     // options that their own callers have passed.
     if (!settingsIn(options)) checkTransactionConflicts(options)

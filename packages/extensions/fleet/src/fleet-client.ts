@@ -12,6 +12,7 @@ import type {
   WriteOutcome,
 } from '@quorumlite/client'
 import {
+  checkApplicable,
   type JobListing,
   type Deadline,
   mayBeCommitted,
@@ -139,11 +140,12 @@ export class FleetClient extends RemoteClient implements Fleet {
     throw ofOneCluster('pages')
   }
 
-  override createDatabase(
+  override async createDatabase(
     name: string,
     { cluster, replaceMissing, ...options }: CreateDatabaseOptions & PlacementOptions = {},
   ): Promise<void> {
-    return this.#create({ name, cluster, replaceMissing }, options)
+    checkApplicable('createDatabase', options)
+    await this.#create({ name, cluster, replaceMissing }, options)
   }
 
   override async copyDatabase(
@@ -152,6 +154,7 @@ export class FleetClient extends RemoteClient implements Fleet {
     { cluster, replaceMissing, ...options }: CopyDatabaseOptions & PlacementOptions = {},
   ): Promise<void> {
     checkDatabaseName(source)
+    checkApplicable('copyDatabase', options)
     await this.#create({ name, source, cluster, replaceMissing }, options)
   }
 
@@ -187,6 +190,7 @@ export class FleetClient extends RemoteClient implements Fleet {
     source: ImportSource,
     { create = true, ...options }: ImportOptions = {},
   ): Promise<void> {
+    checkApplicable('importDatabase', options)
     const call = options.signal && { signal: options.signal }
     const exists = !create || (await this.locate(name, call).catch(ignoring('DATABASE_NOT_FOUND')))
     const isNew = !exists && (await this.#tryCreate({ name }, call))
@@ -199,6 +203,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   override async setSizeLimit(bytes: number | null, options: SizeLimitOptions = {}): Promise<void> {
+    checkApplicable('setSizeLimit', options)
     if ('database' in options) return super.setSizeLimit(bytes, options)
     using deadline = this.createDeadline(options)
     // The home is the first, because the controller copies its limit to the others.
@@ -231,6 +236,7 @@ export class FleetClient extends RemoteClient implements Fleet {
 
   override async changeAccess(change: AccessChange, options: OperationOptions = {}): Promise<void> {
     const { kind, value } = change
+    checkApplicable(kind, options)
     if (kind === 'createToken' && value.principal === JOIN_PRINCIPAL)
       return super.changeAccess(change, options)
     const { clusters, router } = this.#shared
@@ -288,6 +294,7 @@ export class FleetClient extends RemoteClient implements Fleet {
 
   async move(name: string, cluster: string, options: MoveOptions = {}): Promise<void> {
     const { clusters, router } = this.#shared
+    checkApplicable('move', options)
     const { pin, wait = true, ...call } = options
     const { force, onProgress } = call
     checkDatabaseName(name)
@@ -317,6 +324,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   async cancelMove(name: string, options: OperationOptions = {}): Promise<void> {
+    checkApplicable('cancelMove', options)
     const { clusters, router } = this.#shared
     checkDatabaseName(name)
     using deadline = this.createDeadline(options)
@@ -330,6 +338,7 @@ export class FleetClient extends RemoteClient implements Fleet {
     const { clusters } = this.#shared
     checkOption('cluster', cluster, rule.required(rule.text))
     checkOption('addresses', addresses, rule.array(ADDRESS_RULE))
+    checkApplicable('replace', options)
     using deadline = this.createDeadline({ timeoutMs: REPLACE_MS, ...options }, false)
     const given = addresses?.length ? addresses : undefined
     await clusters.withRecordedAddresses((all) => replaceCluster(all, cluster, given, deadline))
@@ -337,6 +346,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   async dissolve(options: OperationOptions = {}): Promise<void> {
+    checkApplicable('dissolve', options)
     using deadline = this.createDeadline(options)
     await dissolveFleet(this.#shared.clusters, deadline)
   }
@@ -348,6 +358,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   async drain(cluster: string, { wait = true, ...options }: DrainOptions = {}): Promise<void> {
+    checkApplicable('drain', options)
     const { onProgress } = options
     const { clusters } = this.#shared
     using deadline = this.createDeadline({ timeoutMs: Infinity, ...options })
@@ -394,6 +405,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   async undrain(cluster: string, options: OperationOptions = {}): Promise<void> {
+    checkApplicable('undrain', options)
     using deadline = this.createDeadline(options)
     // A drained cluster has missed permission changes, so it joins again.
     await this.#changeCluster(cluster, deadline, ({ state, timeline }) => ({
@@ -403,6 +415,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   async setGlobal(name: string, isGlobal: boolean, options: OperationOptions = {}): Promise<void> {
+    checkApplicable('setGlobal', options)
     const { clusters, router } = this.#shared
     checkDatabaseName(name)
     checkOption('isGlobal', isGlobal, rule.required(rule.boolean))
@@ -425,6 +438,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   async setPolicy(policy: FleetPolicy, options: OperationOptions = {}): Promise<void> {
+    checkApplicable('setPolicy', options)
     checkOptions(policy, POLICY_RULE)
     using deadline = this.createDeadline(options)
     await this.#shared.clusters.configure(() => ({ balance: policy.balance }), deadline)

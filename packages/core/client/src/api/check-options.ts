@@ -54,8 +54,8 @@ export const POSITION_RULE: OptionRule = rule.where(
   isPosition,
 )
 
-/** Every call accepts the options of all calls, so that one object can serve for several. */
-const CALL_RULES: Readonly<Record<string, OptionRule>> = {
+/** The options of all calls. Writes also use `checkApplicable`. */
+export const CALL_RULES: Readonly<Record<string, OptionRule>> = {
   timeoutMs: rule.number(0),
   durationMs: rule.number(1),
   signal: rule.signal,

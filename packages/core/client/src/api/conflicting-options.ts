@@ -3,7 +3,7 @@
 // a call is never an error.
 
 import { OptionError } from '@quorumlite/wire'
-import type { BeginOptions, OperationOptions, ReadOptions } from './options.ts'
+import type { BeginOptions, ExecuteOptions, OperationOptions, ReadOptions } from './options.ts'
 
 /** @throws OptionError if an option does not apply to the consistency level */
 export function checkReadConflicts({ consistency, position, maxStalenessMs }: ReadOptions): void {
@@ -24,11 +24,18 @@ export function checkWriteConflicts(
     )
 }
 
-/** @throws OptionError if the caller expects a statement of a read-write transaction not to write */
+/** @throws OptionError if an option cannot apply to a single statement of a transaction */
 export function checkStatementConflicts(
-  options: object & Pick<BeginOptions, 'readOnly'>,
+  options: object &
+    Pick<BeginOptions, 'readOnly'> &
+    Pick<ExecuteOptions, 'foreignKeysOff' | 'migration'>,
   transaction: { readonly readOnly: boolean },
 ): void {
+  if (options.foreignKeysOff || options.migration)
+    throw new OptionError(
+      options.migration ? 'migration' : 'foreignKeysOff',
+      'does not apply inside a transaction. Run PRAGMA foreign_keys = OFF instead, or use batch()',
+    )
   if (options.readOnly && !transaction.readOnly)
     throw new OptionError(
       'readOnly',
