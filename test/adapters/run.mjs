@@ -5,7 +5,7 @@
 //
 // Usage: node test/adapters/run.mjs [FILE...], with files of project/. Default: all tests.
 //        node test/adapters/run.mjs --orms [TOOL...], for the project orms/: knex, sequelize,
-//        typeorm, mikro-orm, usage, docs. Default: all of them.
+//        typeorm, mikro-orm, usage, large-ids, docs. Default: all of them.
 //        node test/adapters/run.mjs --transactions [NAME...], for the project transactions/, which
 //        needs no addon: one-rule, deadlocks, random-programs. Default: all of them.
 
@@ -75,12 +75,12 @@ function testOrms() {
   installAddon(project, 'better-sqlite3', 'better_sqlite3.node')
   installAddon(project, 'sqlite3', 'node_sqlite3.node')
   cpSync(join(import.meta.dirname, 'project/differential/values.js'), join(project, 'values.js'))
-  const all = ['knex', 'sequelize', 'typeorm', 'mikro-orm', 'usage', 'docs']
+  const all = ['knex', 'sequelize', 'typeorm', 'mikro-orm', 'usage', 'large-ids', 'docs']
   for (const tool of given.length > 0 ? given : all) {
     // MikroORM needs Node 22. Its reference is node:sqlite, so it loads neither of the two addons.
     const needsNode22 = tool === 'mikro-orm' || tool === 'docs'
     const node = needsNode22 ? ['npx', '-y', '-p', 'node@22', 'node'] : [process.execPath]
-    const hasOwnFile = ['usage', 'docs'].includes(tool)
+    const hasOwnFile = ['usage', 'large-ids', 'docs'].includes(tool)
     const args = hasOwnFile ? [`${tool}.test.js`, root] : ['tool.test.js', tool]
     run(...node, '--test-reporter=spec', ...args)
   }

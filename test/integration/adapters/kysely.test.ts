@@ -12,7 +12,7 @@ import { jsonArrayFrom } from 'kysely/helpers/sqlite'
 import { describe, expect, test } from 'vitest'
 import { QuorumliteConnection } from '../../../packages/extensions/orms/src/kysely/connection.ts'
 import { TableRebuilds } from '../../../packages/extensions/orms/src/kysely/table-rebuilds.ts'
-import { toAdapterSettings } from '../../../packages/extensions/orms/src/shared/run-statement.ts'
+import { toCallOptions } from '../../../packages/extensions/orms/src/shared/run-statement.ts'
 import { type ClusterContext, useSharedCluster } from '../../support/shared-cluster.ts'
 import { UNREPEATABLE } from '../../support/unrepeatable.ts'
 
@@ -116,13 +116,10 @@ describe('queries', () => {
     run(async (db, { db: database }) => {
       const large = 2n ** 53n + 1n
       const query = sql`select 7 / ${2} half, 7 / ${2n} whole, ${undefined} none, ${Int16Array.of(1, 2).subarray(1)} bytes, ${large} large`
-      expect((await query.execute(db)).rows).toEqual([
-        { half: 3.5, whole: 3, none: null, bytes: Buffer.of(2, 0), large: 2 ** 53 },
+      expect((await query.execute(kyselyOf(database, { integers: 'mixed' }))).rows).toEqual([
+        { half: 3.5, whole: 3, none: null, bytes: Buffer.of(2, 0), large },
       ])
-      const withIntegers = (integers: 'mixed' | 'number') =>
-        query.execute(kyselyOf(database, { integers }))
-      expect((await withIntegers('mixed')).rows).toMatchObject([{ whole: 3, large }])
-      await expect(withIntegers('number')).rejects.toMatchObject({ code: 'INTEGER_OUT_OF_RANGE' })
+      await expect(query.execute(db)).rejects.toMatchObject({ code: 'INTEGER_OUT_OF_RANGE' })
     }))
 
   test('introspection shows what the schema builder has made', () =>
@@ -167,7 +164,7 @@ describe('queries', () => {
       })
       const connection = new QuorumliteConnection(
         database,
-        toAdapterSettings(database, {}),
+        toCallOptions(database, {}),
         new TableRebuilds(),
       )
       const running = connection.executeQuery(CompiledQuery.raw('select 1'), new AbortController())

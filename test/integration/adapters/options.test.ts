@@ -2,11 +2,19 @@
 // TypeORM, which use the connections of `createSqlite3`.
 
 import { clusterOf } from '@quorumlite/cluster'
-import { createSqlite3, type Sqlite3Module, sequelizeOptions } from '@quorumlite/orms'
+import {
+  createDataSource,
+  createSqlite3,
+  type Sqlite3Module,
+  sequelizeOptions,
+} from '@quorumlite/orms'
 import { drizzle } from '@quorumlite/orms/drizzle'
 import { QuorumliteDialect } from '@quorumlite/orms/kysely'
 import { PrismaQuorumlite } from '@quorumlite/orms/prisma'
 import { withResolvers } from '@quorumlite/runtime'
+import { ColumnTypeEnum } from '@prisma/driver-adapter-utils'
+import { relations } from 'drizzle-orm'
+import { integer, sqliteTable, text as textColumn } from 'drizzle-orm/sqlite-core'
 import { Kysely, sql } from 'kysely'
 import type { Database } from 'quorumlite'
 import { createTestDatabase } from 'quorumlite/testing'
@@ -90,7 +98,7 @@ const messagesOf = (error: Error): string =>
   `${error.message} ${error.cause instanceof Error ? error.cause.message : JSON.stringify(error.cause)}`
 const failureOf = (call: Promise<unknown>): Promise<string> => call.then(() => 'none', messagesOf)
 
-describe.each(Object.entries(ADAPTERS))('%s', (_, open) => {
+describe.each(Object.entries(ADAPTERS))('%s', (name, open) => {
   const run = async (options: Options, text: string): Promise<unknown> =>
     (await open(node, options)).run(text)
 
@@ -139,6 +147,8 @@ describe.each(Object.entries(ADAPTERS))('%s', (_, open) => {
     ['concurrent', { long: true, concurrent: true }],
     ['concurrent', { pipelined: false, concurrent: true }],
     ['maxStalenessMs', { maxStalenessMs: 5 }],
+    ['foreignKeysOff', { foreignKeysOff: true } as Options],
+    ['values', { values: true } as Options],
   ])('rejects %s in %j', async (option, options) => {
     await expect(async () => open(node, options)).rejects.toMatchObject({ option })
   })
@@ -168,6 +178,18 @@ describe.each(Object.entries(ADAPTERS))('%s', (_, open) => {
     expect(String(await run({ integers: 'mixed' }, 'select 9007199254740993'))).toBe(
       '9007199254740993',
     )
+  })
+
+  test('by default, a large integer is exact, or fails a read', async () => {
+    const id = '1790000000000000001'
+    const adapter = await open(node, {})
+    const read = await adapter.run(`select ${id}`).then(String, messagesOf)
+    expect(read).toMatch(name === 'Prisma' ? id : /outside JavaScript's safe integer range/)
+    expect(String(await adapter.run(`insert into wallet values (${id}, 0) returning id`))).toBe(id)
+    await adapter.transaction(async (inTransaction) => {
+      const deleted = await inTransaction(`delete from wallet where id = ${id} returning id`)
+      expect(String(deleted)).toBe(id)
+    })
   })
 
   test('attach', async () => {
@@ -219,6 +241,65 @@ test('a nested Drizzle transaction rejects its own options, but not inherited on
     await expect(tx.transaction(work, config)).rejects.toMatchObject({ option: 'readOnly' })
     expect(await tx.transaction(work, { behavior: 'immediate' })).toBe(1)
   })
+})
+
+test('the related rows of a Drizzle query have exact integers', async () => {
+  const part = sqliteTable('part', {
+    id: integer().primaryKey(),
+    of: integer(),
+    note: textColumn(),
+  })
+  const links = relations(part, ({ one, many }) => ({
+    whole: one(part, { fields: [part.of], references: [part.id], relationName: 'of' }),
+    parts: many(part, { relationName: 'of' }),
+  }))
+  const [id, note] = [2n ** 60n + 1n, '[1790000000000000001,"\\""]']
+  await node.execute('create table part (id integer primary key, of, note)')
+  await node.executeMany('insert into part values (?, ?, ?)', [
+    [1, null, note],
+    [2, 1, note],
+    [id, 2, note],
+  ])
+  const find = (options: Options) =>
+    drizzle(node, { schema: { part, links }, ...options }).query.part.findFirst({
+      with: { parts: { with: { parts: true } } },
+    })
+  await expect(find({})).rejects.toMatchObject({ code: 'INTEGER_OUT_OF_RANGE' })
+  expect(await find({ integers: 'mixed' })).toMatchObject({
+    note,
+    parts: [{ id: 2, note, parts: [{ id, note }] }],
+  })
+  await node.execute('delete from part where id > 2')
+  expect(await find({})).toMatchObject({ note, parts: [{ note, parts: [] }] })
+})
+
+test('Prisma gets column types that hold every value of an INTEGER column', async () => {
+  const db = await new PrismaQuorumlite(node).connect()
+  onTestFinished(() => db.dispose())
+  await node.execute('create table odd (a integer, b integer, c integer, d decimal)')
+  await db.executeRaw({
+    sql: 'insert into odd values (1, 9007199254740993, 3.5, ?)',
+    args: ['9007199254740993'],
+    argTypes: [{ scalarType: 'decimal', arity: 'scalar' }],
+  })
+  const { Int32, Int64, UnknownNumber, Numeric } = ColumnTypeEnum
+  expect(await db.queryRaw({ sql: 'select * from odd', args: [], argTypes: [] })).toMatchObject({
+    columnTypes: [Int32, Int64, UnknownNumber, Numeric],
+    rows: [[1, '9007199254740993', 3.5, '9007199254740993']],
+  })
+})
+
+test.each(['key', 'prepareDatabase', 'timeout', 'verbose', 'driver', 'nativeBinding'])(
+  "TypeORM's option %s is rejected",
+  (option) => {
+    const create = () => createDataSource(Object, node, { [option]: 'x' })
+    expect(create).toThrow(`option ${option} is not supported`)
+  },
+)
+
+test("node-sqlite3's limits cannot be configured", () => {
+  const connection = new (createSqlite3(node).Database)('main')
+  expect(() => connection.configure('limit', 0, 100)).toThrow('not supported')
 })
 
 test('the adapter for Prisma refuses a single write with readOnly', async () => {

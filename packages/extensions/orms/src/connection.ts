@@ -23,16 +23,16 @@ import { fromDriverRows } from './shared/adapter-values.ts'
 import { MigrationScope } from './shared/migration-scope.ts'
 import {
   type AdapterOptions,
-  type AdapterSettings,
   checkAdapterOptions,
   mayWrite,
-  toAdapterSettings,
+  toCallOptions,
 } from './shared/run-statement.ts'
 import { editSchema, editsSchema } from './schema-edit.ts'
 
 /** What all connections of one tool have in common. */
-export interface Target extends AdapterSettings {
+export interface Target {
   readonly database: Database
+  readonly options: AdapterOptions
   /**
    * Whether reads and writes outside of transactions may overlap. Sequelize needs that, because it
    * sends those of the whole process through one connection.
@@ -66,7 +66,7 @@ export function toTarget(
   checkAdapterOptions(options)
   const concurrent = beginsConcurrent(database, options)
   const defaults = reportsRollbacks ? {} : { pipelined: false }
-  return { database, ...toAdapterSettings(database, { ...defaults, ...options, concurrent }) }
+  return { database, options: toCallOptions(database, { ...defaults, ...options, concurrent }) }
 }
 
 /**
@@ -145,17 +145,17 @@ export class Connection {
 
   async #run(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
     if (this.#isClosed) throw new QuorumliteError('CLOSED', 'the connection is closed')
-    const { database, isReadOnly, roundsIntegers } = this.#target
+    const { database, isReadOnly } = this.#target
     if (hasNoEffect(parsed)) return { ...NO_RESULT, rows: [] }
     if (isReadOnly && mayWrite(parsed)) {
       const details = { sqliteCode: SQLITE_READONLY }
       throw new QuorumliteError('SQL_ERROR', 'attempt to write a readonly database', { details })
     }
     const scope = MigrationScope.current(database)
-    if (scope) return scope.execute(this, parsed.sql, params, roundsIntegers)
+    if (scope) return scope.execute(this, parsed.sql, params)
     const result = await this.#enqueue(parsed, params)
     // Callers may change the array, which the session shares among results without rows.
-    const rows = result.rows.length > 0 ? fromDriverRows([...result.rows], roundsIntegers) : []
+    const rows = result.rows.length > 0 ? fromDriverRows([...result.rows]) : []
     return { ...result, rows }
   }
 

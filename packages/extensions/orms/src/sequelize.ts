@@ -2,6 +2,7 @@ import type { Database } from '@quorumlite/client'
 import { parseSql } from '@quorumlite/client/internal'
 import { guardTransactions, toTarget } from './connection.ts'
 import { inMigration } from './in-migration.ts'
+import { keepSequelizeIntegers } from './large-ids.ts'
 import type { AdapterOptions } from './shared/run-statement.ts'
 import { connectionOf } from './sqlite3/emulated-database.ts'
 import type { Sqlite3Module } from './sqlite3/types.ts'
@@ -73,6 +74,7 @@ export function sequelizeOptions(
     beforeQuery(this: SequelizeInternals, _options: object, query: object): void {
       adaptOnce(this, database)
       passOnReadOnly(query as SequelizeQuery)
+      keepSequelizeIntegers(query)
     },
   }
   return { dialect: 'sqlite', dialectModule, dialectOptions, storage: 'quorumlite', hooks }

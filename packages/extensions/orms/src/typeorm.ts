@@ -9,7 +9,9 @@ import { Connection, guardTransactions, type Target, toTarget } from './connecti
 import { type FinishedStatement, finishStatement } from './finished-statement.ts'
 import { inMigration } from './in-migration.ts'
 import { MigrationScope } from './shared/migration-scope.ts'
-import type { AdapterOptions } from './shared/run-statement.ts'
+import { type AdapterOptions, lenientIntegers } from './shared/run-statement.ts'
+import { keepTypeormIntegers } from './large-ids.ts'
+import { checkDataSourceOptions, type RefusedOption } from './typeorm-options.ts'
 
 /**
  * Creates a TypeORM 1 data source that uses `database`. `DataSource` is the class exported by
@@ -19,7 +21,8 @@ import type { AdapterOptions } from './shared/run-statement.ts'
  * are rejected, and transactions read a snapshot without holding the write lock. `destroy()` does
  * not close the database.
  *
- * @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database
+ * @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database, or for an
+ * option that only better-sqlite3 can honor, such as `key` or `prepareDatabase`
  * @example
  * const dataSource = createDataSource(DataSource, node.db, { entities: [] })
  * await dataSource.initialize()
@@ -29,12 +32,15 @@ export function createDataSource<Source extends object, Options>(
   database: Database,
   dataSourceOptions: Omit<
     Extract<Options, { type: 'better-sqlite3' }>,
-    'type' | 'database' | 'driver'
+    'type' | 'database' | RefusedOption
   >,
   options: AdapterOptions = {},
 ): Source {
   const isReadOnly = (dataSourceOptions as { readonly?: boolean } | undefined)?.readonly === true
-  const target = { ...toTarget(database, options, true), isReadOnly }
+  checkDataSourceOptions(dataSourceOptions ?? {})
+  // TypeORM reads a row back after it has committed its insert, when it is too late to fail.
+  const { integers = lenientIntegers(database) } = options
+  const target = { ...toTarget(database, { ...options, integers }, true), isReadOnly }
   // Any `driver` keeps TypeORM from loading better-sqlite3.
   const fixed = { type: 'better-sqlite3', database: 'quorumlite', driver: {} }
   const dataSource = new DataSource({ ...dataSourceOptions, ...fixed } as Options)
@@ -47,6 +53,7 @@ export function createDataSource<Source extends object, Options>(
 function adaptDataSource(dataSource: object, target: Target): void {
   const internals = dataSource as DataSourceInternals
   replaceConnections(internals.driver, target)
+  keepTypeormIntegers(internals.driver)
   for (const name of ['runMigrations', 'undoLastMigration', 'synchronize'] as const) {
     const method = internals[name].bind(internals)
     internals[name] = (argument) => inMigration(target.database, () => method(argument))

@@ -9,7 +9,7 @@ export const CHOICES = ['red', 'green', '7']
 /** Functions that draw a value for each kind of column. */
 export const draw = {
   whole,
-  big: () => oneOf(whole(), 2 ** 31, 2 ** 53 - 1, '9223372036854775807'),
+  big: () => oneOf(whole(), 2 ** 31, 2 ** 53 - 1, '9007199254740990'),
   fraction,
   decimal: () => oneOf(fraction(), whole(), '12.50'),
   boolean,

@@ -8,6 +8,26 @@ const STEPS = scaled(500, { nightly: 2000 })
 
 export const openDatabase = () => createTestDatabase({ client: { timeoutMs: 120_000 } })
 
+/** Makes better-sqlite3 return integers as `integers: 'mixed'` does, instead of rounding them. */
+export function useMixedIntegers(native) {
+  const toMixed = (row) => {
+    for (const [key, value] of Object.entries(row ?? {}))
+      if (typeof value === 'bigint' && Number.isSafeInteger(Number(value))) row[key] = Number(value)
+    return row
+  }
+  const prepare = native.defaultSafeIntegers().prepare.bind(native)
+  native.prepare = (sql) => {
+    const statement = prepare(sql)
+    const { all, get, run, iterate } = statement
+    return Object.assign(statement, {
+      all: (...params) => all.apply(statement, params).map(toMixed),
+      get: (...params) => toMixed(get.apply(statement, params)),
+      run: (...params) => toMixed(run.apply(statement, params)),
+      iterate: (...params) => Array.from(iterate.apply(statement, params), toMixed).values(),
+    })
+  }
+}
+
 /**
  * Runs random operations on both sides. After each one, the results or errors have to be equal, and
  * so have the type and value of every stored cell.

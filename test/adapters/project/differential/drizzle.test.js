@@ -13,7 +13,7 @@ import {
   sqliteTable,
   text,
 } from 'drizzle-orm/sqlite-core'
-import { compare, openDatabase } from './compare.js'
+import { compare, openDatabase, useMixedIntegers } from './compare.js'
 import * as draw from './values.js'
 
 /** Every type and mode of Drizzle, and values for it. */
@@ -168,10 +168,11 @@ await test('Drizzle has the same results and cells as on better-sqlite3', async 
   const database = await openDatabase()
   t.after(() => database.close())
   const native = new Database(':memory:').exec(SCHEMA)
+  useMixedIntegers(native)
   await database.execute(SCHEMA)
   await compare({
     operations,
-    ours: drizzle(database, { schema: { item } }),
+    ours: drizzle(database, { schema: { item }, integers: 'mixed' }),
     theirs: drizzleNative(native, { schema: { item } }),
     db: database,
     native,

@@ -2,7 +2,7 @@ import { test } from 'node:test'
 import { QuorumliteDialect } from 'quorumlite/orms/kysely'
 import Database from 'better-sqlite3'
 import { Kysely, sql, SqliteDialect } from 'kysely'
-import { compare, openDatabase } from './compare.js'
+import { compare, openDatabase, useMixedIntegers } from './compare.js'
 import * as draw from './values.js'
 
 const COLUMNS = ['int', 'real', 'text', 'blob', 'numeric', 'boolean', 'datetime', 'untyped']
@@ -134,11 +134,12 @@ const operations = {
   },
 }
 
-for (const integers of [undefined, 'bigint']) {
-  await test(`Kysely has the same results and cells as on better-sqlite3${integers ? ' with safe integers' : ''}`, async (t) => {
+for (const integers of ['mixed', 'bigint']) {
+  await test(`Kysely has the same results and cells as on better-sqlite3, with ${integers} integers`, async (t) => {
     const database = await openDatabase()
     t.after(() => database.close())
-    const native = new Database(':memory:').exec(SCHEMA).defaultSafeIntegers(integers === 'bigint')
+    const native = new Database(':memory:').exec(SCHEMA).defaultSafeIntegers()
+    if (integers === 'mixed') useMixedIntegers(native)
     await database.execute(SCHEMA)
     await compare({
       operations,

@@ -23,6 +23,11 @@ const FIELDS = {
   state: () => draw.oneOf('SOLID', 'LIQUID'),
 }
 
+/** In a raw query, Prisma's own adapter rounds any other value of an integer column. */
+const IS_WHOLE = Prisma.raw(
+  `typeof(crates) <> 'real' and typeof(serial) <> 'real' and ifnull(crates, 0) between ${-Number.MAX_SAFE_INTEGER} and ${Number.MAX_SAFE_INTEGER}`,
+)
+
 const id = () => draw.below(12) + 1
 const keyOf = (object) => draw.oneOf(...Object.keys(object))
 const data = () => ({
@@ -110,7 +115,7 @@ const operations = {
     return (db) => (by ? db.cargo.groupBy({ ...args, by }) : db.cargo.aggregate(args))
   },
   'raw rows'() {
-    const query = Prisma.sql`select * from Cargo where id = ${id()} or seal = ${FIELDS.seal()}`
+    const query = Prisma.sql`select * from Cargo where (id = ${id()} or seal = ${FIELDS.seal()}) and ${IS_WHOLE}`
     return (db) => db.$queryRaw(query)
   },
   'raw expressions'() {
@@ -119,7 +124,7 @@ const operations = {
     return (db) => db.$queryRaw(query)
   },
   'raw update'() {
-    const query = Prisma.sql`update Cargo set untyped = ${expression()}, cost = cost / ${draw.small()} where id > ${id()}`
+    const query = Prisma.sql`update Cargo set untyped = ${expression()}, cost = cost / ${draw.small()} where id > ${id()} and ${IS_WHOLE}`
     const returning = draw.boolean() && Prisma.sql`${query} returning *`
     return (db) => (returning ? db.$queryRaw(returning) : db.$executeRaw(query))
   },

@@ -12,11 +12,7 @@ import {
 import type { BatchItem, BatchResponse } from 'drizzle-orm/batch'
 import { NoopCache } from 'drizzle-orm/cache/core'
 import { BaseSQLiteDatabase, SQLiteAsyncDialect } from 'drizzle-orm/sqlite-core'
-import {
-  type AdapterOptions,
-  checkAdapterOptions,
-  toAdapterSettings,
-} from '../shared/run-statement.ts'
+import { type AdapterOptions, checkAdapterOptions, toCallOptions } from '../shared/run-statement.ts'
 import {
   type QuorumliteRunResult,
   QuorumliteSession,
@@ -73,7 +69,7 @@ export class QuorumliteDatabase<
       schema,
       cache,
       logger: logger === true ? new DefaultLogger() : logger || new NoopLogger(),
-      ...toAdapterSettings(database, options),
+      options: toCallOptions(database, options),
     })
     super('async', dialect, session, schema)
     this.#session = session

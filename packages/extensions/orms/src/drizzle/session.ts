@@ -1,6 +1,7 @@
 import type { Database, Row, Transaction, TransactionOptions } from '@quorumlite/client'
 import {
   checkTransactionConflicts,
+  RemoteDatabase,
   type RunResult,
   toRow,
   TransactionGuard,
@@ -23,7 +24,8 @@ import {
 } from 'drizzle-orm/sqlite-core'
 import { type RemoteCallback, RemotePreparedQuery } from 'drizzle-orm/sqlite-proxy'
 import { fromDriverRows, toDriverParameters } from '../shared/adapter-values.ts'
-import { type AdapterOptions, type AdapterSettings, runStatement } from '../shared/run-statement.ts'
+import { type AdapterOptions, runStatement } from '../shared/run-statement.ts'
+import { withExactIntegers } from './nested-rows.ts'
 
 /** The result of a query without `returning()`: `changes` and `lastInsertRowid`. */
 export type QuorumliteRunResult = RunResult<SqlValue[]>
@@ -44,8 +46,9 @@ export type TransactionWork<S extends Schema, T> = (
 ) => Promise<T>
 
 /** What the sessions of a database and of its transactions share. */
-export interface SessionContext<S extends Schema> extends AdapterSettings {
+export interface SessionContext<S extends Schema> {
   readonly database: Database
+  readonly options: AdapterOptions
   readonly dialect: SQLiteAsyncDialect
   readonly schema: RelationalSchemaConfig<ExtractTablesWithRelations<S>> | undefined
   readonly logger: Logger
@@ -77,11 +80,11 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
 
   prepareQuery(...parameters: PrepareParameters): RemotePreparedQuery {
     const [query, fields, method, isArrayMode, mapper, metadata, cacheConfig] = parameters
-    const { logger, cache, options, roundsIntegers } = this.#context
+    const { database, logger, cache, options } = this.#context
     const isRaw = !fields && !mapper
     const run: RemoteCallback = (sql, params, called) => {
       const values = !isRaw || called === 'values' || called === 'run'
-      return runStatement(this.#target, sql, params, { ...options, values }, roundsIntegers)
+      return runStatement(this.#target, sql, params, { ...options, values })
     }
     return new PreparedQuery(
       run,
@@ -93,7 +96,7 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
       fields,
       method,
       isArrayMode,
-      mapper,
+      mapper && withExactIntegers(mapper, options.integers ?? RemoteDatabase.integersOf(database)),
     )
   }
 
@@ -106,7 +109,6 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
     const context = {
       ...this.#context,
       options: { ...this.#context.options, ...config },
-      roundsIntegers: this.#context.roundsIntegers && !config.integers,
     }
     const run = (tx: Transaction): Promise<T> => {
       const session = new QuorumliteSession(tx, context)
@@ -126,7 +128,7 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
   }
 
   async batch(items: readonly BatchItem<'sqlite'>[]): Promise<unknown[]> {
-    const { database, logger, options, roundsIntegers } = this.#context
+    const { database, logger, options } = this.#context
     const prepared = items.map((item) => (item as unknown as Preparable)._prepare())
     const queries = prepared.map((each) => each.getQuery())
     for (const { sql, params } of queries) logger.logQuery(sql, params)
@@ -136,10 +138,7 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
     }))
     const results = await database.batch(statements, { ...options, values: true })
     return results.map((result, i) =>
-      prepared[i]!.mapResult(
-        { ...result, rows: fromDriverRows(result.rows, roundsIntegers) },
-        true,
-      ),
+      prepared[i]!.mapResult({ ...result, rows: fromDriverRows(result.rows) }, true),
     )
   }
 

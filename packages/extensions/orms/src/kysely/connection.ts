@@ -6,12 +6,7 @@ import { CompiledQuery, type DatabaseConnection, type QueryResult } from 'kysely
 import { fromDriverRows, toDriverParameters } from '../shared/adapter-values.ts'
 import { MigrationScope } from '../shared/migration-scope.ts'
 import { MigratorRun } from '../shared/migrator-run.ts'
-import {
-  type AdapterOptions,
-  type AdapterSettings,
-  isRead,
-  runStatement,
-} from '../shared/run-statement.ts'
+import { type AdapterOptions, isRead, runStatement } from '../shared/run-statement.ts'
 import type { TableRebuilds } from './table-rebuilds.ts'
 
 // These queries mark the start and end of transactions and of migrations. They are passed through
@@ -33,7 +28,6 @@ interface Abortable {
 export class QuorumliteConnection implements DatabaseConnection {
   readonly #database: Database
   readonly #options: AdapterOptions
-  readonly #roundsIntegers: boolean
   readonly #rebuilds: TableRebuilds
   /** Set within `inMigration`, whose transaction runs all queries, with BEGIN and COMMIT as text. */
   readonly #scope: MigrationScope | undefined
@@ -43,16 +37,11 @@ export class QuorumliteConnection implements DatabaseConnection {
   #cancellation: AbortController | undefined
   #isReleased = false
 
-  constructor(
-    database: Database,
-    { options, roundsIntegers }: AdapterSettings,
-    rebuilds: TableRebuilds,
-  ) {
+  constructor(database: Database, options: AdapterOptions, rebuilds: TableRebuilds) {
     this.#rebuilds = rebuilds
     this.#database = database
     this.#scope = MigrationScope.current(database)
     this.#options = options
-    this.#roundsIntegers = roundsIntegers
   }
 
   async executeQuery<R>(query: CompiledQuery, { signal }: Abortable = {}): Promise<QueryResult<R>> {
@@ -62,7 +51,7 @@ export class QuorumliteConnection implements DatabaseConnection {
     else if (query === COMMIT) await this.#commit()
     else if (query === ROLLBACK) await this.#rollback()
     else if (query === BEGIN_MIGRATIONS)
-      this.#migrator = new MigratorRun(this.#database, this.#options, this.#roundsIntegers)
+      this.#migrator = new MigratorRun(this.#database, this.#options)
     else if (query === END_MIGRATIONS) await this.#migrator?.end(this.#transaction)
     else return await this.#run(query, signal)
     return { rows: [] }
@@ -85,8 +74,7 @@ export class QuorumliteConnection implements DatabaseConnection {
       toDriverParameters(parameters),
       this.#optionsWith(signal),
     )
-    for await (const rows of stream.batches())
-      yield { rows: fromDriverRows(rows, this.#roundsIntegers) }
+    for await (const rows of stream.batches()) yield { rows: fromDriverRows(rows) }
   }
 
   /**
@@ -157,8 +145,7 @@ export class QuorumliteConnection implements DatabaseConnection {
     parameters: readonly unknown[],
     options: AdapterOptions,
   ): Promise<RunResult<object>> {
-    if (this.#scope)
-      return this.#scope.execute(this, sql, toDriverParameters(parameters), this.#roundsIntegers)
+    if (this.#scope) return this.#scope.execute(this, sql, toDriverParameters(parameters))
     if (this.#migrator?.hasEnded === false)
       return this.#migrator.execute(
         sql,
@@ -168,7 +155,7 @@ export class QuorumliteConnection implements DatabaseConnection {
       )
     const target = this.#transaction ?? this.#database
     const run = (text: string): Promise<RunResult<object>> =>
-      runStatement(target, text, parameters, options, this.#roundsIntegers)
+      runStatement(target, text, parameters, options)
     return this.#transaction || parameters.length > 0 ? run(sql) : this.#rebuilds.run(sql, run)
   }
 

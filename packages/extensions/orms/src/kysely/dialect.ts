@@ -11,12 +11,7 @@ import {
   SqliteIntrospector,
   SqliteQueryCompiler,
 } from 'kysely'
-import {
-  type AdapterOptions,
-  type AdapterSettings,
-  checkAdapterOptions,
-  toAdapterSettings,
-} from '../shared/run-statement.ts'
+import { type AdapterOptions, checkAdapterOptions, toCallOptions } from '../shared/run-statement.ts'
 import { BEGIN_MIGRATIONS, END_MIGRATIONS } from './connection.ts'
 import { QuorumliteDriver } from './driver.ts'
 import { allowNestedTransactions } from './nested-transactions.ts'
@@ -39,18 +34,18 @@ export interface QuorumliteDialectConfig extends AdapterOptions {
  */
 export class QuorumliteDialect implements Dialect {
   readonly #database: Database
-  readonly #settings: AdapterSettings
+  readonly #options: AdapterOptions
 
   /** @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database */
   constructor({ database, ...options }: QuorumliteDialectConfig) {
     checkDatabase(database)
     checkAdapterOptions(options)
     this.#database = database
-    this.#settings = toAdapterSettings(database, options)
+    this.#options = toCallOptions(database, options)
   }
 
   createDriver(): Driver {
-    return new QuorumliteDriver(this.#database, this.#settings)
+    return new QuorumliteDriver(this.#database, this.#options)
   }
 
   createQueryCompiler(): QueryCompiler {

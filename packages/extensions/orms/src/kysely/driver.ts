@@ -2,7 +2,7 @@ import type { Database } from '@quorumlite/client'
 import { trackAsyncContext } from '@quorumlite/client/internal'
 import { quoteName } from '@quorumlite/wire'
 import { CompiledQuery, type Driver, type TransactionSettings } from 'kysely'
-import type { AdapterSettings } from '../shared/run-statement.ts'
+import type { AdapterOptions } from '../shared/run-statement.ts'
 import { COMMIT, QuorumliteConnection, ROLLBACK } from './connection.ts'
 import { TableRebuilds } from './table-rebuilds.ts'
 
@@ -12,13 +12,13 @@ import { TableRebuilds } from './table-rebuilds.ts'
  */
 export class QuorumliteDriver implements Driver {
   readonly #database: Database
-  readonly #settings: AdapterSettings
+  readonly #options: AdapterOptions
   readonly #rebuilds = new TableRebuilds()
   #tracking: Disposable | undefined
 
-  constructor(database: Database, settings: AdapterSettings) {
+  constructor(database: Database, options: AdapterOptions) {
     this.#database = database
-    this.#settings = settings
+    this.#options = options
   }
 
   async init(): Promise<void> {
@@ -30,7 +30,7 @@ export class QuorumliteDriver implements Driver {
   }
 
   async acquireConnection(): Promise<QuorumliteConnection> {
-    return new QuorumliteConnection(this.#database, this.#settings, this.#rebuilds)
+    return new QuorumliteConnection(this.#database, this.#options, this.#rebuilds)
   }
 
   async releaseConnection(connection: QuorumliteConnection): Promise<void> {

@@ -16,13 +16,13 @@ import {
   trackAsyncContext,
   TransactionGuard,
 } from '@quorumlite/client/internal'
-import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
+import { QuorumliteError, rule, type SqlValue } from '@quorumlite/wire'
 import {
   type AdapterOptions,
   checkAdapterOptions,
   mayWrite,
   runStatement,
-  toAdapterSettings,
+  toCallOptions,
 } from '../shared/run-statement.ts'
 import { throwForPrisma } from './errors.ts'
 import { type TimestampFormat, toParameter, toResultSet } from './values.ts'
@@ -68,7 +68,7 @@ export class PrismaQuorumlite implements SqlDriverAdapterFactory {
     { timestampFormat = 'iso8601', ...options }: PrismaQuorumliteOptions = {},
   ) {
     checkDatabase(database)
-    checkAdapterOptions(options)
+    checkAdapterOptions(options, { readOnly: rule.boolean })
     if (timestampFormat !== 'iso8601' && timestampFormat !== 'unixepoch-ms') {
       throw new QuorumliteError(
         'INVALID_ARGUMENT',
@@ -77,13 +77,13 @@ export class PrismaQuorumlite implements SqlDriverAdapterFactory {
     }
     // Prisma discards the error of a rollback. So it could not report that a callback has failed
     // because of rows that were never committed.
-    const settings = toAdapterSettings(database, {
+    const callOptions = toCallOptions(database, {
       pipelined: false,
       ...options,
       integers: 'bigint',
     })
     this.#database = database
-    this.#settings = { options: settings.options, timestampFormat }
+    this.#settings = { options: callOptions, timestampFormat }
   }
 
   async connect(): Promise<SqlDriverAdapter> {
@@ -127,7 +127,7 @@ class Queryable<Target extends Database | OpenTransaction> implements SqlQueryab
     )
     // A PRAGMA that only reads also goes through `execute`, which rejects `readOnly`.
     const options = { ...this.settings.options, readOnly: false, values: true, columnTypes: true }
-    return runStatement<SqlValue[]>(this.target, sql, params, options, false).catch(throwForPrisma)
+    return runStatement<SqlValue[]>(this.target, sql, params, options).catch(throwForPrisma)
   }
 }
 

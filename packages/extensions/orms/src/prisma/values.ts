@@ -31,12 +31,13 @@ export function toParameter(
   if (typeof value !== 'string') return value
   switch (type?.scalarType) {
     case 'int':
-      return Number.parseInt(value, 10)
+      return toLargeInteger(value) ?? Number.parseInt(value, 10)
     case 'bigint':
       return BigInt(value)
     case 'float':
-    case 'decimal':
       return Number.parseFloat(value)
+    case 'decimal':
+      return toLargeInteger(value) ?? Number.parseFloat(value)
     case 'datetime':
       return toTimestamp(new Date(value), format)
     case 'bytes':
@@ -53,7 +54,8 @@ export function toParameter(
 export function toResultSet({ columns, columnTypes, rows }: RunResult<SqlValue[]>): SqlResultSet {
   const types = columns.map((_, i) => {
     const declared = DECLARED_TYPES.get(columnTypes?.[i]?.toUpperCase())
-    return declared ?? typeOfValue(rows.find((row) => row[i] !== null)?.[i])
+    const type = declared ?? typeOfValue(rows.find((row) => row[i] !== null)?.[i])
+    return widened(type, rows, i)
   })
   return {
     columnNames: [...columns],
@@ -92,13 +94,32 @@ function typeOfValue(value: SqlValue | undefined): ColumnType {
   return isUint8Array(value) ? ColumnTypeEnum.Bytes : ColumnTypeEnum.Int32
 }
 
+/**
+ * A raw query converts values to the type of their column, so an integer type has to give way to one
+ * that holds all values exactly.
+ */
+function widened(type: ColumnType, rows: readonly SqlValue[][], column: number): ColumnType {
+  if (type !== ColumnTypeEnum.Int32 && type !== ColumnTypeEnum.Int64) return type
+  for (const { [column]: value } of rows) {
+    if (typeof value === 'number' && !Number.isInteger(value)) return ColumnTypeEnum.UnknownNumber
+    if (typeof value === 'bigint' && !Number.isSafeInteger(Number(value)))
+      type = ColumnTypeEnum.Int64
+  }
+  return type
+}
+
 function toResultValue(value: SqlValue, type: ColumnType): unknown {
   if (typeof value !== 'number' && typeof value !== 'bigint') return value
   const number = Number(value)
   if (type === ColumnTypeEnum.DateTime) return new Date(number).toISOString()
-  if (typeof value === 'bigint') return Number.isSafeInteger(number) ? number : String(value)
-  const isInteger = type === ColumnTypeEnum.Int32 || type === ColumnTypeEnum.Int64
-  return isInteger ? Math.trunc(value) : value
+  return typeof value === 'bigint' && !Number.isSafeInteger(number) ? String(value) : number
+}
+
+/** Returns the integer in `text` if SQLite can store it exactly, but a number cannot. */
+function toLargeInteger(text: string): bigint | undefined {
+  if (!/^-?\d{16,19}$/.test(text) || Number.isSafeInteger(Number(text))) return undefined
+  const integer = BigInt(text)
+  return BigInt.asIntN(64, integer) === integer ? integer : undefined
 }
 
 function toTimestamp(date: Date, format: TimestampFormat): string | number {

@@ -18,16 +18,12 @@ export function toDriverParameters(params: readonly unknown[]): SqlParameter[] {
   })
 }
 
-/**
- * Converts the rows in place: blobs become Buffers, and with `roundsIntegers` each bigint becomes
- * the nearest number.
- */
-export function fromDriverRows<T extends object>(rows: T[], roundsIntegers: boolean): T[] {
+/** Converts the rows in place: blobs become Buffers. */
+export function fromDriverRows<T extends object>(rows: T[]): T[] {
   for (const row of rows as Record<string | number, unknown>[]) {
     for (const key of Array.isArray(row) ? row.keys() : Object.keys(row)) {
       const value = row[key]
       if (isUint8Array(value)) row[key] = Buffer.from(value.buffer, value.byteOffset, value.length)
-      else if (roundsIntegers && typeof value === 'bigint') row[key] = Number(value)
     }
   }
   return rows

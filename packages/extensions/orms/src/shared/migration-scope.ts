@@ -15,9 +15,8 @@ import {
 } from '@quorumlite/client/internal'
 import { settlesWithin, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
-import { fromDriverRows } from './adapter-values.ts'
 import { MigratorRun } from './migrator-run.ts'
-import { toAdapterSettings } from './run-statement.ts'
+import { lenientIntegers, toCallOptions } from './run-statement.ts'
 
 const storage = new AsyncLocalStorage<readonly MigrationScope[]>()
 const openScopes = new Set<MigrationScope>()
@@ -64,7 +63,9 @@ export class MigrationScope {
     options: OperationOptions,
   ): Promise<T> {
     if (MigrationScope.current(database)) return work()
-    const run = new MigratorRun(database, toAdapterSettings(database, options).options, false)
+    // The scope serves all adapters, and some of them may expect large integers.
+    const integers = lenientIntegers(database)
+    const run = new MigratorRun(database, toCallOptions(database, { integers, ...options }))
     const transaction = await database.begin({ ...run.beginOptions, concurrent: false })
     const scope = new MigrationScope(database, run, transaction)
     const guard = new TransactionGuard('wait')
@@ -91,15 +92,11 @@ export class MigrationScope {
    * Runs a statement after the earlier ones of `connection`, which is any object that identifies a
    * connection of the tool. Its BEGIN waits until the transaction of another connection has ended.
    */
-  execute(
-    connection: object,
-    sql: string,
-    params: SqlParameters,
-    roundsIntegers: boolean,
-  ): Promise<RunResult<object>> {
+  execute(connection: object, sql: string, params: SqlParameters): Promise<RunResult<object>> {
     const result = Promise.resolve(this.#lastOf.get(connection)).then(async () => {
       const outcome = await this.#executeSerially(connection, sql, params)
-      return { ...outcome, rows: fromDriverRows([...outcome.rows], roundsIntegers) }
+      // Callers may change the array, which is shared among results without rows.
+      return { ...outcome, rows: [...outcome.rows] }
     })
     const last: Promise<unknown> = result
       .catch(() => undefined)

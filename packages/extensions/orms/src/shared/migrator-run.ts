@@ -27,7 +27,6 @@ import type { AdapterOptions } from './run-statement.ts'
 export class MigratorRun {
   readonly #database: Database
   readonly #options: OperationOptions
-  readonly #roundsIntegers: boolean
   readonly #sessionOptions: SqlSessionOptions
   /**
    * The session for statements outside of Kysely's transactions. They occur with Kysely's option
@@ -45,10 +44,9 @@ export class MigratorRun {
   #hasFailed = false
   hasEnded = false
 
-  constructor(database: Database, options: AdapterOptions, roundsIntegers: boolean) {
+  constructor(database: Database, options: AdapterOptions) {
     const { timeoutMs = MIGRATION_TIMEOUT_MS, signal } = options
     this.#database = database
-    this.#roundsIntegers = roundsIntegers
     this.#options = { timeoutMs, ...(signal && { signal }) }
     this.#sessionOptions = {
       database: () => database,
@@ -95,7 +93,7 @@ export class MigratorRun {
       this.#beforeLoneWrites ??= await this.#readFaults(this.#database)
     const result = await session.run({ parsed, params }, { signal })
     this.#hasFailed &&= isQuery
-    return { ...result, rows: fromDriverRows(result.rows, this.#roundsIntegers) }
+    return { ...result, rows: fromDriverRows(result.rows) }
   }
 
   /** @throws QuorumliteError if the transaction has caused a new foreign key violation */

@@ -3,6 +3,7 @@
 
 import type { BeginOptions, Database, QueryOptions } from '@quorumlite/client'
 import {
+  CALL_RULES,
   checkConcurrencyConflicts,
   checkReadConflicts,
   HANDLE_SETTINGS,
@@ -16,23 +17,32 @@ import {
   type RunResult,
   TransactionLevel,
 } from '@quorumlite/client/internal'
+import { checkOptions, type IntegerMode, type OptionRule, rule } from '@quorumlite/wire'
 import { fromDriverRows, toDriverParameters } from './adapter-values.ts'
 
 /**
  * Options that apply to all of an adapter's statements. Read options do not apply inside read-write
  * transactions. `stale` reads use the node embedded in this process, if any, unless `readFrom` is
- * set. As in better-sqlite3, integers above 2^53-1 are rounded, unless `integers` is set here or
- * the client sets it to `mixed` or `bigint`.
+ * set.
  */
 export type AdapterOptions = Omit<QueryOptions, 'values' | 'columnTypes'> &
   Pick<BeginOptions, 'concurrent' | 'long' | 'pipelined'>
 
-export interface AdapterSettings {
-  /** The options that the adapter passes to each call of the driver. */
-  readonly options: AdapterOptions
-  /** Whether bigints in results become numbers. */
-  readonly roundsIntegers: boolean
-}
+const ADAPTER_OPTIONS = [
+  'timeoutMs',
+  'signal',
+  'consistency',
+  'position',
+  'maxStalenessMs',
+  'readFrom',
+  'attach',
+  'integers',
+  'rowsBytesMax',
+  'concurrent',
+  'long',
+  'pipelined',
+] satisfies (keyof AdapterOptions)[]
+const ADAPTER_RULES = Object.fromEntries(ADAPTER_OPTIONS.map((name) => [name, CALL_RULES[name]!]))
 
 /**
  * Sends a read as a query, and any other text as a write. The target is a database or a
@@ -43,18 +53,17 @@ export async function runStatement<T extends object>(
   sql: string,
   params: readonly unknown[],
   options: QueryOptions,
-  roundsIntegers: boolean,
 ): Promise<RunResult<T>> {
   const parameters = toDriverParameters(params)
   if (!isRead(sql)) {
     const text =
       target instanceof TransactionLevel ? keepingForeignKeys(sql, target.initialPragmas) : sql
     const result = await target.execute<T>(text, parameters, options)
-    return { ...result, rows: fromDriverRows(result.rows, roundsIntegers) }
+    return { ...result, rows: fromDriverRows(result.rows) }
   }
   const rows = await target.query<T>(sql, parameters, options)
   const { columns, columnTypes } = rows
-  fromDriverRows(rows, roundsIntegers)
+  fromDriverRows(rows)
   return { ...NO_RESULT, rows, columns, ...(columnTypes && { columnTypes }) }
 }
 
@@ -77,23 +86,32 @@ export function mayWrite({ sql, kind, verb }: ParsedSql): boolean {
  * may mix read options with options for read-write transactions, because each call uses only those
  * that apply to it.
  *
- * @throws OptionError if an option would never take effect
+ * @param ownRules the rules for the options that only this adapter has
+ * @throws OptionError if an option is invalid or would never take effect
  */
-export function checkAdapterOptions(options: AdapterOptions): void {
+export function checkAdapterOptions(
+  options: AdapterOptions,
+  ownRules: Readonly<Record<string, OptionRule>> = {},
+): void {
+  checkOptions(options, rule.object({ ...ADAPTER_RULES, ...ownRules }))
   checkReadConflicts(options)
   checkConcurrencyConflicts(options)
 }
 
+/** Returns the client's `integers` option, unless that would make a large integer an error. */
+export function lenientIntegers(database: Database): IntegerMode {
+  return RemoteDatabase.integersOf(database) === 'bigint' ? 'bigint' : 'mixed'
+}
+
 /**
- * Completes an adapter's options with the defaults of `readFrom` and `integers`, and gives the
- * adapter its own PRAGMA settings.
+ * Returns the options that an adapter passes to each call of the driver. They include the default of
+ * `readFrom`, and the adapter's own PRAGMA settings.
  */
-export function toAdapterSettings(database: Database, given: AdapterOptions): AdapterSettings {
+export function toCallOptions(database: Database, given: AdapterOptions): AdapterOptions {
   const options = {
     ...(given.consistency === 'stale' && { readFrom: 'any' as const }),
     ...given,
     [HANDLE_SETTINGS]: new HandleSettings(RemoteDatabase.settingsOf(database)),
   }
-  const roundsIntegers = !given.integers && RemoteDatabase.integersOf(database) === 'number'
-  return { options: roundsIntegers ? { ...options, integers: 'mixed' } : options, roundsIntegers }
+  return options
 }

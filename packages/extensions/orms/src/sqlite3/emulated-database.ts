@@ -19,6 +19,9 @@ const SQLITE_ERROR = 1
 const SQLITE_BUSY = 5
 const SQLITE_MISUSE = 21
 
+/** `busyTimeout` needs no action, because a write always waits for the lock. */
+const CONFIGURABLE = new Set(['busyTimeout', 'trace', 'profile', 'change'])
+
 const CONNECTIONS = new WeakMap<object, Connection>()
 
 /** Returns the connection behind an open `Database` of the emulated module. */
@@ -89,8 +92,10 @@ export class EmulatedDatabase {
     return this.serialize(work)
   }
 
-  /** node-sqlite3 calls this when the listeners of `trace` and `profile` change. */
+  /** node-sqlite3 also calls this when the listeners of `trace` and `profile` change. */
   configure(option: string, value: unknown): object {
+    if (!CONFIGURABLE.has(option))
+      throw new Error(`the option '${option}' is not supported on a replicated database`)
     if (value === false) this.#mutedEvents.add(option)
     else this.#mutedEvents.delete(option)
     return this.owner

@@ -61,7 +61,7 @@ export interface Sqlite3Database extends EventEmitter {
   exec(sql: string, callback?: Sqlite3Callback): Sqlite3Database
   serialize(work?: () => void): Sqlite3Database
   parallelize(work?: () => void): Sqlite3Database
-  /** Has no effect. Use the driver's `timeoutMs` option instead of `busyTimeout`. */
+  /** Throws for `limit`. A write waits for the lock for `timeoutMs`, whatever `busyTimeout` is. */
   configure(option: string, ...values: unknown[]): Sqlite3Database
   /**
    * Invokes the callback once all statements have finished, including any started by other
