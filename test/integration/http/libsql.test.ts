@@ -109,6 +109,46 @@ describe('settings', () => {
     await stream().run('pragma foreign_keys = on', 'drop table c')
   })
 
+  test('an unused OFF protects child rows in all gateways, for its token only', async () => {
+    await using second = createGateway({ addresses: fixture.ql.node.addresses })
+    const post = async (requests: (string | object)[], as = token): Promise<string> => {
+      const body = JSON.stringify({
+        requests: [...requests, CLOSE].map((sql) =>
+          typeof sql === 'string' ? { type: 'execute', stmt: { sql } } : sql,
+        ),
+      })
+      const headers = { authorization: `Bearer ${as}` }
+      const request = new Request('http://any/v2/pipeline', { method: 'POST', headers, body })
+      return (await second.fetch(request)).text()
+    }
+    const DELETE = 'delete from parent'
+    await stream().run('pragma foreign_keys = off', CLOSE)
+    const ways = [
+      [DELETE],
+      [`${DELETE} /* ${'x'.repeat(600_000)} */`],
+      [transactionOf('select 1', DELETE)],
+      [sequence(`select 1; ${DELETE}`)],
+      ['begin', DELETE, 'commit'],
+      ['begin concurrent', DELETE, 'commit'],
+      [
+        'begin',
+        'insert into parent (id) values (9)',
+        'replace into parent (id) values (last_insert_rowid() - 8)',
+      ],
+    ]
+    for (const requests of ways) expect(await post(requests)).toContain('on another stream')
+    const together = await Promise.all(Array.from({ length: 20 }, () => post([DELETE])))
+    for (const text of together) expect(text).toContain('on another stream')
+    expect(await count('child')).toBe(1)
+
+    await post([DELETE], await fixture.tokenFor('write', 'main'))
+    expect(await count('child')).toBe(0)
+    await fixture.ql.db.execute('insert into parent (id) values (1); insert into child values (1)')
+    await post(['pragma foreign_keys = on'])
+    await stream().run(DELETE, 'pragma foreign_keys = on')
+    expect(await count('child')).toBe(0)
+  })
+
   test('an OFF that is alone in its transaction, as gorqlite sends it, is unused too', async () => {
     await stream().run(transactionOf('pragma foreign_keys = off'), CLOSE)
     expect(await stream().run('delete from parent', 'pragma foreign_keys = on')).toEqual([

@@ -12,9 +12,9 @@ import {
   type JobListing,
   RemoteClient,
 } from './remote-client.ts'
-import type { ClientContext } from './client-context.ts'
+import { type ClientContext, routeCall } from './client-context.ts'
 import { RemoteDatabase } from './remote-database.ts'
-import type { Deadline } from './timing/deadline.ts'
+import { Deadline } from './timing/deadline.ts'
 import { isConcurrent } from './transactions/transaction-runner.ts'
 
 /**
@@ -109,6 +109,22 @@ export function originOf(database: Database): DatabaseOrigin {
     timeoutMs,
     routing,
   }
+}
+
+/** Tells the leader of a database about a `PRAGMA foreign_keys`. For @quorumlite/http. */
+export async function reportForeignKeys(
+  database: Database,
+  report: { readonly isOff: boolean; readonly isRepeated: boolean },
+  options: OperationOptions,
+): Promise<void> {
+  const context = RemoteDatabase.contextOf(database)
+  assert(context, 'the database must come from connect()')
+  const { clock, calls, timeoutMs } = context
+  const body = { kind: 'reportForeignKeys', value: { ...report, database: database.name } } as const
+  using deadline = new Deadline({ clock, timeoutMs, ...options, parent: calls.callParent(true) })
+  await routeCall(context, database.name, {}, deadline, (cluster) =>
+    RemoteClient.ownerOf(cluster)!.requestLeader(body, 'done', options),
+  )
 }
 
 /** As `RemoteClient.lineageOf`. */

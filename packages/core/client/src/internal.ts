@@ -27,6 +27,7 @@ export {
   forwarding,
   nodeRequestsOf,
   originOf,
+  reportForeignKeys,
   sharedClientOf,
   usesSeveralDatabases,
 } from './client-internals.ts'
@@ -60,7 +61,6 @@ export {
   type SqlSessionOptions,
 } from './sql-session/session-options.ts'
 export type { SessionMemory } from './sql-session/session-options.ts'
-export { substituteCounters } from './sql-session/session-counters.ts'
 export { SqlSession } from './sql-session/sql-session.ts'
 export { MENTIONS_COUNTER } from './sql-text/check-counters.ts'
 export {

@@ -343,6 +343,11 @@ export interface Statement {
    * are ignored unless the client has the cluster secret, because they could backdate a row.
    */
   readonly inputs?: StatementInputs | undefined
+  /**
+   * Set by the leader. From this statement on, its transaction may not change rows through a foreign
+   * key action.
+   */
+  readonly refusesActions?: boolean | undefined
 }
 
 export declare const Statement: MessageCodec<Statement>
@@ -455,9 +460,20 @@ export interface ClientRequestAlternatives {
   readonly purgeNode: PurgeNodeRequest
   readonly locate: LocateRequest
   readonly exportAccess: ExportAccessRequest
+  readonly reportForeignKeys: ForeignKeysReport
 }
 
 export declare const ClientRequest: MessageCodec<ClientRequest>
+
+/** A gateway tells the leader whether its token believes that foreign keys are off on all streams. */
+export interface ForeignKeysReport {
+  readonly database: string
+  readonly isOff: boolean
+  /** The report is ignored if this leader already has one, which may be newer. */
+  readonly isRepeated: boolean
+}
+
+export declare const ForeignKeysReport: MessageCodec<ForeignKeysReport>
 
 /** A write with a session and sequence number: it is executed exactly once. */
 export interface WriteRequest {

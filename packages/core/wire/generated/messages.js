@@ -1667,6 +1667,7 @@ export const Statement = {
     if (m.describeTables != null && m.describeTables !== false) w.uint32(40).bool(m.describeTables)
     if (m.inputs != null) StatementInputs.encode(m.inputs, w.uint32(50).fork(), q + 1).ldelim()
     if (m.rowsBytesMax != null && m.rowsBytesMax !== 0) w.uint32(120).uint32(m.rowsBytesMax)
+    if (m.refusesActions != null && m.refusesActions !== false) w.uint32(128).bool(m.refusesActions)
 
     return w
   },
@@ -1725,6 +1726,12 @@ export const Statement = {
         case 6: {
           if (u !== 2) break
           m.inputs = StatementInputs.decode(r, r.size(), undefined, q + 1, m.inputs)
+          continue
+        }
+        case 16: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.refusesActions = v
+          else delete m.refusesActions
           continue
         }
       }
@@ -2166,6 +2173,8 @@ export const ClientRequest = {
       LocateRequest.encode(m.body.value, w.uint32(3362).fork(), q + 1).ldelim()
     if (m.body.kind === 'exportAccess')
       ExportAccessRequest.encode(m.body.value, w.uint32(3370).fork(), q + 1).ldelim()
+    if (m.body.kind === 'reportForeignKeys')
+      ForeignKeysReport.encode(m.body.value, w.uint32(3522).fork(), q + 1).ldelim()
 
     return w
   },
@@ -2646,6 +2655,76 @@ export const ClientRequest = {
             m.body?.kind === 'exportAccess' ? m.body.value : undefined,
           )
           m.body = { kind: 'exportAccess', value }
+          continue
+        }
+        case 440: {
+          if (u !== 2) break
+          const value = ForeignKeysReport.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'reportForeignKeys' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'reportForeignKeys', value }
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const ForeignKeysReport = {
+  create: () => ({ database: '', isOff: false, isRepeated: false }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.isOff != null && m.isOff !== false) w.uint32(16).bool(m.isOff)
+    if (m.isRepeated != null && m.isRepeated !== false) w.uint32(24).bool(m.isRepeated)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ForeignKeysReport.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.isOff = v
+          else m.isOff = false
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.isRepeated = v
+          else m.isRepeated = false
           continue
         }
       }

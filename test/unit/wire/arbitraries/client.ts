@@ -191,6 +191,7 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
       status: fc.constant(undefined),
       check: fc.option(fc.record({ name: text, error: text }), { nil: undefined }),
     }),
+    reportForeignKeys: fc.record({ database: text, isOff: flag, isRepeated: flag }),
     grantCredit: fc.record({ requestId: natural, chunks: uint32 }),
   }),
 })

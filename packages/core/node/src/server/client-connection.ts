@@ -20,6 +20,7 @@ import { authorize } from './access/authorization.ts'
 import { SECRET_HOLDER, type Login } from './access/login-identity.ts'
 import type { ActiveClient, ActivityHandler } from './activity-handler.ts'
 import { handleAdminRequest } from './admin-handler.ts'
+import type { CascadeGuard } from './cascade-guard.ts'
 import { ClientActivity, type ClientTask } from './client-activity.ts'
 import type { ClientScheduler } from './client-scheduler.ts'
 import type { DatabaseLoad } from './database-load.ts'
@@ -62,6 +63,7 @@ export interface ClientConnectionOptions {
   readonly load: DatabaseLoad
   readonly activity: ActivityHandler
   readonly archive: ArchiveMonitor
+  readonly cascades: CascadeGuard
   readonly fleet: FleetHandler
   readonly tokenClock: TokenClock
   /** Whether the client is in the process of this node. */
@@ -90,6 +92,7 @@ export class ClientConnection implements ActiveClient {
   readonly #activityHandler: ActivityHandler
   readonly #activity: ClientActivity
   readonly #archive: ArchiveMonitor
+  readonly #cascades: CascadeGuard
   #isCancelled = false
   #metricsInFlight = 0
   #refusesWrites = false
@@ -111,6 +114,7 @@ export class ClientConnection implements ActiveClient {
     load,
     activity,
     archive,
+    cascades,
     fleet,
     tokenClock,
     isInProcess,
@@ -118,6 +122,7 @@ export class ClientConnection implements ActiveClient {
     this.startedMs = replica.clock.nowMs()
     this.#activityHandler = activity
     this.#archive = archive
+    this.#cascades = cascades
     this.#channel = channel
     this.#login = login
     this.#audit = audit
@@ -147,7 +152,14 @@ export class ClientConnection implements ActiveClient {
       replica.limits,
       replica.clock,
     )
-    this.#writes = new WriteHandler(replica, this.#uploads, quotas.sessions, login, tokenClock)
+    this.#writes = new WriteHandler(
+      replica,
+      this.#uploads,
+      quotas.sessions,
+      login,
+      tokenClock,
+      cascades,
+    )
     this.#reads = new ReadHandler(replica, quotas, login, fleet)
     this.#transactions = new TransactionHandler(
       replica,
@@ -156,6 +168,7 @@ export class ClientConnection implements ActiveClient {
       quotas,
       this.#responses,
       metrics,
+      (database, statement) => cascades.markStatement(login, database, statement),
     )
     channel.onFrame((frame) => {
       this.#responses.tasks.schedule(() => this.#onFrame(frame), frame.length)
@@ -416,6 +429,9 @@ export class ClientConnection implements ActiveClient {
         return responder.send(DONE)
       case 'reportArchive':
         this.#archive.receive(body.value)
+        return responder.send(DONE)
+      case 'reportForeignKeys':
+        this.#cascades.receive(this.#login, body.value)
         return responder.send(DONE)
       case 'metrics':
         return this.#sendMetrics(responder)

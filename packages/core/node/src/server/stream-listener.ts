@@ -20,6 +20,7 @@ import { answerJoinToken } from './access/answer-join-token.ts'
 import { type Login, SECRET_HOLDER } from './access/login-identity.ts'
 import type { LoginRegistry } from './access/login-registry.ts'
 import { ActivityHandler } from './activity-handler.ts'
+import { CascadeGuard } from './cascade-guard.ts'
 import { ClientConnection } from './client-connection.ts'
 import { ClientRelay } from './client-relay.ts'
 import { ClientScheduler } from './client-scheduler.ts'
@@ -54,6 +55,7 @@ export class StreamListener {
   readonly #usage: Usage | undefined
   readonly #activity: ActivityHandler
   readonly #archive: ArchiveMonitor
+  readonly #cascades: CascadeGuard
   readonly #load: DatabaseLoad
   readonly #fleet: FleetHandler
   readonly #tokenClock: TokenClock
@@ -82,6 +84,7 @@ export class StreamListener {
     this.#usage = usage
     this.#activity = new ActivityHandler(replica, logins, this.#connections)
     const isLeader = (): boolean => replica.raft.role === 'leader'
+    this.#cascades = new CascadeGuard(options.replica)
     this.#archive = new ArchiveMonitor({ clock, metrics, isLeader, onEvent: options.onEvent })
     this.#load = new DatabaseLoad(clock, options.readActiveMs ?? (() => 0))
     this.#fleet = new FleetHandler(replica, this.#load)
@@ -184,6 +187,7 @@ export class StreamListener {
       load: this.#load,
       activity: this.#activity,
       archive: this.#archive,
+      cascades: this.#cascades,
       fleet: this.#fleet,
       tokenClock: this.#tokenClock,
       isInProcess,

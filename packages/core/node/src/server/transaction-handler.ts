@@ -34,6 +34,9 @@ import { respondWith } from './write-handler.ts'
 
 type Body = Extract<ClientRequest['body'], { kind: 'begin' | 'step' | 'commit' | 'rollback' }>
 
+/** `CascadeGuard.markStatement` for the login of the stream. */
+type MarkStatement = (database: string, statement: Uint8Array) => Uint8Array
+
 export interface OpenTransaction {
   readonly database: number
   readonly name: string
@@ -99,6 +102,7 @@ export class TransactionHandler {
   readonly #quotas: ClientQuotas
   readonly #stream: ResponseStream
   readonly #metrics: RequestMetrics | undefined
+  readonly #mark: MarkStatement
   readonly #open = new Map<number, OpenTransaction>()
   /**
    * The transactions that have ended without their client asking for it, each with the error that
@@ -115,7 +119,9 @@ export class TransactionHandler {
     quotas: ClientQuotas,
     stream: ResponseStream,
     metrics: RequestMetrics | undefined,
+    mark: MarkStatement,
   ) {
+    this.#mark = mark
     this.#metrics = metrics
     this.#replica = replica
     this.#registry = registry
@@ -372,14 +378,15 @@ export class TransactionHandler {
       const message = `the transaction already has ${open.steps.size} statements in flight`
       throw limitExceeded('TOO_MANY_REQUESTS', 'stepsPerTransactionMax', message)
     }
-    const encoded =
-      'upload' in statement ? this.#uploads.take(statement.upload, responder) : statement
+    const sent = 'upload' in statement ? this.#uploads.take(statement.upload, responder) : statement
+    const encoded = open.readOnly ? sent : this.#mark(open.name, sent)
     const begin = open.beginning > 0 && {
       begin: { database: open.database, requestId: open.beginning },
     }
     const command = { kind: 'step' as const, transaction, statement: encoded, ...begin }
-    const transfer = 'upload' in statement ? [encoded.buffer as ArrayBuffer] : undefined
-    if (transfer) responder.uploadedSql = peekStatement(encoded)
+    const isUpload = 'upload' in statement
+    const transfer = isUpload && encoded === sent ? [sent.buffer as ArrayBuffer] : undefined
+    if (isUpload) responder.uploadedSql = peekStatement(encoded)
     responder.stream.attribute(
       responder,
       open.name,

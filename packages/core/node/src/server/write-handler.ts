@@ -16,6 +16,7 @@ import { checkedAccessChange } from './access/check-access-change.ts'
 import { authorizeWrite } from './access/authorization.ts'
 import type { Login } from './access/login-identity.ts'
 import { peekBatch } from './activity-sql.ts'
+import type { CascadeGuard } from './cascade-guard.ts'
 import { ImportHandler } from './import-handler.ts'
 import type { SessionOpener } from './quotas/session-opener.ts'
 import type { Uploads } from './quotas/uploads.ts'
@@ -47,6 +48,7 @@ export class WriteHandler {
   readonly #login: Login
   readonly #tokenClock: TokenClock
   readonly #imports: ImportHandler
+  readonly #cascades: CascadeGuard
 
   constructor(
     replica: Replica,
@@ -54,7 +56,9 @@ export class WriteHandler {
     sessions: SessionOpener,
     login: Login,
     tokenClock: TokenClock,
+    cascades: CascadeGuard,
   ) {
+    this.#cascades = cascades
     this.#replica = replica
     this.#uploads = uploads
     this.#sessions = sessions
@@ -98,8 +102,10 @@ export class WriteHandler {
   ): WriteOperation {
     const origin = responder.stream
     switch (operation.kind) {
-      case 'execute':
-        return { kind: 'execute', writes: operation.value, timeoutMs, origin }
+      case 'execute': {
+        const writes = this.#cascades.markWrites(this.#login, operation.value)
+        return { kind: 'execute', writes, timeoutMs, origin }
+      }
       case 'executeUploaded': {
         const batch = this.#uploads.take(operation.value.upload, responder)
         const writes = decodeBatch(batch)
@@ -107,6 +113,8 @@ export class WriteHandler {
         if (refusal) throw refusal
         origin.attribute(responder, writes.database, 'writes', batch.length)
         responder.uploadedSql = peekBatch(writes.statements)
+        const marked = this.#cascades.markWrites(this.#login, writes)
+        if (marked !== writes) return { kind: 'execute', writes: marked, timeoutMs, origin }
         return { kind: 'execute', writes, timeoutMs, origin, upload: batch.buffer }
       }
       case 'configureChanges':

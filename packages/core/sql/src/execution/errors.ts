@@ -66,6 +66,10 @@ const NO_TABLE_HINT =
 const SCHEMA_WRITE = 'table sqlite_master may not be modified'
 const SCHEMA_WRITE_HINT =
   'quorumlite does not allow direct writes to the schema table, even with PRAGMA writable_schema. Use ALTER TABLE instead. To restore a dump that contains virtual tables, use `quorumlite load`.'
+/** The start of the error after `Connection.refuseForeignKeyActions`. */
+const REFUSED_ACTION = 'foreign key action on table '
+const REFUSED_ACTION_HINT =
+  'Send the pragma and the statements that depend on it on the same connection or in the same request, for example with client.migrate(), or db.Conn() in Go. To run the statement with foreign keys enabled, send PRAGMA foreign_keys = ON first.'
 const QUERY_MEMORY_HINT = `Sort or group fewer rows, add an index, run fewer large queries at a time, or give queries more memory (${describeLimit('readerMemoryBytesMax')}).`
 const ROW_SIZE_HINT = `The maximum row size is ${ROW_BYTES_MAX} bytes (${describeLimit('rowBytesMax')}).`
 export const UNSAFE_FUNCTION: RegExp = /unsafe use of \S+\(\)/
@@ -257,6 +261,11 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
   if (error.interruptedBy === 'flag') return cancelled()
   if (error.deniedReason !== undefined) {
     return refuse('STATEMENT_REFUSED', refusalHint(error.deniedReason))
+  }
+  if (error.primaryCode === SQLITE_CONSTRAINT && error.message.startsWith(REFUSED_ACTION)) {
+    const child = error.message.slice(REFUSED_ACTION.length)
+    const message = `the statement would modify rows in table ${child} through a foreign key action: this token disabled foreign keys, but only on another stream`
+    return new QuorumliteError('STATEMENT_REFUSED', message, { hint: REFUSED_ACTION_HINT })
   }
   if (source.readOnly) {
     // A reader thread gets these codes when its snapshot was evicted or its database dropped.

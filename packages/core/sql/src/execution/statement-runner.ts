@@ -91,6 +91,7 @@ export class StatementRunner {
    * statement, and the total changes of all.
    */
   run(text: StatementText, budget: ResultBudget, timer: Timer): StatementResult {
+    if (text.refusesActions) this.#connection.refuseForeignKeyActions()
     const statement = prepareOrdinary(this.#connection, text)
     if (!statement) return this.#runScript(text, budget, timer)
     return this.#runOrdinary(statement, text, budget)

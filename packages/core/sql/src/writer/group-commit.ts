@@ -149,7 +149,7 @@ export function soleStatement({
   migration,
   settingsOn,
 }: StatementBatch): StatementText | undefined {
-  const hasOptions = foreignKeysOff || migration || settingsOn
+  const hasOptions = foreignKeysOff || migration || settingsOn || statements[0]?.refusesActions
   return statements.length === 1 && !hasOptions ? statements[0] : undefined
 }
 

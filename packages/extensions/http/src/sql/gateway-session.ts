@@ -5,12 +5,11 @@ import {
   type SessionStatement,
   type SettingChange,
   SqlSession,
-  substituteCounters,
 } from '@quorumlite/client/internal'
 import type { SqlValue } from '@quorumlite/wire'
 import { alterColumn } from './alter-column.ts'
 import type { RequestScope, SqlResult } from './request-scope.ts'
-import { followsUnusedOff, isChangedByTrial, refuseCascade } from './cascade-guard.ts'
+import { reportPragmas } from './foreign-key-reports.ts'
 
 const ROW_OPTIONS = { values: true, columnTypes: true, integers: 'bigint' } as const
 /**
@@ -21,7 +20,7 @@ const NO_MEMORY: SessionMemory = { counters: undefined, isAfterFailedCommit: fal
 
 /**
  * The SQL session of one stream of Hrana, or of one request of rqlite. It adds libSQL's ALTER COLUMN
- * to the session of the driver, and the check for a setting that a pool has left on another stream.
+ * to the session of the driver, and reports a setting that a pool may have left on another stream.
  */
 export class GatewaySession extends SqlSession<SqlValue[]> {
   readonly client: Client
@@ -48,8 +47,8 @@ export class GatewaySession extends SqlSession<SqlValue[]> {
 
   override async run(statement: SessionStatement, scope: RequestScope): Promise<SqlResult> {
     const { parsed } = statement
-    if (followsUnusedOff(parsed, this, this.isAutocommit))
-      await this.#refuseCascade([statement], scope)
+    const reported = reportPragmas([parsed], this, this.isAutocommit, scope.signal)
+    if (reported) await reported
     if (parsed.kind !== 'alterColumn') return super.run(statement, scope)
     const isAlone = this.isAutocommit
     try {
@@ -71,23 +70,8 @@ export class GatewaySession extends SqlSession<SqlValue[]> {
   ): Promise<SqlResult[]> {
     // gorqlite sends each request as a transaction, also one with nothing but the pragma.
     const isLone = statements.every(({ parsed }) => parsed.kind === 'setting')
-    const suspects = statements.filter(({ parsed }) => followsUnusedOff(parsed, this, isLone))
-    if (suspects.length > 0 && end === 'commit') await this.#refuseCascade(statements, scope)
+    const texts = statements.map(({ parsed }) => parsed)
+    await reportPragmas(texts, this, isLone, scope.signal)
     return super.runBlock(statements, end, scope)
-  }
-
-  async #refuseCascade(given: readonly SessionStatement[], scope: RequestScope): Promise<void> {
-    if (!this.isAutocommit && isChangedByTrial(given[0]!.parsed)) return
-    const statements = given.map(({ parsed, params }) => ({
-      parsed: { ...parsed, sql: substituteCounters(parsed.sql, this.memory.counters).sql },
-      params,
-    }))
-    if (!this.isAutocommit) return this.useTransaction(scope, (tx) => refuseCascade(tx, statements))
-    const options = { ...this.beginOptions, signal: scope.signal }
-    await using tx = await this.client.database(this.database).begin(options)
-    await refuseCascade(tx, statements).catch((error: unknown) => {
-      // A statement that ends the trial, as with OR ROLLBACK, reports its own error in the real run.
-      if (tx.ended?.code !== 'TRANSACTION_ROLLED_BACK') throw error
-    })
   }
 }

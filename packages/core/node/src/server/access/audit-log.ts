@@ -73,6 +73,7 @@ const ROUTINE = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
   'activity',
   'tokenUses',
   'reportArchive',
+  'reportForeignKeys',
   // A stopping node repeats this until the policy has acted, which records its changes of roles.
   'handOverVotes',
   // A purge sends these repeatedly. Only `beginPurge`, and the round that finds the purge complete,

@@ -30,6 +30,8 @@ export function authorize(
   switch (kind) {
     case 'query':
       return needsRole(principal, 'read', value.database) ?? needsAttached(principal, value.attach)
+    // A report affects only the writes of its own token.
+    case 'reportForeignKeys':
     case 'locate':
       return needsRole(principal, 'read', value.database)
     // Raw pages need the role `admin`, because their free space contains deleted rows.
