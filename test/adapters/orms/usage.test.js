@@ -103,6 +103,49 @@ await test('sequelize: rebuilds without inMigration lose no row, also in two pro
   )
 })
 
+const REBUILDS = {
+  changeColumn: (it, table) => it.changeColumn(table, 'a', { type: DataTypes.STRING }),
+  renameColumn: (it, table) => it.renameColumn(table, 'a', 'c'),
+  removeColumn: (it, table) => it.removeColumn(table, 'a'),
+  addConstraint: (it, table) => it.addConstraint(table, { type: 'unique', fields: ['a'] }),
+}
+
+await test('sequelize: rebuilds lose no row with own hooks, or as the first call', async () => {
+  const [db] = await createDatabase('unhooked')
+  for (const [method, rebuild] of Object.entries(REBUILDS)) {
+    for (const own of [{}, { hooks: { beforeCreate() {} } }]) {
+      const table = `${method}${own.hooks ? '_backup' : ''}`
+      await db.execute(`drop table if exists ${method};
+        CREATE TABLE \`${table}\` (id integer primary key, a text, b text)`)
+      const definition = () => db.query('select sql from sqlite_schema where name = ?', [table])
+      const before = await definition()
+      const sequelize = new Sequelize({ ...sequelizeOptions(db), logging: false, ...own })
+      let acknowledged = 0
+      const altering = { isDone: false }
+      const writing = (async () => {
+        for (; !altering.isDone; acknowledged++)
+          await db.execute(`insert into ${table} (b) values (1)`)
+      })()
+      await rebuild(sequelize.getQueryInterface(), table).finally(() => (altering.isDone = true))
+      await writing
+      assert.equal(await countOf(db, table), acknowledged)
+      assert.notDeepEqual(await definition(), before)
+      await assert.rejects(countOf(db, `${table}_backup`), /no such table/)
+      await sequelize.close()
+    }
+  }
+})
+
+await test('sequelize: overlapping rebuilds with own hooks lose no row', async () => {
+  const [db] = await createDatabase('overlapping')
+  await db.execute("create table t (a text, b text); insert into t values ('a', 'b')")
+  const sequelize = new Sequelize({ ...sequelizeOptions(db), logging: false, hooks: {} })
+  const change = (name) => sequelize.getQueryInterface().changeColumn('t', name, DataTypes.STRING)
+  const outcomes = await Promise.allSettled([change('a'), change('b')])
+  assert.deepEqual(outcomes.map(({ status }) => status).sort(), ['fulfilled', 'rejected'])
+  assert.deepEqual([...(await db.query('select * from t'))], [{ a: 'a', b: 'b' }])
+})
+
 await test('sequelize: a seed within inMigration can run transactions at once', async () => {
   const [db] = await createDatabase('seeded')
   const sequelize = openSequelize(db)

@@ -19,6 +19,7 @@ import {
   type SqlParameters,
 } from '@quorumlite/wire'
 import { SQLITE_READONLY } from './native-errors.ts'
+import { SequelizeRebuilds } from './sequelize-rebuilds.ts'
 import { fromDriverRows } from './shared/adapter-values.ts'
 import { MigrationScope } from './shared/migration-scope.ts'
 import {
@@ -38,9 +39,11 @@ export interface Target {
    * sends those of the whole process through one connection.
    */
   readonly allowsOverlap?: boolean
+  /** Whether the statements of Sequelize's table rebuilds are recognized and made atomic. */
+  readonly hasSequelizeRebuilds?: boolean
   /**
    * Set if the connections stand in for node-sqlite3 connections. They then use its defaults, and
-   * DROP TABLE affects child rows as in SQLite.
+   * DROP TABLE checks foreign keys if they are on.
    */
   readonly emulatesSqlite3?: boolean
   /** Whether writes are refused. Each transaction is then a read-only one. */
@@ -76,6 +79,7 @@ export function toTarget(
 export class Connection {
   readonly #target: Target
   readonly #session: SqlSession<object>
+  readonly #rebuilds: SequelizeRebuilds | undefined
   /** Settles when the next statement may begin. */
   #lastCall: Promise<unknown> = Promise.resolve()
   #queuedCount = 0
@@ -86,6 +90,8 @@ export class Connection {
   constructor(target: Target, settings: readonly SettingChange[] = []) {
     this.#target = target
     this.#session = this.#createSession(target.emulatesSqlite3 ? FOREIGN_KEYS_OFF : settings)
+    if (target.hasSequelizeRebuilds)
+      this.#rebuilds = new SequelizeRebuilds(target.database, (sql) => this.#run(parseSql(sql), []))
   }
 
   get settings(): readonly SettingChange[] {
@@ -99,7 +105,10 @@ export class Connection {
   /** Runs a statement or a script after the earlier ones. */
   run(parsed: ParsedSql, params: SqlParameters = []): Promise<RunResult<object>> {
     if (parsed.kind === 'commit' || parsed.kind === 'rollback') this.#releaseGuard()
-    return this.#run(this.#translate(parsed), params)
+    const run = (): Promise<RunResult<object>> => this.#run(this.#translate(parsed), params)
+    if (!this.#rebuilds || this.isInTransaction || MigrationScope.current(this.#target.database))
+      return run()
+    return this.#rebuilds.run(parsed.sql, run)
   }
 
   /**

@@ -61,7 +61,11 @@ export function sequelizeOptions(
   database: Database,
   options: AdapterOptions = {},
 ): SequelizeOptions {
-  const target = { ...toTarget(database, options, false), allowsOverlap: true }
+  const target = {
+    ...toTarget(database, options, false),
+    allowsOverlap: true,
+    hasSequelizeRebuilds: true,
+  }
   const dialectModule = createModule(() => target)
   // With the default storage, `:memory:`, all transactions would share one connection. With the
   // default mode, Sequelize would create the directory of the file, synchronously.
