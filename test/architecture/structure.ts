@@ -71,6 +71,7 @@ export const DIRECTORY_ORDER: Readonly<Record<string, readonly (string | readonl
     'reader',
     'import',
     'execution',
+    'execution/table-guard',
     'protocol',
   ],
 }

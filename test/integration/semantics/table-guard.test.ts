@@ -122,6 +122,12 @@ test('a table whose name has quotes keeps its child rows', async () => {
   await expect(on.execute('drop table `a"b\'`')).rejects.toMatchObject(refusal('child'))
 })
 
+test.each(['restrict', 'no action'])('a key with %s fails as in SQLite', async (action) => {
+  await on.execute(`create table child (a references t on delete cascade, b references t on delete ${action});
+    insert into child values (1, 2)`)
+  await expect(on.execute('drop table t')).rejects.toMatchObject({ code: 'CONSTRAINT_FOREIGNKEY' })
+})
+
 test('rows that reference their own table do not keep it', async () => {
   await on.execute(`create table node (id primary key, parent references node on delete cascade);
     insert into node values (1, 1), (2, 1)`)

@@ -60,7 +60,8 @@ describe('a change of the schema', () => {
       const queued = [await ann.mutate.book({ seat: 99 }), await ann.mutate.book({ seat: 2 })]
       await service.db
         .execute(`create table new (id text primary key, seat unique check (seat < 50), owner);
-        insert into new select * from booking; drop table booking; alter table new rename to booking`)
+        insert into new select * from booking; drop table booking; alter table new rename to booking;
+        drop trigger if exists count_sale`)
       ann.setOnline(true)
       expect(await Promise.all(queued.map(({ settled }) => settled))).toMatchObject([
         { error: { code: 'CONSTRAINT_CHECK' } },

@@ -9,8 +9,14 @@ import { textsOf } from './schema-queries.ts'
 const CHILDREN = `SELECT DISTINCT t.name FROM main.sqlite_schema t, temp.pragma_foreign_key_list(t.name, 'main') k
   WHERE t.type = 'table' AND instr(lower(t.sql), lower(?2)) AND k."table" = ?1 COLLATE NOCASE`
 const WITH_ACTION = `${CHILDREN} AND k.on_delete NOT IN ('NO ACTION', 'RESTRICT')`
-const ORPHAN =
-  "SELECT 1 FROM temp.pragma_foreign_key_check(?, 'main') WHERE parent = ? COLLATE NOCASE LIMIT 1"
+/** The ON DELETE actions of the keys by which rows of table ?1 miss their parent in table ?2. */
+const VIOLATED = `SELECT DISTINCT on_delete FROM temp.pragma_foreign_key_list(?1, 'main') WHERE id IN
+  (SELECT fkid FROM temp.pragma_foreign_key_check(?1, 'main') WHERE parent = ?2 COLLATE NOCASE)`
+/** SQLite's extended result code for a violated key that has no action. */
+const CONSTRAINT_CODES: ReadonlyMap<string, number> = new Map([
+  ['RESTRICT', 1811],
+  ['NO ACTION', 787],
+])
 const HINT =
   'DROP TABLE does not run ON DELETE actions. To rebuild the table, run all the statements in one transaction, script or migration. To remove it, first delete its rows or drop the tables that reference it.'
 
@@ -37,9 +43,16 @@ export class ChildRows {
 
   check(): void {
     for (const parent of this.#parents) {
-      const child = this.#find(CHILDREN, parent).find(
-        (name) => textsOf(this.#connection, ORPHAN, name, parent).length > 0,
+      const violations = this.#find(CHILDREN, parent).flatMap((child) =>
+        textsOf(this.#connection, VIOLATED, child, parent).map((action) => ({ child, action })),
       )
+      // Where SQLite would also have failed, its error is kept.
+      for (const [action, sqliteCode] of CONSTRAINT_CODES) {
+        if (!violations.some((violation) => violation.action === action)) continue
+        const options = { details: { sqliteCode } }
+        throw new QuorumliteError('CONSTRAINT_FOREIGNKEY', 'FOREIGN KEY constraint failed', options)
+      }
+      const child = violations[0]?.child
       if (child === undefined) continue
       const message = `cannot drop table ${parent}: rows in table ${child} still reference it`
       throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: HINT })
