@@ -1,6 +1,7 @@
 import type { QuorumliteError } from '@quorumlite/wire'
 import type { MiddlewareHandler } from 'hono'
 import { BodyReader } from './body-reader.ts'
+import { ONCE_HEADER, refuseRepeat } from './refuse-repeats.ts'
 import type { GatewayEnv } from './route-context.ts'
 import { endsClient, HttpError } from '../exchange/http-error.ts'
 import type { GatewayLimits } from '../options.ts'
@@ -21,6 +22,8 @@ export function createAuthentication(
     const header = incoming ? incoming.headers.authorization : c.req.header('authorization')
     const { user, token } = parseAuthorization(header)
     const caller = await logIn(clients, token, exchange)
+    const id = incoming ? incoming.headers[ONCE_HEADER] : c.req.header(ONCE_HEADER)
+    if (id) refuseRepeat(caller, String(id))
     c.set('client', caller.clientFor(exchange.address))
     c.set('caller', caller)
     c.set('user', user)
