@@ -4,6 +4,7 @@ import {
   closeBrackets,
   type CompletionSource,
   insertBracket,
+  moveCompletionSelection,
 } from '@codemirror/autocomplete'
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands'
 import { sql, SQLite } from '@codemirror/lang-sql'
@@ -87,14 +88,15 @@ export class SqlEditor {
         history(),
         closeBrackets(),
         bracketMatching(),
-        autocompletion({ icons: false }),
+        // Enter accepts the selected completion, so none is selected until the user picks one.
+        autocompletion({ icons: false, selectOnOpen: false }),
         syntaxHighlighting(SQL_HIGHLIGHTER),
         placeholder('select * from …'),
         this.#language.of(toLanguage(new Map())),
         // Without a completion, Tab leaves the editor.
         keymap.of([
           { key: 'Mod-Enter', run },
-          { key: 'Tab', run: acceptCompletion },
+          { key: 'Tab', run: acceptSelectedOrFirst },
         ]),
         keymap.of([...defaultKeymap, ...historyKeymap]),
         EditorView.contentAttributes.of({ 'aria-label': 'SQL', tabindex: '0' }),
@@ -128,6 +130,10 @@ export class SqlEditor {
   destroy(): void {
     this.#view.destroy()
   }
+}
+
+function acceptSelectedOrFirst(view: EditorView): boolean {
+  return acceptCompletion(view) || (moveCompletionSelection(true)(view) && acceptCompletion(view))
 }
 
 function toLanguage(tables: ReadonlyMap<string, string[]>): Extension {
