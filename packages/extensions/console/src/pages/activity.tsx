@@ -17,15 +17,26 @@ import { useResource } from '../ui/use-resource.ts'
 const ROWS_MAX = 200
 
 const WITHOUT_SQL: Record<string, string> = {
-  commits: 'Streaming commits, for example to an archiver',
+  commits: 'Streaming commits to an archiver or replica',
   pages: 'Streaming pages for an archive or backup',
   import: 'Importing a file',
   export: 'Exporting to a file',
 }
 
+/** The principal that nodes report for a client that has the cluster secret instead of a token. */
+const SECRET = '(secret)'
+
+const NOUNS: Record<string, string> = { commits: 'commit stream', pages: 'page stream' }
+
+const ENDS_STREAM =
+  'The stream will end, and no data will change. An archiver starts a new stream automatically.'
+
 const EFFECTS: Record<string, string> = {
   client:
     "The client's statements and transactions will be canceled and its connection closed. The client can still reconnect.",
+  commits: ENDS_STREAM,
+  pages: ENDS_STREAM,
+  export: 'The export will fail, and no data will change.',
   transaction:
     'The transaction will be rolled back, and the client will receive a CANCELLED error.',
 }
@@ -50,10 +61,11 @@ export function ActivityPage() {
       list.reload()
     }
     const verb = kind === 'client' ? 'Disconnect' : 'Cancel'
+    const noun = NOUNS[kind] ?? kind
     const dialog = (
       <Dialog
-        title={`${verb} ${principal}'s ${kind}?`}
-        action={`${verb} ${kind}`}
+        title={principal === SECRET ? `${verb} this ${noun}?` : `${verb} ${principal}'s ${noun}?`}
+        action={`${verb} ${noun}`}
         danger
         onSubmit={cancel}
       >
@@ -69,7 +81,7 @@ export function ActivityPage() {
       </Dialog>
     )
     return (
-      <Button label={`${verb} ${kind} ${id}`} onClick={() => showDialog(dialog)}>
+      <Button label={`${verb} ${noun} ${id}`} onClick={() => showDialog(dialog)}>
         {verb}
       </Button>
     )
@@ -130,14 +142,16 @@ function Lists(props: { list: ActivityList; cancelButton: (of: Activity) => prea
                       (WITHOUT_SQL[each.kind] ?? 'No statement')
                     )}
                     <small>
-                      {each.kind} {each.id} from {each.address}
+                      {NOUNS[each.kind] ?? each.kind} {each.id} from {each.address}
                     </small>
                   </td>
                   <td>
                     <State of={each} />
                   </td>
                   <td>{each.database}</td>
-                  <td>{each.principal}</td>
+                  <td>
+                    <Principal of={each} />
+                  </td>
                   <td class="number">{formatDuration(each.ageMs)}</td>
                   <td class="row-actions">{props.cancelButton(each)}</td>
                 </tr>
@@ -154,7 +168,9 @@ function Lists(props: { list: ActivityList; cancelButton: (of: Activity) => prea
           >
             {clients.slice(0, ROWS_MAX).map((each) => (
               <tr key={each.id}>
-                <th scope="row">{each.principal}</th>
+                <th scope="row">
+                  <Principal of={each} />
+                </th>
                 <td>
                   <State of={each} />
                 </td>
@@ -168,6 +184,15 @@ function Lists(props: { list: ActivityList; cancelButton: (of: Activity) => prea
         </div>
       </Card>
     </>
+  )
+}
+
+function Principal({ of: { principal } }: { of: Activity }) {
+  if (principal !== SECRET) return <>{principal}</>
+  return (
+    <span class="muted" title="A node, an archiver or another client that has the cluster secret">
+      Cluster secret
+    </span>
   )
 }
 
