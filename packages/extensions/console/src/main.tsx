@@ -9,6 +9,7 @@ import type { StagedEdits } from './sql/staged-edits.ts'
 import { applyTheme, currentTheme } from './theme.ts'
 import { Button } from './ui/controls.tsx'
 import { Overlays, showDialog } from './ui/dialogs.tsx'
+import { ignoreRepeats } from './ui/ignore-repeats.ts'
 import { ErrorNotice, Loading } from './ui/states.tsx'
 import { useResource } from './ui/use-resource.ts'
 
@@ -100,4 +101,5 @@ function SignedIn({ token, signOut }: { token: string; signOut: (isRefused: bool
 }
 
 applyTheme(currentTheme())
+ignoreRepeats()
 render(<Console />, document.body.appendChild(document.createElement('div')))

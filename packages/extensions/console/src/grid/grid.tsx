@@ -79,8 +79,8 @@ export function Grid(props: GridProps) {
     if (target) onMove(target)
     else if (event.key === 'Enter' && active.row < 0) onSort?.(active.column)
     else if (event.key === 'Enter' || event.key === 'F2') onOpen(event.shiftKey)
-    else if (event.key === 'Delete' || event.key === 'Backspace') props.onDelete?.()
-    else return
+    else if (event.key !== 'Delete' && event.key !== 'Backspace') return
+    else if (!event.repeat) props.onDelete?.()
     event.preventDefault()
   }
 

@@ -26,10 +26,13 @@ interface ButtonProps extends Children {
   readonly look?: 'primary' | 'danger' | 'quiet'
   readonly type?: 'submit'
   readonly disabled?: boolean
+  /** Whether each click of a double click counts. */
+  readonly repeats?: boolean
   readonly onClick?: () => unknown
 }
 
-export function Button({ icon, label, look, type, disabled, onClick, children }: ButtonProps) {
+export function Button(props: ButtonProps) {
+  const { icon, label, look, type, disabled, repeats, onClick, children } = props
   return (
     <button
       type={type ?? 'button'}
@@ -37,6 +40,7 @@ export function Button({ icon, label, look, type, disabled, onClick, children }:
       aria-label={label}
       title={label}
       disabled={disabled}
+      data-repeats={repeats}
       onClick={() => onClick?.()}
     >
       {icon && <Icon of={icon} />}

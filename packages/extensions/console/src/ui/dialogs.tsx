@@ -54,6 +54,8 @@ interface DialogProps extends Children {
   readonly action?: string | undefined
   readonly danger?: boolean
   readonly wide?: boolean
+  /** Whether the dialog cannot be submitted yet. */
+  readonly isWaiting?: boolean
   /** A name that the user has to type before the dialog can be submitted. */
   readonly confirmation?: string | undefined
   /** The dialog closes when this resolves, and shows the error if it rejects. */
@@ -61,17 +63,20 @@ interface DialogProps extends Children {
 }
 
 export function Dialog(props: DialogProps) {
-  const { title, action, danger, wide, confirmation, onSubmit, children } = props
+  const { title, action, danger, wide, isWaiting, confirmation, onSubmit, children } = props
   const element = useRef<HTMLDialogElement>(null)
   const titleId = useId()
   const [typed, setTyped] = useState('')
   const [work, setWork] = useState<{ progress?: number }>()
+  // State changes only at the next render, which a second submission can precede.
+  const isSubmitted = useRef(false)
   const [error, setError] = useState<Error>()
   useLayoutEffect(() => element.current!.showModal(), [])
 
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault()
-    if (work) return
+    if (isSubmitted.current) return
+    isSubmitted.current = true
     const data = new FormData(event.currentTarget as HTMLFormElement)
     const field: Fields = (name) => (data.get(name) as string | null) ?? ''
     setError(undefined)
@@ -80,6 +85,7 @@ export function Dialog(props: DialogProps) {
       await onSubmit?.(field, (progress) => setWork({ progress }))
       element.current?.close()
     } catch (cause) {
+      isSubmitted.current = false
       // A browser lets the user close a dialog even while it is busy. The error is then shown in a
       // new dialog, so that it is not lost.
       if (element.current?.open) setError(cause as Error)
@@ -119,7 +125,7 @@ export function Dialog(props: DialogProps) {
             <Button
               type="submit"
               look={danger ? 'danger' : 'primary'}
-              disabled={confirmation !== undefined && typed !== confirmation}
+              disabled={isWaiting || (confirmation !== undefined && typed !== confirmation)}
             >
               {action}
             </Button>
