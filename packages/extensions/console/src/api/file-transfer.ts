@@ -1,4 +1,5 @@
-import { type Gateway, noResponse } from './gateway.ts'
+import type { Gateway } from './gateway.ts'
+import { noResponse } from './gateway-error.ts'
 
 /** Receives the completed fraction of a transfer, from 0 to 1. */
 type OnProgress = (share: number) => void
@@ -8,7 +9,9 @@ export async function exportDatabase(
   name: string,
   onProgress: OnProgress,
 ): Promise<Blob> {
-  const response = await gateway.fetch('GET', ['api', 'databases', name, 'file'])
+  const response = await gateway.fetch('GET', ['api', 'databases', name, 'file'], {
+    timeoutMs: Infinity,
+  })
   const total = Number(response.headers.get('content-length'))
   let received = 0
   const counter = new TransformStream<Uint8Array, Uint8Array>({
@@ -19,7 +22,7 @@ export async function exportDatabase(
   })
   // The file is collected in a blob, because a browser keeps a large blob on disk.
   return new Response(response.body!.pipeThrough(counter)).blob().catch(() => {
-    throw noResponse('GET')
+    throw noResponse(false)
   })
 }
 
@@ -36,12 +39,22 @@ export async function importDatabase(
   url.searchParams.set('replace', String(replace))
   const request = new XMLHttpRequest()
   request.open('PUT', url)
-  request.setRequestHeader('authorization', gateway.authorization.authorization)
-  request.upload.onprogress = ({ loaded, total }) => onProgress(loaded / total)
-  const ended = new Promise((resolve) => (request.onloadend = resolve))
+  for (const [header, value] of Object.entries(gateway.headers(true)))
+    request.setRequestHeader(header, value)
+  let onEvent = (): void => undefined
+  request.upload.onprogress = ({ loaded, total }) => {
+    onProgress(loaded / total)
+    onEvent()
+  }
+  request.onloadend = () => onEvent()
   request.send((await isInWalMode(file)) ? inRollbackMode(file) : file)
-  await ended
-  if (request.status === 0) throw noResponse('PUT')
+  try {
+    while (request.readyState !== request.DONE)
+      await gateway.liveness.wait(new Promise<void>((resolve) => (onEvent = resolve)), Infinity)
+  } catch {
+    request.abort()
+  }
+  if (request.status === 0) throw noResponse(true)
   if (request.status !== 200) throw gateway.toError(request.status, request.responseText)
 }
 

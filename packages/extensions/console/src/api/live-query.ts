@@ -1,6 +1,6 @@
 import { fromHex, type Value } from '../values.ts'
-import { type ErrorBody, type Gateway, GatewayError, noResponse } from './gateway.ts'
-import { readLines } from './sql-client.ts'
+import { type Gateway, readLines } from './gateway.ts'
+import { type ErrorBody, GatewayError, noResponse } from './gateway-error.ts'
 
 export interface LiveRows {
   readonly columns: readonly string[]
@@ -21,9 +21,9 @@ export async function* followQuery(
   signal: AbortSignal,
 ): AsyncIterable<LiveRows> {
   const path = ['api', 'databases', database, 'live']
-  const response = await gateway.fetch('POST', path, { sql }, signal)
+  const response = await gateway.fetch('POST', path, { body: { sql }, signal })
   let isError = false
-  for await (const line of readLines(response, signal)) {
+  for await (const line of readLines(response)) {
     isError ||= line === 'event: error'
     if (!line.startsWith('data: ')) continue
     const data = line.slice('data: '.length)
@@ -31,7 +31,7 @@ export async function* followQuery(
     const { columns, rows } = JSON.parse(data, revive) as { columns: string[]; rows: WireValue[][] }
     yield { columns, rows: rows.map((row) => row.map(decode)) }
   }
-  throw noResponse('GET')
+  throw noResponse(false)
 }
 
 /**

@@ -2,7 +2,8 @@
 // https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md
 
 import { fromBase64, toBase64, type Value } from '../values.ts'
-import { type ErrorBody, type Gateway, GatewayError, noResponse } from './gateway.ts'
+import { type Gateway, readJson, readLines, type RequestOptions } from './gateway.ts'
+import { type ErrorBody, GatewayError, noResponse } from './gateway-error.ts'
 
 export interface Statement {
   readonly sql: string
@@ -34,6 +35,11 @@ type WireValue =
 
 type PipelineResult<T> = { type: 'ok'; response: T } | { type: 'error'; error: ErrorBody }
 
+interface BatchResult {
+  readonly step_results: ({ rows: WireValue[][] } | null)[]
+  readonly step_errors: (ErrorBody | null)[]
+}
+
 type CursorEntry =
   | { type?: undefined; baton: string | null }
   | { type: 'step_begin'; step: number; cols: { name: string | null }[] }
@@ -54,25 +60,31 @@ export class SqlClient {
 
   async query(statement: Statement, signal?: AbortSignal): Promise<Value[][]> {
     const request = { type: 'execute', stmt: toWire(statement) }
-    const { result } = await this.#request<{ result: { rows: WireValue[][] } }>(request, signal)
+    const { result } = await this.#request<{ result: { rows: WireValue[][] } }>(request, { signal })
     return result.rows.map((row) => row.map(decode))
   }
 
   /**
-   * Runs all statements or none, in one request.
+   * Runs all statements or none, in one request, and returns the rows of each.
    *
+   * @param mode a `trial` is rolled back
    * @throws StatementError
    */
-  async transaction(statements: readonly Statement[]): Promise<void> {
-    const steps = inSequence([{ sql: 'BEGIN' }, ...statements, { sql: 'COMMIT' }])
+  async transaction(
+    statements: readonly Statement[],
+    mode: 'read' | 'write' | 'trial',
+  ): Promise<Value[][][]> {
+    const end = mode === 'trial' ? 'ROLLBACK' : 'COMMIT'
+    const steps = inSequence([{ sql: 'BEGIN' }, ...statements, { sql: end }])
     const failed = { type: 'not', cond: { type: 'ok', step: steps.length - 1 } }
     const rollback = { condition: failed, stmt: { sql: 'ROLLBACK' } }
-    const { result } = await this.#request<{ result: { step_errors: (ErrorBody | null)[] } }>({
-      type: 'batch',
-      batch: { steps: [...steps, rollback] },
-    })
+    const { result } = await this.#request<{ result: BatchResult }>(
+      { type: 'batch', batch: { steps: [...steps, rollback] } },
+      { isChange: mode === 'write' },
+    )
     const step = result.step_errors.findIndex(Boolean)
     if (step >= 0) throw new StatementError(result.step_errors[step]!, step - 1)
+    return statements.map((_, i) => result.step_results[i + 1]!.rows.map((row) => row.map(decode)))
   }
 
   /**
@@ -81,13 +93,20 @@ export class SqlClient {
    *
    * @throws StatementError
    */
-  async *script(statements: readonly Statement[], signal: AbortSignal): AsyncIterable<ScriptEvent> {
+  async *script(
+    statements: readonly Statement[],
+    signal: AbortSignal,
+    isChange = false,
+  ): AsyncIterable<ScriptEvent> {
     const body = { baton: null, batch: { steps: inSequence(statements) } }
-    const response = await this.#gateway.fetch('POST', this.#path('cursor'), body, signal)
+    const options = { body, signal, isChange, timeoutMs: Infinity }
+    const response = await this.#gateway.fetch('POST', this.#path('cursor'), options)
+    let isComplete = false
     let baton: string | null = null
     let failure: StatementError | undefined
-    for await (const line of readLines(response, signal)) {
+    for await (const line of readLines(response)) {
       const entry = JSON.parse(line) as CursorEntry
+      isComplete = entry.type === 'replication_index' || entry.type === 'error'
       if (entry.type === undefined) baton = entry.baton
       else if (entry.type === 'row') yield { kind: 'row', values: entry.row.map(decode) }
       else if (entry.type === 'step_end') yield { kind: 'end', changes: entry.affected_row_count }
@@ -100,9 +119,10 @@ export class SqlClient {
       else if (entry.type !== 'replication_index')
         failure ??= new StatementError(entry.error, entry.step ?? -1)
     }
+    if (!isComplete) throw failure ?? noResponse(isChange)
     if (baton !== null) {
       const request = { type: 'get_autocommit' }
-      const closing = this.#request<{ is_autocommit: boolean }>(request, undefined, baton)
+      const closing = this.#request<{ is_autocommit: boolean }>(request, {}, baton)
       // This request fails if it reaches another gateway behind the same address, which does not
       // know the stream. The stream then times out by itself.
       const state = await closing.catch(() => undefined)
@@ -111,10 +131,10 @@ export class SqlClient {
     if (failure) throw failure
   }
 
-  async #request<T>(request: object, signal?: AbortSignal, baton?: string): Promise<T> {
+  async #request<T>(request: object, options: RequestOptions, baton?: string): Promise<T> {
     const body = { baton: baton ?? null, requests: [request, { type: 'close' }] }
-    const response = await this.#gateway.fetch('POST', this.#path('pipeline'), body, signal)
-    const [result] = ((await response.json()) as { results: [PipelineResult<T>] }).results
+    const response = await this.#gateway.fetch('POST', this.#path('pipeline'), { ...options, body })
+    const [result] = (await readJson<{ results: [PipelineResult<T>] }>(response)).results
     if (result.type === 'error') throw new GatewayError(result.error)
     return result.response
   }
@@ -130,27 +150,6 @@ function inSequence(statements: readonly Statement[]): object[] {
     ...(i > 0 && { condition: { type: 'ok', step: i - 1 } }),
     stmt: toWire(statement),
   }))
-}
-
-/** Yields the non-empty lines of a response while they arrive. */
-export async function* readLines(response: Response, signal: AbortSignal): AsyncIterable<string> {
-  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
-  let rest = ''
-  try {
-    for (;;) {
-      const { value } = await reader.read().catch((cause: unknown) => {
-        throw signal.aborted ? cause : noResponse('POST')
-      })
-      if (value === undefined) break
-      const lines = value.split('\n')
-      lines[0] = rest + lines[0]
-      rest = lines.pop()!
-      for (const line of lines) if (line !== '') yield line
-    }
-    if (rest !== '') yield rest
-  } finally {
-    await reader.cancel().catch(() => undefined)
-  }
 }
 
 function toWire({ sql, args = [] }: Statement): object {

@@ -177,7 +177,12 @@ function RestoreDialog({ gateway, database }: { gateway: Gateway; database: Arch
       onSubmit={async (field) => {
         const as = field('name')
         const body = { id: database.id, at: at ?? new Date(second * 1000), as }
-        const restored = await gateway.send<{ at: string }>('POST', ['archive', 'restores'], body)
+        const restored = await gateway.send<{ at: string }>(
+          'POST',
+          ['archive', 'restores'],
+          body,
+          Infinity,
+        )
         toast(`Restored ${as} as of ${formatTime(restored.at)}`)
         location.hash = linkTo('databases', as)
       }}

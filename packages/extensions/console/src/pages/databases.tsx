@@ -150,7 +150,12 @@ function CreateDialog({ gateway, reload, copyOf }: Change & { copyOf?: string })
       title={copyOf ? `Copy ${copyOf}` : 'New database'}
       action={copyOf ? 'Copy' : 'Create'}
       onSubmit={async (field) => {
-        await gateway.send('POST', ['databases'], { name: field('name'), copyOf })
+        await gateway.send(
+          'POST',
+          ['databases'],
+          { name: field('name'), copyOf },
+          copyOf ? Infinity : undefined,
+        )
         toast(`Created ${field('name')}`)
         reload()
       }}
@@ -241,9 +246,13 @@ function ImportDialog({ gateway, reload, replaces }: Change & { replaces?: strin
       </Field>
       {chosen?.hasWal && (
         <Notice tone="warning">
-          This database is in WAL mode. If {chosen.file.name}-wal exists in the same directory, it
-          contains the latest commits, which will not be imported. First close the program that is
-          using the database.
+          This database is in WAL mode, so its latest commits may be in {chosen.file.name}-wal,
+          which a browser cannot see. Close the program that is using the database, or import both
+          files with quorumlite load.
+          <label class="check">
+            <input key={chosen.file} type="checkbox" required /> There is no {chosen.file.name}-wal
+            file, or it is empty
+          </label>
         </Notice>
       )}
       {!replaces && (

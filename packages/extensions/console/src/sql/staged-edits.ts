@@ -1,4 +1,4 @@
-import { GatewayError } from '../api/gateway.ts'
+import { GatewayError } from '../api/gateway-error.ts'
 import { type SqlClient, type Statement, StatementError } from '../api/sql-client.ts'
 import type { Table } from './schema.ts'
 import type { TableRow } from './table-query.ts'
@@ -73,7 +73,7 @@ export class StagedEdits {
     const checks = checked.map((edit) => withArgs((bind) => this.#toCheck(edit, bind)))
     const changes = edits.map((edit) => withArgs((bind) => this.#toSql(edit, bind)))
     try {
-      await client.transaction([...checks, ...changes])
+      await client.transaction([...checks, ...changes], 'write')
     } catch (error) {
       const isConflict = error instanceof StatementError && /integer overflow/.test(error.message)
       const row = isConflict ? checked[error.index]?.row : undefined

@@ -3,7 +3,7 @@
 
 import { CircleAlert, type IconNode, Info, TriangleAlert } from 'lucide'
 import type { ComponentChildren } from 'preact'
-import { GatewayError } from '../api/gateway.ts'
+import { GatewayError } from '../api/gateway-error.ts'
 import { Button, type Children, Icon } from './controls.tsx'
 import type { Resource } from './use-resource.ts'
 
@@ -64,6 +64,7 @@ export function Loaded<T>(props: { from: Resource<T>; children: (data: T) => Com
   return (
     <>
       {error && <ErrorNotice error={error} retry={reload} />}
+      {error && data !== undefined && <p class="note">The information below is out of date.</p>}
       {data === undefined ? !error && <Loading /> : props.children(data)}
     </>
   )

@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import type { GatewayError } from '../api/gateway.ts'
+import type { GatewayError } from '../api/gateway-error.ts'
 import { followQuery, type LiveRows } from '../api/live-query.ts'
 import { useSession } from '../session.ts'
 import { useCounter } from './use-resource.ts'
@@ -19,7 +19,7 @@ const RETRY_MS = 1_000
  * AUTHENTICATION_FAILED, leads to the sign-in page.
  */
 const RESTARTING_ERROR_CODES =
-  /^(NO_RESPONSE|ERROR|CLOSED|STALE|UNAVAILABLE|NO_LEADER|NODE_STALLED|TIMEOUT|AUTHENTICATION_FAILED)$/
+  /^(NO_RESPONSE|ERROR|REFUSED|CLOSED|STALE|UNAVAILABLE|NO_LEADER|NODE_STALLED|TIMEOUT|AUTHENTICATION_FAILED)$/
 
 /**
  * Runs a live query while `isOn` is true. It starts again whenever `query` is a different object.

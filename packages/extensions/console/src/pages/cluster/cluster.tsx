@@ -72,8 +72,12 @@ export function ClusterPage(props: { cluster: Resource<Cluster>; figures: readon
                 <Topology members={cluster.members} />
               </div>
               <div class="details">
-                <Facts cluster={cluster} />
-                <MemberList members={cluster.members} reload={props.cluster.reload} />
+                <Facts cluster={cluster} isKnown={!props.cluster.error} />
+                <MemberList
+                  members={cluster.members}
+                  isKnown={!props.cluster.error}
+                  reload={props.cluster.reload}
+                />
               </div>
             </section>
             {problemsOf(cluster).length > 0 && (
@@ -104,7 +108,8 @@ export function ClusterPage(props: { cluster: Resource<Cluster>; figures: readon
   )
 }
 
-function Facts({ cluster: { members, leaderId, term, toleratedFailures } }: { cluster: Cluster }) {
+function Facts({ cluster, isKnown }: { cluster: Cluster; isKnown: boolean }) {
+  const { members, leaderId, term, toleratedFailures } = cluster
   const facts = {
     Leader: members.find(({ id }) => id === leaderId)?.name ?? 'None',
     'Members up': `${members.filter((member) => !isDown(member)).length} of ${members.length}`,
@@ -116,14 +121,15 @@ function Facts({ cluster: { members, leaderId, term, toleratedFailures } }: { cl
       {Object.entries(facts).map(([name, value]) => (
         <div>
           <dt>{name}</dt>
-          <dd title={value}>{value}</dd>
+          {isKnown ? <dd title={value}>{value}</dd> : <dd>Unknown</dd>}
         </div>
       ))}
     </dl>
   )
 }
 
-function MemberList({ members, reload }: { members: readonly Member[]; reload: () => void }) {
+function MemberList(props: { members: readonly Member[]; isKnown: boolean; reload: () => void }) {
+  const { members, isKnown, reload } = props
   const { gateway, me } = useSession()
   const askToTransfer = ({ id, name }: Member): void => {
     const transfer = async (): Promise<void> => {
@@ -152,7 +158,11 @@ function MemberList({ members, reload }: { members: readonly Member[]; reload: (
             </small>
           </th>
           <td title={member.problem ?? ''}>
-            <Badge tone={toneOf(member)}>{describeRole(member)}</Badge>
+            {isKnown ? (
+              <Badge tone={toneOf(member)}>{describeRole(member)}</Badge>
+            ) : (
+              <Badge>unknown</Badge>
+            )}
           </td>
           <td class="mono muted">{member.address}</td>
           <td class="muted">{member.version ?? '–'}</td>

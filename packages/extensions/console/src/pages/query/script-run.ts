@@ -1,4 +1,4 @@
-import { GatewayError } from '../../api/gateway.ts'
+import { GatewayError } from '../../api/gateway-error.ts'
 import type { LiveRows } from '../../api/live-query.ts'
 import { type SqlClient, StatementError } from '../../api/sql-client.ts'
 import { createCsvWriter } from '../../sql/csv.ts'
