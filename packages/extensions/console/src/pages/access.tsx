@@ -1,30 +1,14 @@
 import { Copy, KeyRound, Plus, Trash2, UserPlus, X } from 'lucide'
 import { useState } from 'preact/hooks'
-import type { Gateway } from '../api/gateway.ts'
 import type { Grant, Principal, Token } from '../api/types.ts'
-import { ALL_DATABASES, ROLES, useSession } from '../session.ts'
-import {
-  Badge,
-  Button,
-  Card,
-  Field,
-  Icon,
-  ListTable,
-  NameInput,
-  PageHeader,
-} from '../ui/controls.tsx'
-import { Dialog, showDialog, toast } from '../ui/dialogs.tsx'
+import { useSession } from '../session.ts'
+import { Badge, Button, Card, Field, Icon, ListTable, PageHeader } from '../ui/controls.tsx'
+import { Dialog, showDialog } from '../ui/dialogs.tsx'
 import { formatAgo, formatTime } from '../ui/format.ts'
 import { useSearch } from '../ui/search.tsx'
-import { Loaded, Notice } from '../ui/states.tsx'
+import { Loaded } from '../ui/states.tsx'
 import { useResource } from '../ui/use-resource.ts'
-
-interface Change {
-  readonly gateway: Gateway
-  readonly reload: () => void
-  /** The principal that the user is signed in as. */
-  readonly self: string
-}
+import { type Change, GrantDialog, OwnAccessNotice, scopeOf } from './grant-dialog.tsx'
 
 export function AccessPage() {
   const { gateway, me } = useSession()
@@ -99,16 +83,6 @@ function askToDelete(
   )
 }
 
-function OwnAccessNotice() {
-  return (
-    <Notice tone="warning">You are signed in as this principal, and may lock yourself out.</Notice>
-  )
-}
-
-function scopeOf(database: string): string {
-  return database === ALL_DATABASES ? 'all databases' : database
-}
-
 function PrincipalRow({
   principal: { name, grants },
   change,
@@ -156,7 +130,7 @@ function PrincipalRow({
             look="quiet"
             icon={Plus}
             label={`Grant a role to ${name}`}
-            onClick={() => showDialog(<GrantDialog principal={name} {...change} />)}
+            onClick={() => showDialog(<GrantDialog principal={name} grants={grants} {...change} />)}
           />
         </div>
       </td>
@@ -208,55 +182,6 @@ function TokenRow({ token, change }: { token: Token; change: Change }) {
         <Button look="quiet" icon={Trash2} label={`Revoke token ${id}`} onClick={revoke} />
       </td>
     </tr>
-  )
-}
-
-const ROLE_TEXTS = {
-  read: 'read: run queries',
-  write: 'write: read, plus modify rows and schema',
-  admin: 'admin: write, plus export, import and drop',
-}
-
-function GrantDialog({ gateway, reload, self, principal }: Change & { principal?: string }) {
-  const list = useResource((signal) => gateway.get('databases', signal), [])
-  return (
-    <Dialog
-      title={principal ? `Grant a role to ${principal}` : 'New principal'}
-      action={principal ? 'Grant' : 'Create'}
-      onSubmit={async (field) => {
-        const name = principal ?? field('name')
-        const path = ['principals', name, 'grants', field('database')]
-        await gateway.send('PUT', path, { role: field('role') })
-        toast(`Granted ${name} the ${field('role')} role on ${scopeOf(field('database'))}`)
-        reload()
-      }}
-    >
-      {!principal && (
-        <Field label="Name" help="The name of a user or service.">
-          <NameInput name="name" />
-        </Field>
-      )}
-      <Field label="Database">
-        <select name="database" required>
-          <option value="">Choose…</option>
-          {list.data?.databases.map(({ name }) => (
-            <option value={name}>{name}</option>
-          ))}
-          <option value={ALL_DATABASES}>All databases</option>
-        </select>
-      </Field>
-      <Field
-        label="Role"
-        help="The admin role on all databases also allows managing cluster members, the archive and access."
-      >
-        <select name="role">
-          {ROLES.map((role) => (
-            <option value={role}>{ROLE_TEXTS[role]}</option>
-          ))}
-        </select>
-      </Field>
-      {principal === self && <OwnAccessNotice />}
-    </Dialog>
   )
 }
 
