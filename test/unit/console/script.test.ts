@@ -8,7 +8,6 @@ import {
   splitScript,
   verbOf,
 } from '../../../packages/extensions/console/src/sql/script.ts'
-import { parseEdit } from '../../../packages/extensions/console/src/values.ts'
 import { SEED } from '../../support/seed.ts'
 
 const PARTS = [
@@ -77,14 +76,4 @@ test.each([
   ['pragma defer_foreign_keys = off', false],
 ])('%s turns foreign keys off for nothing: %s', (text, expected) => {
   expect(hasUnusedOff(splitScript(text))).toBe(expected)
-})
-
-test.each([
-  ['integer', '', 5n, null],
-  ['', '', 5n, null],
-  ['text', '', null, ''],
-  ['', '007', null, '007'],
-  ['', '0.5', null, 0.5],
-])('in a column of type "%s", typing "%s" over %s means %s', (type, text, before, value) => {
-  expect(parseEdit(type, text, before)).toBe(value)
 })

@@ -36,6 +36,7 @@ export function toText(value: Value): string {
 
 export function toLiteral(value: Value): string {
   if (value === null) return 'NULL'
+  if (value === Infinity || value === -Infinity) return value > 0 ? '9e999' : '-9e999'
   if (typeof value === 'string') return `'${value.replaceAll("'", "''")}'`
   return typeof value === 'object' ? `x'${toHex(value)}'` : toText(value)
 }
@@ -72,27 +73,82 @@ export function parseAs(type: ValueType, text: string): Value | undefined {
 
 const DECIMAL = /^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i
 
+/** https://sqlite.org/datatype3.html#determination_of_column_affinity */
+function affinityOf(declaredType: string): 'integer' | 'text' | 'none' | 'real' | 'numeric' {
+  if (/int/i.test(declaredType)) return 'integer'
+  if (/char|clob|text/i.test(declaredType)) return 'text'
+  if (/^(any)?$|blob/i.test(declaredType)) return 'none'
+  return /real|floa|doub/i.test(declaredType) ? 'real' : 'numeric'
+}
+
 /**
  * Guesses the value that a user means by the text typed for a column. It is a number if it looks
  * like one. It stays text in a text column, and in a column without affinity if the previous value
  * was text or a leading zero or plus sign would be lost.
- * https://sqlite.org/datatype3.html#determination_of_column_affinity
  */
 export function parseFor(declaredType: string, text: string, before: Cell = null): Value {
-  const isText = !/int/i.test(declaredType) && /char|clob|text/i.test(declaredType)
-  const hasNoAffinity = /^(any)?$|blob/i.test(declaredType)
-  if (isText || (hasNoAffinity && (typeOf(before) === 'text' || /^\+|^0\d/.test(text)))) return text
-  return parseAs('integer', text) ?? parseAs('real', text) ?? text
+  const affinity = affinityOf(declaredType)
+  const staysText = typeOf(before) === 'text' || LOOKS_LIKE_CODE.test(text)
+  if (affinity === 'text' || (affinity === 'none' && staysText)) return text
+  return parseBlobLiteral(text) ?? parseAs('integer', text) ?? parseAs('real', text) ?? text
+}
+
+/** A phone number or a postal code, whose first character a number would lose. */
+const LOOKS_LIKE_CODE = /^\+|^0\d/
+
+export function parseBlobLiteral(text: string): Uint8Array | undefined {
+  const digits = /^x'((?:[\da-f]{2})*)'$/i.exec(text.trim())?.[1]
+  return digits === undefined ? undefined : fromHex(digits)
 }
 
 /**
- * Like `parseFor`, but for an edited cell: clearing a numeric cell gives NULL, not an empty text.
+ * Like `parseFor`, but for an edited cell. Outside of text, `NULL` and an empty cell mean NULL.
+ * Returns undefined if the user has to be asked, because the text has several meanings or would not
+ * be stored as typed.
  */
-export function parseEdit(declaredType: string, text: string, before: Cell = null): Value {
-  const isNumeric = typeof parseFor(declaredType, '0', before) !== 'string'
-  return text === '' && isNumeric && typeOf(before) !== 'text'
-    ? null
-    : parseFor(declaredType, text, before)
+export function parseEdit(
+  declaredType: string,
+  text: string,
+  before: Cell = null,
+): Value | undefined {
+  const affinity = affinityOf(declaredType)
+  const wasText = typeOf(before) === 'text'
+  if (affinity === 'text' || (wasText && (affinity === 'none' || text === ''))) return text
+  if (/^(null)?$/i.test(text.trim())) return null
+  const value = parseFor(declaredType, text, before)
+  if (typeOf(value) === 'blob') return value
+  if (/blob/i.test(declaredType) || /^\s*x'/i.test(text)) return undefined
+  const isForNumbers = affinity === 'integer' || affinity === 'real' || NUMERIC.test(declaredType)
+  if (typeof value === 'string') {
+    const expectsNumber = isForNumbers || ['integer', 'real'].includes(typeOf(before))
+    return (expectsNumber && !wasText) || conversionOf(declaredType, value) ? undefined : value
+  }
+  // Digits without a point or an exponent give a real only if they exceed 64 bits.
+  const isRounded =
+    typeof value === 'number' && (!/[.e]/i.test(text) || digitsOf(text) !== digitsOf(String(value)))
+  const losesPrefix = !isForNumbers && LOOKS_LIKE_CODE.test(text)
+  return isRounded || losesPrefix || conversionOf(declaredType, value) ? undefined : value
+}
+
+/** Other types with numeric affinity, such as DATE and JSON, usually hold text. */
+const NUMERIC = /num|dec|bool|money/i
+
+/** Returns the significant digits of a decimal number. */
+function digitsOf(text: string): string {
+  return text.replace(/e.*|\D/gi, '').replace(/^0+|0+$/g, '')
+}
+
+/** Describes how the affinity of a column would alter a value. Undefined if it would not. */
+export function conversionOf(declaredType: string, value: Value): string | undefined {
+  const affinity = affinityOf(declaredType)
+  if (affinity === 'none') return undefined
+  if (affinity === 'text')
+    return typeof value === 'number' ? 'This column would store the number as text.' : undefined
+  if (typeof value === 'string' && DECIMAL.test(value.trim()))
+    return 'This column would store the text as a number.'
+  if (affinity === 'real' && typeof value === 'bigint' && BigInt(Number(value)) !== value)
+    return 'This column would round the integer.'
+  return undefined
 }
 
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))

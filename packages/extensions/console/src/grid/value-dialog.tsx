@@ -1,10 +1,20 @@
 import { Download } from 'lucide'
 import { useState } from 'preact/hooks'
 import { saveFile } from '../api/file-transfer.ts'
-import { parseAs, toText, typeOf, type Value, type ValueType } from '../values.ts'
+import {
+  conversionOf,
+  parseAs,
+  parseBlobLiteral,
+  toText,
+  typeOf,
+  type Value,
+  type ValueType,
+} from '../values.ts'
 import { Button, Choice, Field } from '../ui/controls.tsx'
 import { Dialog } from '../ui/dialogs.tsx'
 import { formatBytes } from '../ui/format.ts'
+import { Notice } from '../ui/states.tsx'
+import { EditedText } from './edited-text.ts'
 
 const TYPES: readonly ValueType[] = ['null', 'integer', 'real', 'text', 'blob']
 
@@ -22,22 +32,35 @@ const SHOWN_BLOB_BYTES_MAX = 64 * 1024
 interface ValueDialogProps {
   readonly column: string
   readonly value: Value
+  /** The type that decides the column's affinity. */
+  readonly declaredType?: string
+  /** Whether `value` was typed into the cell, and the user has yet to choose its type. */
+  readonly isUnclear?: boolean
+  /** Whether `value` has the bytes of a text that is not valid UTF-8. */
+  readonly isInvalidText?: boolean
   /** Receives the edited value. Without this callback, the dialog is read-only. */
   readonly onChange?: ((value: Value) => void) | undefined
 }
 
 /** A dialog that shows a whole value with its type, and optionally lets the user edit both. */
-export function ValueDialog({ column, value: initial, onChange }: ValueDialogProps) {
-  const [type, setType] = useState(typeOf(initial))
-  // The original value is kept until the user types, because a text area changes line endings.
+export function ValueDialog(props: ValueDialogProps) {
+  const { column, value: initial, declaredType = '', isUnclear, onChange } = props
+  const [type, setType] = useState(isUnclear ? undefined : typeOf(initial))
   const [loaded, setLoaded] = useState(initial)
-  const [typed, setTyped] = useState<string>()
+  const [typed, setTyped] = useState<EditedText>()
   const isUntouched = typed === undefined && type === typeOf(loaded)
   const isLarge = loaded instanceof Uint8Array && loaded.length > SHOWN_BLOB_BYTES_MAX
-  const text = typed ?? toText(isLarge ? loaded.subarray(0, 1024) : loaded)
-  const value = isUntouched ? loaded : isLarge && type !== 'null' ? undefined : parseAs(type, text)
+  const text = typed ?? EditedText.of(toText(isLarge ? loaded.subarray(0, 1024) : loaded))
+  const parse = (): Value | undefined => {
+    if (!type || (isLarge && type !== 'null')) return undefined
+    return (type === 'blob' ? parseBlobLiteral(text.value) : undefined) ?? parseAs(type, text.value)
+  }
+  const value = isUntouched ? loaded : parse()
   const submit = (): void => {
+    if (!type) throw new Error('Choose a type.')
     if (value === undefined) throw new Error(`Invalid ${type} value. ${FORMS[type]}`)
+    const conversion = conversionOf(declaredType, value)
+    if (conversion) throw new Error(`${conversion} Choose another type.`)
     onChange!(value)
   }
   const loadFile = async (file: File | undefined): Promise<void> => {
@@ -47,8 +70,20 @@ export function ValueDialog({ column, value: initial, onChange }: ValueDialogPro
   }
   return (
     <Dialog title={column} action={onChange && 'Stage'} wide onSubmit={submit}>
+      {isUnclear && (
+        <Notice tone="warning">
+          This input is ambiguous, or cannot be stored exactly in this column. Correct it, and
+          choose the type that you mean.
+        </Notice>
+      )}
+      {props.isInvalidText && (
+        <Notice tone="warning">
+          This text is not valid UTF-8, so its bytes are shown. If you change them, the value is
+          stored with the type that you choose.
+        </Notice>
+      )}
       {onChange && (
-        <Choice
+        <Choice<ValueType | undefined>
           label="Type"
           value={type}
           options={TYPES.map((it) => [it, it])}
@@ -60,7 +95,7 @@ export function ValueDialog({ column, value: initial, onChange }: ValueDialogPro
         help={
           isLarge
             ? `Showing the first 1 KiB of ${formatBytes(loaded.length)}.`
-            : onChange
+            : onChange && type
               ? FORMS[type]
               : ''
         }
@@ -72,8 +107,8 @@ export function ValueDialog({ column, value: initial, onChange }: ValueDialogPro
           spellcheck={false}
           readOnly={!onChange || isLarge}
           disabled={type === 'null'}
-          value={type === 'null' ? 'NULL' : text}
-          onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+          value={type === 'null' ? 'NULL' : text.shown}
+          onInput={({ currentTarget }) => setTyped(text.changedTo(currentTarget.value))}
         />
       </Field>
       {type === 'blob' && (

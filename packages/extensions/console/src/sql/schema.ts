@@ -4,6 +4,7 @@ export interface TableEntry {
   readonly name: string
   readonly kind: 'table' | 'view' | 'virtual'
   readonly hasRowid: boolean
+  readonly isStrict: boolean
 }
 
 export interface Column {
@@ -22,7 +23,15 @@ export interface Column {
 export interface Table extends TableEntry {
   readonly columns: readonly Column[]
   /** The columns that identify a row. Empty if none do, as in a view. */
-  readonly key: readonly string[]
+  readonly key: readonly KeyColumn[]
+  /** Whether a constraint may skip or replace rows instead of failing. */
+  readonly hasConflictClause: boolean
+}
+
+interface KeyColumn {
+  readonly name: string
+  /** The collation under which the key is unique, if it may differ from the column's own. */
+  readonly collation?: string | undefined
 }
 
 export interface TableDetails {
@@ -31,15 +40,16 @@ export interface TableDetails {
   readonly definitions: readonly { type: string; name: string; sql: string }[]
 }
 
-const USER_TABLES = `select name, type, wr from temp.pragma_table_list
+const USER_TABLES = `select name, type, wr, strict from temp.pragma_table_list
   where schema = 'main' and type <> 'shadow' and name not like 'sqlite\\_%' escape '\\'`
 
 export async function listTables(client: SqlClient, signal?: AbortSignal): Promise<TableEntry[]> {
   const rows = await client.query({ sql: `${USER_TABLES} order by name collate nocase` }, signal)
-  return rows.map(([name, kind, withoutRowid]) => ({
+  return rows.map(([name, kind, withoutRowid, strict]) => ({
     name: name as string,
     kind: kind as TableEntry['kind'],
     hasRowid: kind !== 'view' && !withoutRowid,
+    isStrict: Boolean(strict),
   }))
 }
 
@@ -50,7 +60,12 @@ export async function describeTable(
 ): Promise<Table> {
   const sql = `select name, type, "notnull", dflt_value, pk, hidden from temp.pragma_table_xinfo(?)
     where hidden <> 1`
-  const rows = await client.query({ sql, args: [entry.name] }, signal)
+  const read = (text: string) => client.query({ sql: text, args: [entry.name] }, signal)
+  const [rows, definitions] = await Promise.all([
+    read(sql),
+    read(`select sql from sqlite_schema where type = 'table' and name = ?`),
+  ])
+  const definition = (definitions[0]?.[0] ?? '') as string
   const columns = rows.map(([name, type, notNull, defaultSql, keyPosition, hidden]) => ({
     name: name as string,
     type: type as string,
@@ -59,7 +74,14 @@ export async function describeTable(
     keyPosition: Number(keyPosition),
     isGenerated: Boolean(hidden),
   }))
-  return { ...entry, columns, key: keyOf(entry, columns) }
+  const isCollated = entry.kind === 'table' && !entry.hasRowid && /collate/i.test(definition)
+  const key = isCollated
+    ? (
+        await read('select name, coll from temp.pragma_index_xinfo(?) where key order by seqno')
+      ).map(([name, collation]) => ({ name: name as string, collation: collation as string }))
+    : keyOf(entry, columns).map((name) => ({ name }))
+  const hasConflictClause = /\bconflict\b[^]*\b(ignore|replace)\b/i.test(definition)
+  return { ...entry, columns, key, hasConflictClause }
 }
 
 /**
@@ -75,6 +97,11 @@ function keyOf({ hasRowid }: TableEntry, columns: readonly Column[]): string[] {
     .filter(({ keyPosition }) => keyPosition > 0)
     .toSorted((a, b) => a.keyPosition - b.keyPosition)
     .map(({ name }) => name)
+}
+
+/** Returns the type that decides a column's affinity. ANY has none only in a STRICT table. */
+export function typeForAffinity({ isStrict }: Table, { type }: Column): string {
+  return !isStrict && /^any$/i.test(type) ? 'numeric' : type
 }
 
 export async function readDetails(

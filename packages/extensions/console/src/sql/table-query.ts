@@ -1,6 +1,17 @@
 import type { SqlClient, Statement } from '../api/sql-client.ts'
+import { toCaselessGlob } from './caseless-glob.ts'
+import { type Bind, collate, isRow, withArgs } from './row-conditions.ts'
 import type { Table } from './schema.ts'
-import { type Cell, Excerpt, fromHex, parseFor, quoteName, type Value } from '../values.ts'
+import type { TableRow, WholeValue } from './table-row.ts'
+import {
+  type Cell,
+  Excerpt,
+  fromHex,
+  parseBlobLiteral,
+  parseFor,
+  quoteName,
+  type Value,
+} from '../values.ts'
 
 export const OPERATORS = [
   '=',
@@ -24,12 +35,6 @@ export interface Filter {
 export interface Order {
   readonly column: number
   readonly descending: boolean
-}
-
-export interface TableRow {
-  /** The values of `Table.key`. */
-  readonly key: readonly Value[]
-  readonly cells: readonly Cell[]
 }
 
 /** Larger values are loaded as excerpts, so that a block of rows has a bounded size. */
@@ -56,8 +61,9 @@ export class TableQuery {
     const args = conditions.flatMap((condition) => condition.args ?? [])
     this.#from = { sql: `from ${quoteName(table.name)} as t${where}`, args }
     // The key makes the order total, so that blocks of rows neither overlap nor miss a row.
-    const names = order ? [table.columns[order.column]!.name, ...table.key] : table.key
-    const terms = names.map((name) => `${columnOf(name)}${order?.descending ? ' desc' : ''}`)
+    const keys = table.key.map(({ name, collation }) => columnOf(name) + collate(collation))
+    const sorted = order ? [columnOf(table.columns[order.column]!.name), ...keys] : keys
+    const terms = sorted.map((term) => `${term}${order?.descending ? ' desc' : ''}`)
     this.#orderBy = terms.length > 0 ? ` order by ${terms.join(', ')}` : ''
   }
 
@@ -69,28 +75,37 @@ export class TableQuery {
 
   async rows(offset: number, limit: number, signal?: AbortSignal): Promise<TableRow[]> {
     const { key, columns } = this.#table
-    const terms = [...key.map(columnOf), ...columns.map(({ name }) => excerptOf(columnOf(name)))]
+    const terms = [
+      ...key.map(({ name }) => columnOf(name)),
+      ...columns.map(({ name }) => excerptOf(columnOf(name))),
+    ]
     const rows = await this.#client.query(this.#select(terms, offset, limit), signal)
     return rows.map((row) => ({
       key: row.slice(0, key.length),
       cells: row.slice(key.length).map(toCell),
+      wholes: new Map(),
     }))
   }
 
   /**
-   * Loads the whole value of a cell that was loaded as an excerpt. Returns undefined if the row no
-   * longer exists.
+   * Loads the whole value of an inexact cell, and records it in the row. Returns undefined if the
+   * row no longer exists.
    */
   async value(row: TableRow, offset: number, column: number): Promise<Value | undefined> {
     const { name, key, columns } = this.#table
     const term = columnOf(columns[column]!.name)
-    const where = key.map((each) => `${columnOf(each)} = ?`).join(' and ')
-    const byKey = {
-      sql: `select ${term} from ${quoteName(name)} as t where ${where}`,
-      args: row.key,
-    }
-    const rows = await this.#client.query(key.length > 0 ? byKey : this.#select([term], offset, 1))
-    return rows[0]?.[0]
+    const isText = `typeof(${term}) = 'text'`
+    const terms = [isText, `iif(${isText}, cast(${term} as blob), ${term})`]
+    const byKey = (bind: Bind): string =>
+      `select ${terms.join(', ')} from ${quoteName(name)} as t where ${isRow(this.#table, row, bind)}`
+    const statement = key.length > 0 ? withArgs(byKey) : this.#select(terms, offset, 1)
+    const [found] = await this.#client.query(statement)
+    if (!found) return undefined
+    const whole = found[0]
+      ? decodeText(found[1] as Uint8Array)
+      : { value: found[1]!, isInvalidText: false }
+    row.wholes.set(column, whole)
+    return whole.value
   }
 
   #select(terms: readonly string[], offset: number, limit: number): Statement {
@@ -112,11 +127,14 @@ function toCondition({ columns }: Table, { column, operator, text }: Filter): St
   const term = columnOf(name)
   if (operator === 'is null' || operator === 'is not null') return { sql: `${term} ${operator}` }
   if (operator === 'contains' || operator === 'starts with') {
-    const pattern = `${operator === 'contains' ? '%' : ''}${text.replace(/[\\%_]/g, '\\$&')}%`
+    const isAnywhere = operator === 'contains'
+    // LIKE ignores case only in ASCII.
+    if (/[^\0-\x7f]/.test(text))
+      return { sql: `${term} glob ?`, args: [`${isAnywhere ? '*' : ''}${toCaselessGlob(text)}*`] }
+    const pattern = `${isAnywhere ? '%' : ''}${text.replace(/[\\%_]/g, '\\$&')}%`
     return { sql: `${term} like ? escape '\\'`, args: [pattern] }
   }
-  const digits = /^x'((?:[\da-f]{2})*)'$/i.exec(text)?.[1]
-  const value = digits === undefined ? parseFor(type, text) : fromHex(digits)
+  const value = parseBlobLiteral(text) ?? parseFor(type, text)
   // Both forms are compared, because a column without affinity may hold the number or its text.
   if (operator === '=') return { sql: `${term} in (?, ?)`, args: [value, text] }
   if (operator === '≠') return { sql: `coalesce(${term} not in (?, ?), 1)`, args: [value, text] }
@@ -128,6 +146,15 @@ function excerptOf(term: string): string {
   const start = `iif(typeof(${term}) = 'blob', 'b' || hex(substr(${term}, 1, 32)), 't' || substr(${term}, 1, 200))`
   const size = `octet_length(${term})`
   return `iif(${size} > ${CELL_BYTES_MAX}, '${MARK}' || ${size} || ${start}, ${term})`
+}
+
+function decodeText(bytes: Uint8Array): WholeValue {
+  try {
+    const value = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)
+    return { value, isInvalidText: false }
+  } catch {
+    return { value: bytes, isInvalidText: true }
+  }
 }
 
 function toCell(value: Value): Cell {

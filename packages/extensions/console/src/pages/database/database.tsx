@@ -8,7 +8,7 @@ import { Badge, Choice, Icon } from '../../ui/controls.tsx'
 import { useSearch } from '../../ui/search.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
 import { useResource } from '../../ui/use-resource.ts'
-import { TableData } from './table-data.tsx'
+import { type RowChoice, TableData } from './table-data.tsx'
 import { TableSchema } from './table-schema.tsx'
 
 export function DatabasePage(props: { database: string; table: string | undefined }) {
@@ -80,6 +80,7 @@ const VIEWS = [
 function TablePane(props: { client: SqlClient; database: string; entry: TableEntry }) {
   const { client, database, entry } = props
   const [view, setView] = useState<'data' | 'schema'>('data')
+  const [choice, setChoice] = useState<RowChoice>({ filters: [] })
   const table = useResource((signal) => describeTable(client, entry, signal), [])
   return (
     <section class="main-pane">
@@ -93,7 +94,13 @@ function TablePane(props: { client: SqlClient; database: string; entry: TableEnt
       <Loaded from={table}>
         {(described) =>
           view === 'data' ? (
-            <TableData client={client} database={database} table={described} />
+            <TableData
+              client={client}
+              database={database}
+              table={described}
+              choice={choice}
+              onChoose={setChoice}
+            />
           ) : (
             <TableSchema client={client} database={database} table={described} />
           )

@@ -1,4 +1,5 @@
-import type { TableQuery, TableRow } from '../../sql/table-query.ts'
+import type { TableQuery } from '../../sql/table-query.ts'
+import type { TableRow } from '../../sql/table-row.ts'
 
 const BLOCK_ROWS = 100
 const BLOCKS_MAX = 50

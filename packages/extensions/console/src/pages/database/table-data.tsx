@@ -1,21 +1,23 @@
 import { Maximize2, Plus, RefreshCw, Rows3, Trash2, Undo2 } from 'lucide'
-import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { useCallback, useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { SqlClient } from '../../api/sql-client.ts'
 import { Grid, type GridRow, type Position } from '../../grid/grid.tsx'
 import { ValueDialog } from '../../grid/value-dialog.tsx'
 import { hasRole, useSession } from '../../session.ts'
-import type { Table } from '../../sql/schema.ts'
-import { StagedEdits } from '../../sql/staged-edits.ts'
+import { type Table, typeForAffinity } from '../../sql/schema.ts'
 import { type Filter, type Order, TableQuery } from '../../sql/table-query.ts'
-import { Excerpt, parseEdit, quoteName, toText, type Value } from '../../values.ts'
-import { Badge, Button, CodeBlock, Switch } from '../../ui/controls.tsx'
-import { Dialog, showDialog, toast } from '../../ui/dialogs.tsx'
+import { isInexact, type TableRow } from '../../sql/table-row.ts'
+import { parseEdit, quoteName, toText, type Value } from '../../values.ts'
+import { Badge, Button, Switch } from '../../ui/controls.tsx'
+import { Dialog, showDialog } from '../../ui/dialogs.tsx'
 import { formatCount, plural } from '../../ui/format.ts'
 import { LiveBadge } from '../../ui/live-badge.tsx'
-import { SqlText } from '../../ui/sql-text.tsx'
 import { Empty, ErrorNotice, Loading } from '../../ui/states.tsx'
 import { type LiveState, useLiveQuery } from '../../ui/use-live-query.ts'
 import { useCounter } from '../../ui/use-resource.ts'
+import { StagedEdits } from '../../sql/staged-edits.ts'
+import { CellEditor } from './cell-editor.tsx'
+import { EditActions } from './edit-actions.tsx'
 import { FilterChips, FilterForm } from './filter-bar.tsx'
 import { RowCache } from './row-cache.ts'
 
@@ -26,18 +28,33 @@ const START: Position = { row: 0, column: 0 }
  */
 const LIVE_PAUSE_MS = 300
 
+/** Which rows are shown, and in which order. */
+export interface RowChoice {
+  readonly filters: readonly Filter[]
+  readonly order?: Order | undefined
+}
+
+interface TableDataProps {
+  readonly client: SqlClient
+  readonly database: string
+  readonly table: Table
+  readonly choice: RowChoice
+  readonly onChoose: (choice: RowChoice) => void
+}
+
 /**
  * The editable rows of a table. The grid shows the unsaved new rows first, and then the rows of the
  * query.
  */
-export function TableData(props: { client: SqlClient; database: string; table: Table }) {
-  const { client, database } = props
+export function TableData(props: TableDataProps) {
+  const { client, database, onChoose } = props
+  const { filters, order } = props.choice
   const { me } = useSession()
   const edits = useStagedEdits(database, props.table)
   const { table, inserts } = edits
   const { columns } = table
-  const [filters, setFilters] = useState<readonly Filter[]>([])
-  const [order, setOrder] = useState<Order>()
+  /** The rows that will be marked for deletion once their large values are loaded. */
+  const marking = useRef(new Set<TableRow>()).current
   const [active, setActive] = useState(START)
   const [isEditing, setEditing] = useState(false)
   const [round, refresh] = useCounter()
@@ -55,7 +72,7 @@ export function TableData(props: { client: SqlClient; database: string; table: T
   )
   earlier.current = rows
   // Live updates are paused while the user edits, because the rows must not move.
-  const isHeld = isEditing || edits.size > 0
+  const isHeld = isEditing || edits.size > 0 || marking.size > 0
   const live = useWrites(database, table, isLive, rows.isLoaded && !isHeld, refresh)
   useEffect(() => rows.start(), [rows])
   // The previous row count is kept during a refresh until the rows are counted again, so that the
@@ -85,39 +102,61 @@ export function TableData(props: { client: SqlClient; database: string; table: T
     }
   }
 
-  const mayWrite = hasRole(me, 'write', database) && table.key.length > 0
+  const mayWrite = hasRole(me, 'write', database) && table.key.length > 0 && !edits.isLocked
   const stored = rows.at(active.row - inserts.length)
   const row = rowAt(active.row)
   const column = columns[active.column] ?? columns[0]!
   const cell = row?.cells[active.column]
   const mayEdit = mayWrite && !column.isGenerated && row?.state !== 'deleted'
 
+  const added = inserts[active.row]
+  const offset = active.row - inserts.length
+  const declaredType = typeForAffinity(table, column)
+
   const stage = (value: Value): void => {
     if (stored) edits.update(stored, active.column, value)
-    else inserts[active.row]?.values.set(active.column, value)
+    else added?.values.set(active.column, value)
     render()
   }
-  const openDialog = async (): Promise<void> => {
-    const offset = active.row - inserts.length
-    const value =
-      cell instanceof Excerpt ? await query.value(stored!, offset, active.column) : (cell ?? null)
+  const loadWhole = async (index: number): Promise<Value> => {
+    const value = await query.value(stored!, offset, index)
     if (value === undefined) throw new Error('This row no longer exists.')
-    showDialog(
-      <ValueDialog column={column.name} value={value} onChange={mayEdit ? stage : undefined} />,
-    )
+    return value
+  }
+  const showError = (title: string) => (error: Error) =>
+    showDialog(<Dialog title={title} children={<ErrorNotice error={error} />} />)
+  const dialogProps = { column: column.name, declaredType, onChange: mayEdit ? stage : undefined }
+  const isPartial = isInexact(cell) && !row?.isEdited?.(active.column)
+  const openDialog = async (): Promise<void> => {
+    const value = isPartial ? await loadWhole(active.column) : ((cell ?? null) as Value)
+    const isInvalidText = isPartial && stored!.wholes.get(active.column)!.isInvalidText
+    showDialog(<ValueDialog {...dialogProps} value={value} isInvalidText={isInvalidText} />)
   }
   const open = (whole: boolean): void => {
     if (!row) return
     const fitsLine =
       typeof cell === 'string' ? !/[\r\n]/.test(cell) : !cell || typeof cell !== 'object'
-    if (mayEdit && fitsLine && !whole) return setEditing(true)
-    openDialog().catch((error: Error) =>
-      showDialog(<Dialog title={column.name} children={<ErrorNotice error={error} />} />),
+    if (mayEdit && fitsLine && !isPartial && !whole) return setEditing(true)
+    openDialog().catch(showError(column.name))
+  }
+  // A deletion replaces all values, so saving has to compare each of them in full.
+  const markForDeletion = async (target: TableRow): Promise<void> => {
+    const missing = [...columns.keys()].filter(
+      (i) => isInexact(target.cells[i]) && !columns[i]!.isGenerated && !target.wholes.has(i),
     )
+    marking.add(target)
+    try {
+      if (missing.length > 0) await Promise.all(missing.map(loadWhole))
+      if (!edits.isLocked) edits.toggleDeletion(target)
+    } finally {
+      marking.delete(target)
+      render()
+    }
   }
   const toggleDeletion = (): void => {
-    if (stored) edits.toggleDeletion(stored)
-    else if (row) inserts.splice(active.row, 1)
+    if (added) inserts.splice(active.row, 1)
+    else if (stored && row?.state === 'deleted') edits.toggleDeletion(stored)
+    else if (stored && !marking.has(stored)) markForDeletion(stored).catch(showError('Delete row'))
     render()
   }
   const insert = (): void => {
@@ -127,11 +166,14 @@ export function TableData(props: { client: SqlClient; database: string; table: T
   }
   const sort = (by: number): void => {
     const descending = order?.column === by
-    setOrder(descending && order.descending ? undefined : { column: by, descending })
+    onChoose({
+      filters,
+      order: descending && order.descending ? undefined : { column: by, descending },
+    })
     setActive({ row: -1, column: by })
   }
   const filter = (next: readonly Filter[]): void => {
-    setFilters(next)
+    onChoose({ filters: next, order })
     setActive({ ...active, row: 0 })
   }
   const editor = isEditing && (
@@ -140,7 +182,10 @@ export function TableData(props: { client: SqlClient; database: string; table: T
       text={toText((cell ?? null) as Value)}
       onDone={(text) => {
         setEditing(false)
-        if (text !== undefined) stage(parseEdit(column.type, text, cell))
+        if (text === undefined) return
+        const value = parseEdit(declaredType, text, cell)
+        if (value === undefined) showDialog(<ValueDialog {...dialogProps} value={text} isUnclear />)
+        else stage(value)
       }}
     />
   )
@@ -208,7 +253,12 @@ export function TableData(props: { client: SqlClient; database: string; table: T
         {isLive && (isHeld ? <Badge>Paused while you edit</Badge> : <LiveBadge of={live} />)}
         <span class="spacer" />
         {edits.size > 0 ? (
-          <EditActions client={client} edits={edits} onDone={refresh} />
+          <EditActions
+            client={client}
+            edits={edits}
+            isStaging={marking.size > 0}
+            refresh={refresh}
+          />
         ) : (
           <span class="keys">
             <kbd>Enter</kbd> {mayWrite ? 'edit' : 'open'}
@@ -264,78 +314,4 @@ function useStagedEdits(database: string, table: Table): StagedEdits {
     if (!edits.get(key)?.size) edits.set(key, new StagedEdits(table))
     return edits.get(key)!
   }, [table])
-}
-
-function EditActions(props: { client: SqlClient; edits: StagedEdits; onDone: () => void }) {
-  const { client, edits, onDone } = props
-  const rows = plural(edits.size, 'row')
-  const discard = (): void => {
-    edits.clear()
-    onDone()
-  }
-  const save = async (): Promise<void> => {
-    await edits.save(client)
-    toast(`Saved ${rows}`)
-    onDone()
-  }
-  const askToDiscard = (): void =>
-    showDialog(
-      <Dialog
-        title={`Discard your changes to ${rows}?`}
-        action="Discard"
-        danger
-        onSubmit={discard}
-      />,
-    )
-  const review = (): void =>
-    showDialog(
-      <Dialog title={`Save ${rows}?`} action="Save" wide onSubmit={save}>
-        <p>
-          These statements will run in a single transaction. If another client has changed the same
-          values, nothing will be saved.
-        </p>
-        <CodeBlock label="Statements">
-          <SqlText sql={`${edits.preview().join(';\n')};`} />
-        </CodeBlock>
-      </Dialog>,
-    )
-  return (
-    <>
-      <strong>{rows} not saved</strong>
-      <Button onClick={askToDiscard}>Discard</Button>
-      <Button look="primary" onClick={review}>
-        Review and save
-      </Button>
-    </>
-  )
-}
-
-/**
- * The input for editing a cell in place. It calls `onDone` when it loses the focus. The text is
- * undefined after Escape, or if nothing was typed.
- */
-function CellEditor(props: { label: string; text: string; onDone: (text?: string) => void }) {
-  const input = useRef<HTMLInputElement>(null)
-  const typed = useRef<string | undefined>(undefined)
-  useLayoutEffect(() => {
-    input.current!.focus({ preventScroll: true })
-    input.current!.select()
-  }, [])
-  const onKeyDown = (event: KeyboardEvent): void => {
-    if (event.isComposing || !['Enter', 'Escape', 'Tab'].includes(event.key)) return
-    event.preventDefault()
-    if (event.key === 'Escape') typed.current = undefined
-    input.current!.closest<HTMLElement>('[role=grid]')!.focus()
-  }
-  return (
-    <input
-      ref={input}
-      aria-label={props.label}
-      defaultValue={props.text}
-      spellcheck={false}
-      onInput={({ currentTarget }) => (typed.current = currentTarget.value)}
-      onKeyDown={onKeyDown}
-      onBlur={() => props.onDone(typed.current)}
-    />
-  )
 }
