@@ -1,17 +1,17 @@
 import { render } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { Gateway } from './api/gateway.ts'
-import { forgetQueries } from './pages/query/history.ts'
+import { forgetQueries } from './runs/history.ts'
 import { SignIn } from './pages/sign-in.tsx'
 import { SessionContext } from './session.ts'
 import { Shell } from './shell.tsx'
-import type { StagedEdits } from './sql/staged-edits.ts'
 import { applyTheme, currentTheme } from './theme.ts'
 import { Button } from './ui/controls.tsx'
 import { Overlays, showDialog } from './ui/dialogs.tsx'
 import { ignoreRepeats } from './ui/ignore-repeats.ts'
 import { ErrorNotice, Loading } from './ui/states.tsx'
 import { useResource } from './ui/use-resource.ts'
+import { UserWork } from './user-work.ts'
 
 /**
  * The key of the token in `sessionStorage`, where it outlasts a reload but no other tab can read
@@ -19,6 +19,15 @@ import { useResource } from './ui/use-resource.ts'
  */
 const TOKEN_KEY = 'quorumlite.token'
 const GRANTS_EVERY_MS = 10_000
+
+/** The work of the latest principal. It is dropped when another principal signs in. */
+let work = UserWork.stored()
+
+function resumeWork(principal: string): UserWork {
+  if (work?.principal !== principal) work = new UserWork(principal)
+  work.resume()
+  return work
+}
 
 /**
  * Returns the token of this tab, taking it from a link with `#token=` if there is one. A browser
@@ -44,8 +53,14 @@ function Console() {
     setToken(given)
   }
   const signOut = (isRefused: boolean): void => {
+    // A request with an earlier token may be refused after the user has signed in again.
+    if (sessionStorage.getItem(TOKEN_KEY) !== token) return
     sessionStorage.clear()
-    if (!isRefused) forgetQueries()
+    if (isRefused) work?.suspend()
+    else {
+      forgetQueries()
+      work = undefined
+    }
     showDialog(undefined)
     setRefused(isRefused)
     setToken(null)
@@ -55,7 +70,11 @@ function Console() {
       {token ? (
         <SignedIn key={token} token={token} signOut={signOut} />
       ) : (
-        <SignIn wasRefused={wasRefused} onToken={signIn} />
+        <SignIn
+          wasRefused={wasRefused}
+          unsavedBy={work?.hasEdits || work?.draft ? work.principal : undefined}
+          onToken={signIn}
+        />
       )}
       <Overlays />
     </>
@@ -63,11 +82,8 @@ function Console() {
 }
 
 function SignedIn({ token, signOut }: { token: string; signOut: (isRefused: boolean) => void }) {
-  const { gateway, edits } = useMemo(
-    () => ({
-      gateway: new Gateway(new URL('..', location.href), token, () => signOut(true)),
-      edits: new Map<string, StagedEdits>(),
-    }),
+  const gateway = useMemo(
+    () => new Gateway(new URL('..', location.href), token, () => signOut(true)),
     [],
   )
   const me = useResource((signal) => gateway.get('me', signal), [], GRANTS_EVERY_MS)
@@ -75,8 +91,9 @@ function SignedIn({ token, signOut }: { token: string; signOut: (isRefused: bool
   const fleet = me.data?.fleet
   const cluster = fleet?.clusters.find((name) => name === chosen) ?? fleet?.cluster
   gateway.cluster = cluster
+  const resumed = useMemo(() => me.data && resumeWork(me.data.name), [me.data?.name])
   const session = useMemo(
-    () => me.data && { gateway, edits, me: me.data, cluster, chooseCluster },
+    () => me.data && { gateway, work: resumed!, me: me.data, cluster, chooseCluster },
     [me.data, cluster],
   )
   if (session) {
@@ -102,4 +119,7 @@ function SignedIn({ token, signOut }: { token: string; signOut: (isRefused: bool
 
 applyTheme(currentTheme())
 ignoreRepeats()
+addEventListener('beforeunload', (event) => {
+  if (work?.hasEdits || work?.isWriting) event.preventDefault()
+})
 render(<Console />, document.body.appendChild(document.createElement('div')))

@@ -2,7 +2,7 @@ import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
 import type { Gateway } from './api/gateway.ts'
 import type { AccessRole, Me } from './api/types.ts'
-import type { StagedEdits } from './sql/staged-edits.ts'
+import type { UserWork } from './user-work.ts'
 
 /** The state that lasts from signing in to signing out. */
 export interface Session {
@@ -11,11 +11,7 @@ export interface Session {
   /** In a fleet: the cluster that the pages Cluster and Activity show. */
   readonly cluster: string | undefined
   readonly chooseCluster: (name: string) => void
-  /**
-   * The unsaved edits by database and table. They are kept here so that a visit to another page
-   * does not lose them.
-   */
-  readonly edits: Map<string, StagedEdits>
+  readonly work: UserWork
 }
 
 export const SessionContext = createContext<Session | undefined>(undefined)

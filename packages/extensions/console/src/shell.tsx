@@ -26,7 +26,7 @@ import { linkTo, useRoute } from './route.ts'
 import { hasRole, useSession } from './session.ts'
 import { applyTheme, currentTheme, type Theme } from './theme.ts'
 import { Button, Icon } from './ui/controls.tsx'
-import { Dialog, showDialog } from './ui/dialogs.tsx'
+import { Dialog, showDialog, toast } from './ui/dialogs.tsx'
 import { Empty } from './ui/states.tsx'
 import { useResource } from './ui/use-resource.ts'
 
@@ -40,9 +40,14 @@ const PAGES = [
   { path: 'access', title: 'Access', icon: KeyRound, needsAdmin: true },
 ] as const
 
+/** How often the tables that have unsaved edits are checked for having been dropped. */
+const ORPHANS_EVERY_MS = 3_000
+/** Signing out waits this long for that check, because it must work without a gateway. */
+const SIGN_OUT_WAIT_MS = 2_000
+
 /** The navigation, and the page selected by the URL. */
 export function Shell({ signOut }: { signOut: () => void }) {
-  const { gateway, me, edits, cluster: shown } = useSession()
+  const { gateway, me, work, cluster: shown } = useSession()
   const [path, database, table] = useRoute()
   const pages = PAGES.filter((each) =>
     each.path === 'fleet'
@@ -60,19 +65,25 @@ export function Shell({ signOut }: { signOut: () => void }) {
     document.title = [table, database, page?.title, 'quorumlite'].filter(Boolean).join(' · ')
   }, [page, database, table])
 
-  const hasEdits = (): boolean => [...edits.values()].some(({ size }) => size > 0)
-  useEffect(() => {
-    const ask = (event: Event): void => void (hasEdits() && event.preventDefault())
-    addEventListener('beforeunload', ask)
-    return () => removeEventListener('beforeunload', ask)
-  }, [])
+  const discardOrphans = async (): Promise<void> => {
+    const tables = await work.discardOrphanedEdits(gateway)
+    if (tables.length > 0)
+      toast(`Discarded your edits to ${tables.join(', ')}, which no longer exists`)
+  }
+  useResource(discardOrphans, [path, database, table], ORPHANS_EVERY_MS)
 
-  const askToSignOut = (): void =>
+  const askToSignOut = async (): Promise<void> => {
+    await Promise.race([
+      discardOrphans(),
+      new Promise((resolve) => setTimeout(resolve, SIGN_OUT_WAIT_MS)),
+    ])
+    if (!work.hasEdits) return signOut()
     showDialog(
       <Dialog title="Sign out?" action="Discard and sign out" danger onSubmit={signOut}>
         <p>You have unsaved changes.</p>
       </Dialog>,
     )
+  }
 
   return (
     <div class="shell">
@@ -101,12 +112,7 @@ export function Shell({ signOut }: { signOut: () => void }) {
             <strong title={me.name}>{me.name}</strong>
           </div>
           <ThemeButton />
-          <Button
-            look="quiet"
-            icon={LogOut}
-            label="Sign out"
-            onClick={() => (hasEdits() ? askToSignOut() : signOut())}
-          />
+          <Button look="quiet" icon={LogOut} label="Sign out" onClick={askToSignOut} />
         </div>
       </header>
       <main ref={main} tabIndex={-1}>
@@ -120,7 +126,9 @@ export function Shell({ signOut }: { signOut: () => void }) {
             <DatabasesPage />
           ))}
         {page?.path === 'query' && <QueryPage database={database} />}
-        {page?.path === 'archive' && <ArchivePage archiver={cluster.data?.archiver} />}
+        {page?.path === 'archive' && (
+          <ArchivePage archiver={cluster.error ? undefined : cluster.data?.archiver} />
+        )}
         {page?.path === 'access' && <AccessPage />}
         {!page && (
           <Empty icon={Compass} title="Page not found">
@@ -141,6 +149,7 @@ function ThemeButton() {
     <Button
       look="quiet"
       icon={{ system: Monitor, light: Sun, dark: Moon }[theme]}
+      repeats
       label={`Theme: ${theme}. Switch to ${next}`}
       onClick={() => {
         applyTheme(next)

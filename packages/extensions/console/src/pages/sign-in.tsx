@@ -1,7 +1,14 @@
 import { Button, CodeBlock, Field } from '../ui/controls.tsx'
 import { Notice } from '../ui/states.tsx'
 
-export function SignIn(props: { wasRefused: boolean; onToken: (token: string) => void }) {
+interface SignInProps {
+  readonly wasRefused: boolean
+  /** The principal whose unsaved work this page still holds. */
+  readonly unsavedBy: string | undefined
+  readonly onToken: (token: string) => void
+}
+
+export function SignIn(props: SignInProps) {
   const submit = (event: Event): void => {
     event.preventDefault()
     const data = new FormData(event.currentTarget as HTMLFormElement)
@@ -17,6 +24,11 @@ export function SignIn(props: { wasRefused: boolean; onToken: (token: string) =>
         </div>
         {props.wasRefused && (
           <Notice tone="danger">This token is invalid, expired or revoked.</Notice>
+        )}
+        {props.unsavedBy && (
+          <Notice tone="neutral">
+            To keep your unsaved work, sign in as {props.unsavedBy} without reloading this page.
+          </Notice>
         )}
         <Field label="Token">
           <input

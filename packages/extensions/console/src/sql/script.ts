@@ -62,6 +62,10 @@ export function isRead(statement: ScriptStatement): boolean {
 
 const FOREIGN_KEYS = /\bforeign_keys["'`\]]?\s*[=(]\s*["'`[]?(\w+)/i
 
+export function setsForeignKeys(statement: ScriptStatement): boolean {
+  return verbOf(statement) === 'pragma' && FOREIGN_KEYS.test(statement.sql)
+}
+
 /**
  * Whether the script turns foreign keys off without a write after that. The pragma then has no
  * effect, because the next run starts with foreign keys on again.

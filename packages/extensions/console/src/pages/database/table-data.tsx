@@ -15,7 +15,6 @@ import { LiveBadge } from '../../ui/live-badge.tsx'
 import { Empty, ErrorNotice, Loading } from '../../ui/states.tsx'
 import { type LiveState, useLiveQuery } from '../../ui/use-live-query.ts'
 import { useCounter } from '../../ui/use-resource.ts'
-import { StagedEdits } from '../../sql/staged-edits.ts'
 import { CellEditor } from './cell-editor.tsx'
 import { EditActions } from './edit-actions.tsx'
 import { FilterChips, FilterForm } from './filter-bar.tsx'
@@ -49,8 +48,8 @@ interface TableDataProps {
 export function TableData(props: TableDataProps) {
   const { client, database, onChoose } = props
   const { filters, order } = props.choice
-  const { me } = useSession()
-  const edits = useStagedEdits(database, props.table)
+  const { me, work } = useSession()
+  const edits = useMemo(() => work.editsOf(database, props.table), [props.table])
   const { table, inserts } = edits
   const { columns } = table
   /** The rows that will be marked for deletion once their large values are loaded. */
@@ -301,17 +300,4 @@ function useWrites(
     return () => clearTimeout(timer)
   }, [isDue, live])
   return live
-}
-
-/**
- * Returns the unsaved edits of a table. Existing edits keep the columns that they were made for,
- * even if the table has been altered since.
- */
-function useStagedEdits(database: string, table: Table): StagedEdits {
-  const { edits } = useSession()
-  return useMemo(() => {
-    const key = `${database}/${table.name}`
-    if (!edits.get(key)?.size) edits.set(key, new StagedEdits(table))
-    return edits.get(key)!
-  }, [table])
 }

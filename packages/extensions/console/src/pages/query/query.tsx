@@ -2,23 +2,22 @@ import { Database, ListTree, Play, Square, SquareTerminal } from 'lucide'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { SqlClient } from '../../api/sql-client.ts'
 import { linkTo } from '../../route.ts'
-import { useSession } from '../../session.ts'
+import { hasRole, useSession } from '../../session.ts'
 import { listColumns } from '../../sql/schema.ts'
-import { isDestructive, isRead, type ScriptStatement, splitScript } from '../../sql/script.ts'
+import { isDestructive, type ScriptStatement, splitScript } from '../../sql/script.ts'
 import { Button, CodeBlock, Switch } from '../../ui/controls.tsx'
 import { Dialog, showDialog } from '../../ui/dialogs.tsx'
-import { formatAgo } from '../../ui/format.ts'
 import { SqlText } from '../../ui/sql-text.tsx'
 import { Empty, Loaded, Loading } from '../../ui/states.tsx'
 import { useLiveQuery } from '../../ui/use-live-query.ts'
 import { useCounter, useResource } from '../../ui/use-resource.ts'
-import { forgetQueries, pastQueries, rememberQuery } from './history.ts'
+import { recordStatus, rememberQueries } from '../../runs/history.ts'
+import { QueryHistory } from './query-history.tsx'
+import { QueryRun, statusOf } from '../../runs/query-run.ts'
 import { Results } from './results.tsx'
-import { liveStatementOf, runScript, type ScriptRun, withLiveRows } from './script-run.ts'
+import { liveStatementOf, withLiveRows } from '../../runs/script-run.ts'
 import { SqlEditor } from './sql-editor.ts'
 
-const DRAFT_KEY = 'quorumlite.draft'
-const DRAFT_CHARS_MAX = 1_000_000
 const DATABASE_KEY = 'quorumlite.database'
 const RUN_KEYS = navigator.userAgent.includes('Mac') ? '⌘ Enter' : 'Ctrl Enter'
 
@@ -48,40 +47,55 @@ export function QueryPage({ database }: { database: string | undefined }) {
 }
 
 function QueryEditor({ database, names }: { database: string; names: readonly string[] }) {
-  const { gateway, me } = useSession()
+  const { gateway, me, work } = useSession()
   const client = useMemo(() => new SqlClient(gateway, database), [])
   const schema = useResource((signal) => listColumns(client, signal), [])
   const host = useRef<HTMLDivElement>(null)
   const editor = useRef<SqlEditor>(null)
-  const [running, setRunning] = useState<AbortController>()
-  const [outcome, setOutcome] = useState<ScriptRun>()
+  const [, render] = useCounter()
+  const latest = work.runs.get(database)
+  const outcome = latest?.outcome
+  const running = latest && !outcome
   const [isLive, setLive] = useState(false)
-  const followed = outcome?.results[0] && !running ? liveStatementOf(outcome.statements) : undefined
+  const followed = outcome?.results[0] ? liveStatementOf(outcome.statements) : undefined
   const live = useLiveQuery(database, followed, isLive)
   const shown = useMemo(
     () => (outcome && live.result ? withLiveRows(outcome, live.result) : outcome),
     [outcome, live.result],
   )
-  const leaving = useMemo(() => new AbortController(), [])
-  useEffect(() => () => leaving.abort(), [])
+  useEffect(() => {
+    void latest?.aged.then(render)
+    void latest?.ended.then(latest.isWrite ? schema.reload : render)
+  }, [latest])
+  // Leaving the page cancels a query, because nobody would see its rows. A write runs to
+  // completion, and its outcome is shown when the user returns.
+  useLayoutEffect(
+    () => () => {
+      const left = work.runs.get(database)
+      if (left?.isWrite && (!left.outcome || left.outcome.error)) return
+      left?.stop()
+      work.runs.delete(database)
+    },
+    [],
+  )
 
-  const execute = async (statements: readonly ScriptStatement[]): Promise<void> => {
-    const abort = new AbortController()
-    setRunning(abort)
-    // Leaving the page cancels a query, because nobody would see its rows. A write runs to
-    // completion.
-    const signals = statements.every(isRead) ? [abort.signal, leaving.signal] : [abort.signal]
-    setOutcome(await runScript(client, statements, AbortSignal.any(signals)))
-    setRunning(undefined)
-    if (!statements.every(isRead)) schema.reload()
+  const execute = (statements: readonly ScriptStatement[]): QueryRun | undefined => {
+    if (work.runs.get(database)?.blocks(statements)) return undefined
+    const started = new QueryRun(client, statements, hasRole(me, 'write', database))
+    work.runs.set(database, started)
+    render()
+    return started
   }
   const run = (): void => {
     const { script } = editor.current!
     const statements = splitScript(script)
-    if (running || statements.length === 0) return
+    if (statements.length === 0 || work.runs.get(database)?.blocks(statements)) return
     const start = (): void => {
-      rememberQuery(me.name, database, script.trim())
-      void execute(statements)
+      const started = execute(statements)
+      if (!started) return
+      const query = { sql: script.trim(), database, timeMs: Date.now(), status: 'unknown' } as const
+      rememberQueries(me.name, [query])
+      void started.ended.then((ended) => recordStatus(me.name, query, statusOf(ended)))
     }
     const destructive = statements.filter(isDestructive).map(({ sql }) => `${sql.slice(0, 500)};`)
     if (destructive.length === 0) return start()
@@ -105,7 +119,7 @@ function QueryEditor({ database, names }: { database: string; names: readonly st
       .flatMap(({ sql, words }) =>
         splitScript(words[0] === 'explain' ? sql : `explain query plan ${sql}`),
       )
-    if (plans.length > 0) void execute(plans)
+    if (plans.length > 0) execute(plans)
   }
   const switchLive = (isOn: boolean): void => {
     setLive(isOn)
@@ -119,9 +133,8 @@ function QueryEditor({ database, names }: { database: string; names: readonly st
   useLayoutEffect(() => {
     sessionStorage.setItem(DATABASE_KEY, database)
     editor.current = new SqlEditor(host.current!, {
-      text: sessionStorage.getItem(DRAFT_KEY) ?? '',
-      onChange: (text) =>
-        sessionStorage.setItem(DRAFT_KEY, text.length > DRAFT_CHARS_MAX ? '' : text),
+      text: work.draft,
+      onChange: (text) => (work.draft = text),
       onRun: () => latestRun.current(),
     })
     return () => editor.current!.destroy()
@@ -146,18 +159,24 @@ function QueryEditor({ database, names }: { database: string; names: readonly st
         <Switch isOn={isLive} title="Refresh query results automatically" onChange={switchLive}>
           Live
         </Switch>
-        <Button icon={ListTree} disabled={!!running} onClick={explain}>
-          Explain
-        </Button>
+        {/* Stop does not take the place of Run, where a double tap would hit it. */}
         {running ? (
-          <Button look="danger" icon={Square} onClick={() => running.abort()}>
+          <Button key="stop" look="danger" icon={Square} onClick={() => latest.stop()}>
             Stop
           </Button>
         ) : (
-          <Button look="primary" icon={Play} onClick={run}>
-            Run
+          <Button key="explain" icon={ListTree} onClick={explain}>
+            Explain
           </Button>
         )}
+        <Button
+          look="primary"
+          icon={Play}
+          disabled={!!(running || latest?.isRecentWrite)}
+          onClick={run}
+        >
+          Run
+        </Button>
       </header>
       <div class="panes">
         <div class="main-pane">
@@ -165,7 +184,7 @@ function QueryEditor({ database, names }: { database: string; names: readonly st
           {running ? (
             <Loading />
           ) : shown ? (
-            <Results run={shown} live={isLive && (followed ? live : 'impossible')} />
+            <Results key={latest} run={shown} live={isLive && (followed ? live : 'impossible')} />
           ) : (
             <Empty icon={SquareTerminal} title="Results appear here">
               <kbd>{RUN_KEYS}</kbd> runs the selection, or the whole script. <kbd>Ctrl Space</kbd>{' '}
@@ -173,54 +192,12 @@ function QueryEditor({ database, names }: { database: string; names: readonly st
             </Empty>
           )}
         </div>
-        <QueryHistory database={database} onChoose={(sql) => editor.current!.replaceText(sql)} />
+        <QueryHistory
+          database={database}
+          isRunning={!!running}
+          onChoose={(sql) => editor.current!.replaceText(sql)}
+        />
       </div>
     </>
-  )
-}
-
-function QueryHistory({
-  database,
-  onChoose,
-}: {
-  database: string
-  onChoose: (sql: string) => void
-}) {
-  const { me } = useSession()
-  const [, render] = useCounter()
-  const queries = pastQueries(me.name).filter((query) => query.database === database)
-  const clear = (): void => {
-    forgetQueries()
-    render()
-  }
-  const askToClear = (): void =>
-    showDialog(
-      <Dialog
-        title="Clear the query history for all databases?"
-        action="Clear"
-        danger
-        onSubmit={clear}
-      />,
-    )
-  return (
-    <aside class="side-pane history" aria-label="History">
-      <header>
-        <h2>History</h2>
-        {queries.length > 0 && (
-          <Button look="quiet" onClick={askToClear}>
-            Clear
-          </Button>
-        )}
-      </header>
-      {queries.length === 0 && (
-        <p class="note">Queries that you run are saved here until you sign out.</p>
-      )}
-      {queries.map(({ sql, timeMs }) => (
-        <button type="button" key={sql} onClick={() => onChoose(sql)}>
-          <SqlText sql={sql.slice(0, 200)} />
-          <small>{formatAgo(timeMs)}</small>
-        </button>
-      ))}
-    </aside>
   )
 }

@@ -13,7 +13,7 @@ import { LiveBadge } from '../../ui/live-badge.tsx'
 import { SqlText } from '../../ui/sql-text.tsx'
 import { Empty, ErrorNotice, Notice } from '../../ui/states.tsx'
 import type { LiveState } from '../../ui/use-live-query.ts'
-import { queryAsCsv, type Result, type ScriptRun, toCsv } from './script-run.ts'
+import { queryAsCsv, type Result, type ScriptRun, toCsv } from '../../runs/script-run.ts'
 
 const CSV_NAME = 'result.csv'
 
@@ -34,6 +34,12 @@ export function Results({ run, live }: { run: ScriptRun; live: LiveState | 'impo
           <p class="clipped">
             <SqlText sql={failed.sql.slice(0, 200)} />
           </p>
+        </Notice>
+      )}
+      {run.undoneFrom !== undefined && (
+        <Notice tone="warning">
+          Statement {run.undoneFrom + 1} and all later ones were rolled back. They ran in one
+          transaction, because the script creates a temporary object.
         </Notice>
       )}
       {run.isRolledBack && (

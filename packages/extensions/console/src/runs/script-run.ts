@@ -1,9 +1,10 @@
-import { GatewayError } from '../../api/gateway-error.ts'
-import type { LiveRows } from '../../api/live-query.ts'
-import { type SqlClient, StatementError } from '../../api/sql-client.ts'
-import { createCsvWriter } from '../../sql/csv.ts'
-import { hasUnusedOff, isRead, type ScriptStatement, verbOf } from '../../sql/script.ts'
-import type { Value } from '../../values.ts'
+import { GatewayError } from '../api/gateway-error.ts'
+import type { LiveRows } from '../api/live-query.ts'
+import { type SqlClient, StatementError } from '../api/sql-client.ts'
+import { createCsvWriter } from '../sql/csv.ts'
+import { hasUnusedOff, isRead, type ScriptStatement, verbOf } from '../sql/script.ts'
+import { planScript, type ScriptPlan } from '../sql/script-plan.ts'
+import type { Value } from '../values.ts'
 
 const ROWS_MAX = 10_000
 /** No more rows of a result are kept once its texts and blobs have this size. */
@@ -34,6 +35,8 @@ export interface ScriptRun {
   /** The statement that has failed. */
   readonly failed: ScriptStatement | undefined
   readonly isRolledBack: boolean
+  /** The first statement that was undone because it shared a transaction with a temporary object. */
+  readonly undoneFrom: number | undefined
   readonly isStopped: boolean
   readonly durationMs: number
 }
@@ -45,6 +48,7 @@ export interface ScriptRun {
 export async function runScript(
   client: SqlClient,
   statements: readonly ScriptStatement[],
+  mayWrite: boolean,
   signal: AbortSignal,
 ): Promise<ScriptRun> {
   const beganMs = performance.now()
@@ -53,6 +57,7 @@ export async function runScript(
   let bytes = 0
   let error: Error | undefined
   let isRolledBack = false
+  let plan: ScriptPlan | undefined
   // The request may be ended at the row limit only if all statements are reads. A write must run to
   // its end, and so must a script that may have opened a transaction.
   const mayStopEarly = statements.every(isRead)
@@ -60,37 +65,55 @@ export async function runScript(
     // The console has to refuse this pragma itself. The gateway cannot, because a cursor request
     // does not say that its stream ends with it.
     if (hasUnusedOff(statements)) throw new GatewayError(UNUSED_OFF)
-    for await (const event of client.script(statements, signal)) {
+    plan = planScript(statements, mayWrite)
+    for await (const event of client.script(plan.steps, signal, !mayStopEarly)) {
       if (event.kind === 'rolled back') isRolledBack = true
       else if (event.kind === 'begin') {
         const columns = event.columns.map((name) => ({ name }))
-        current = {
-          statement: statements[event.index]!,
+        const statement = statements[plan.steps[event.index]!.index ?? -1]
+        current = statement && {
+          statement,
           columns,
           rows: [],
           isCut: false,
           changes: 0,
         }
         bytes = 0
-      } else if (event.kind === 'end') results.push({ ...current!, changes: event.changes })
-      else if (current!.rows.length < ROWS_MAX && bytes < BYTES_MAX) {
-        current!.rows.push(event.values)
+      } else if (!current) continue
+      else if (event.kind === 'end') results.push({ ...current, changes: event.changes })
+      else if (current.rows.length < ROWS_MAX && bytes < BYTES_MAX) {
+        current.rows.push(event.values)
         for (const value of event.values)
           bytes += (value as { length?: number } | null)?.length ?? 8
       } else {
-        current!.isCut = true
-        if (!mayStopEarly || current!.statement !== statements.at(-1)) continue
-        results.push(current!)
+        current.isCut = true
+        if (!mayStopEarly || current.statement !== statements.at(-1)) continue
+        results.push(current)
         break
       }
     }
   } catch (cause) {
     if (!signal.aborted) error = cause as Error
   }
-  const failed = error instanceof StatementError ? statements[error.index] : undefined
-  const durationMs = performance.now() - beganMs
-  const isStopped = signal.aborted
-  return { client, statements, results, error, failed, isRolledBack, isStopped, durationMs }
+  const step = error instanceof StatementError ? plan?.steps[error.index] : undefined
+  const failed = statements[step?.index ?? -1]
+  const wrapped = plan?.wrapped
+  // A step without an index belongs to the added transaction.
+  const isUndone =
+    step &&
+    wrapped &&
+    (step.index === undefined || (step.index >= wrapped.first && step.index <= wrapped.last))
+  return {
+    client,
+    statements,
+    results,
+    error,
+    failed,
+    isRolledBack: !isUndone && (isRolledBack || (!error && !signal.aborted && !!plan?.rollsBack)),
+    undoneFrom: isUndone ? wrapped.first : undefined,
+    isStopped: signal.aborted,
+    durationMs: performance.now() - beganMs,
+  }
 }
 
 /** Returns the statement that can run as a live query, if the script is a single query. */
