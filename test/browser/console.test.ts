@@ -297,6 +297,19 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     await client.execute('drop table task')
   })
 
+  test('the member list is not clipped on a laptop', async () => {
+    await using tab = await openAsAdmin('Cluster')
+    const button = tab.page.getByRole('button', { name: /^Make leader/ }).first()
+    for (const width of [1280, 1440, 1700]) {
+      await tab.page.setViewportSize({ width, height: 800 })
+      const [inner, outer] = [
+        await button.boundingBox(),
+        await tab.page.locator('.overview').boundingBox(),
+      ]
+      expect(inner!.x + inner!.width).toBeLessThanOrEqual(outer!.x + outer!.width)
+    }
+  })
+
   test('a transaction is found and cancelled', { tags: ['nightly'] }, async () => {
     await using tab = await openAsAdmin('Activity')
     const transaction = await client.begin({ timeoutMs: 60_000 })
@@ -324,6 +337,7 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
       const inWalMode = { name: 'again.db', mimeType: '', buffer: buffer.fill(2, 18, 20) }
       await tab.dialog.getByLabel('File').setInputFiles(inWalMode)
       await tab.see('This database is in WAL mode')
+      await tab.dialog.getByRole('checkbox').check()
       await tab.confirm('Import')
       const again = client.database('again')
       expect(await again.query('select * from note')).toEqual([{ text: 'precious' }])

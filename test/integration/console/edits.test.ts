@@ -1,9 +1,12 @@
 // The statements behind the grid, through a real gateway, against a model of the rows.
 
 import fc from 'fast-check'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { Gateway } from '../../../packages/extensions/console/src/api/gateway.ts'
+import { noResponse } from '../../../packages/extensions/console/src/api/gateway-error.ts'
 import { SqlClient } from '../../../packages/extensions/console/src/api/sql-client.ts'
+import { runScript } from '../../../packages/extensions/console/src/runs/script-run.ts'
+import { splitScript } from '../../../packages/extensions/console/src/sql/script.ts'
 import {
   describeTable,
   listTables,
@@ -146,4 +149,250 @@ test.each<[Filter['operator'], string, bigint[]]>([
   const query = new TableQuery(client, table, [{ column: 1, operator, text }])
   expect((await query.rows(0, 10)).map((row) => row.cells[0])).toEqual(keys)
   expect(await query.count()).toBe(keys.length)
+})
+
+test.each<[Filter['operator'], string, bigint[]]>([
+  ['contains', 'зоя', [1n]],
+  ['starts with', 'ΟΔΌΣ', [2n]],
+  ['contains', 'É[*?', [3n]],
+  ['contains', 'é*', []],
+  ['starts with', 'оя', []],
+])('the filter %s %s ignores case in any script', async (operator, text, keys) => {
+  const rows = ['Зоя', 'οδός 5', 'café[*?]'].map((cell, i) => [BigInt(i + 1), cell])
+  const query = new TableQuery(client, await create('(k, a)', rows), [
+    { column: 1, operator, text },
+  ])
+  expect((await query.rows(0, 10)).map((row) => row.cells[0])).toEqual(keys)
+})
+
+/** Creates a table, runs more statements, and loads the rows as the grid does. */
+async function load(definition: string, values: Value[][], more?: string) {
+  const table = await create(definition, values)
+  if (more) await node.ql.db.execute(more)
+  const query = new TableQuery(client, table, [])
+  return { query, rows: await query.rows(0, 100), edits: new StagedEdits(table) }
+}
+
+const stored = () => node.ql.db.query(`select * from ${NAME}`, [], { values: true })
+
+test.each([
+  ['text', `'${'x'.repeat(2000)}a'`, `'${'x'.repeat(2000)}b'`],
+  ['a blob', `x'${'00'.repeat(2000)}01'`, `x'${'00'.repeat(2000)}02'`],
+  ['invalid UTF-8', "cast(x'61fe' as text)", "cast(x'61ff' as text)"],
+])(
+  'a change of %s that keeps its size conflicts with an edit and a deletion',
+  async (_, old, next) => {
+    for (const isDeleted of [false, true]) {
+      const { query, rows, edits } = await load(
+        '(k integer primary key, a)',
+        [[1n, null]],
+        `update ${NAME} set a = ${old}`,
+      )
+      await query.value(rows[0]!, 0, 1)
+      if (isDeleted) edits.toggleDeletion(rows[0]!)
+      else edits.update(rows[0]!, 1, 'mine')
+      await node.ql.db.execute(`update ${NAME} set a = ${next}`)
+      await expect(edits.save(client)).rejects.toMatchObject({ code: 'CONFLICT' })
+      await node.ql.db.execute(`update ${NAME} set a = ${old}`)
+      await edits.save(client)
+      expect(await stored()).toEqual(isDeleted ? [] : [[1, 'mine']])
+    }
+  },
+)
+
+test.each([
+  ['unique on conflict ignore', 'one'],
+  ['unique on conflict replace', 'one'],
+  ['not null on /* */ conflict replace default 0', null],
+])('a column that is %s refuses %s', async (constraint, value) => {
+  for (const isNew of [false, true]) {
+    const { rows, edits } = await load(`(k integer primary key, a ${constraint})`, [
+      [1n, 'one'],
+      [2n, 'two'],
+    ])
+    if (isNew) {
+      edits.insert()
+      edits.inserts[0]!.values.set(1, value)
+    } else edits.update(rows[1]!, 1, value)
+    await expect(edits.save(client)).rejects.toThrow('constraint failed')
+    expect([await stored(), edits.isLocked]).toEqual([
+      [
+        [1, 'one'],
+        [2, 'two'],
+      ],
+      false,
+    ])
+  }
+})
+
+test.each(['update', 'delete'])('a trigger that skips the %s makes saving fail', async (action) => {
+  const trigger = `create trigger skip before ${action} on ${NAME} begin select raise(ignore); end`
+  const { rows, edits } = await load('(k integer primary key, a)', [[1n, 'one']], trigger)
+  if (action === 'update') edits.update(rows[0]!, 1, 'mine')
+  else edits.toggleDeletion(rows[0]!)
+  await expect(edits.save(client)).rejects.toMatchObject({ code: 'SKIPPED' })
+})
+
+test.each([
+  ['nocase', 'A'],
+  ['rtrim', 'a '],
+])('a binary key identifies one row in a column with the collation %s', async (collation, twin) => {
+  const definition = `(k text collate ${collation}, v, primary key (k collate binary)) without rowid`
+  const { rows, edits } = await load(definition, [
+    ['a', 1n],
+    [twin, 1n],
+  ])
+  const own = rows.find(({ key }) => key[0] === 'a')!
+  edits.toggleDeletion(own)
+  edits.update(
+    rows.find((row) => row !== own)!,
+    1,
+    2n,
+  )
+  await edits.save(client)
+  expect(await stored()).toEqual([[twin, 2]])
+})
+
+test('a trial counts the rows that foreign keys and triggers change, and saving keeps to them', async () => {
+  const { rows, edits } = await load(
+    `(k integer primary key, parent references ${NAME} on delete cascade)`,
+    [
+      [1n, null],
+      [2n, 1n],
+      [3n, null],
+    ],
+    `create table child (k references ${NAME} on delete set null); insert into child values (1), (2), (3);
+    create table log (k); create trigger logging after update on child begin insert into log values (old.k); end`,
+  )
+  edits.toggleDeletion(rows[0]!)
+  const { effects } = await edits.trial(client)
+  expect(effects).toEqual([
+    { table: 'a "table"', action: 'delete', rows: 1 },
+    { table: 'child', action: 'update', rows: 2 },
+    { table: 'log', action: 'insert', rows: 2 },
+  ])
+  expect(await stored()).toHaveLength(3)
+  await node.ql.db.execute('insert into child values (1)')
+  await expect(edits.save(client, effects)).rejects.toMatchObject({ code: 'SIDE_EFFECTS' })
+  await edits.save(client, (await edits.trial(client)).effects)
+  expect(await stored()).toEqual([[3, null]])
+  await node.ql.db.execute('drop table child; drop table log')
+})
+
+test('the rows of a virtual table are edited', async () => {
+  await node.ql.db.execute(
+    "create virtual table words using fts5(a); insert into words values ('x'), ('y')",
+  )
+  const entry = (await listTables(client)).find(({ name }) => name === 'words')!
+  const edits = new StagedEdits(await describeTable(client, entry))
+  const [first, second] = await new TableQuery(client, edits.table, []).rows(0, 2)
+  edits.toggleDeletion(first!)
+  edits.update(second!, 0, 'mine')
+  edits.insert()
+  edits.inserts[0]!.values.set(0, 'new')
+  await edits.save(client)
+  expect(await node.ql.db.query('select a from words')).toEqual([{ a: 'mine' }, { a: 'new' }])
+  await node.ql.db.execute('drop table words')
+})
+
+test.each(
+  [
+    '(k integer primary key, a)',
+    '(k, a)',
+    '(k default (hex(randomblob(8))) primary key, a) without rowid',
+  ].flatMap((definition) => [
+    [definition, 'request'],
+    [definition, 'response'],
+  ]),
+)(
+  'edits of %s are applied once if the %s is lost and the user saves again',
+  async (definition, lost) => {
+    const { rows, edits } = await load(definition, [
+      [1n, 'same'],
+      [2n, 'old'],
+      [3n, 'gone'],
+    ])
+    edits.update(rows[1]!, 1, 'mine')
+    edits.toggleDeletion(rows[2]!)
+    for (let i = 0; i < 2; i++) edits.insert()
+    for (const { values } of edits.inserts) values.set(1, 'same')
+    const send = client.transaction.bind(client)
+    const spy = vi.spyOn(client, 'transaction').mockImplementation(async (statements, mode) => {
+      if (mode !== 'write') return send(statements, mode)
+      if (lost === 'response') await send(statements, mode)
+      throw noResponse(true)
+    })
+    await expect(edits.save(client)).rejects.toMatchObject({ code: 'NO_RESPONSE' })
+    spy.mockRestore()
+    expect(edits.isLocked).toBe(true)
+    await edits.save(client)
+    expect((await stored()).map((row) => row[1]).join()).toMatch(/^(same,)*mine(,same)*$/)
+    expect([(await stored()).length, edits.size]).toEqual([4, 0])
+  },
+)
+
+test('the gateway runs a change once if the browser resends it', async () => {
+  await create('(k)', [])
+  const spy = vi.spyOn(globalThis, 'fetch')
+  await client.transaction([{ sql: `insert into ${NAME} values (1)` }], 'write')
+  const request = spy.mock.calls[0]!
+  spy.mockRestore()
+  const response = await fetch(...request)
+  expect([response.status, await response.text()]).toEqual([
+    409,
+    expect.stringContaining('OUTCOME_UNKNOWN'),
+  ])
+  expect(await stored()).toEqual([[1]])
+})
+
+test.each([
+  ['create temp table tt as select 1 a; select * from tt', [1n], []],
+  [
+    'create table temp.tt (a); insert into tt values (1); insert into $ select a from tt',
+    undefined,
+    [1],
+  ],
+  [
+    'create temp view v as select 1; begin; insert into $ select * from v; rollback; select * from v',
+    [1n],
+    [],
+  ],
+  [
+    'begin; create temp table tt as select 1; commit; insert into $ select * from tt',
+    undefined,
+    [1],
+  ],
+  [
+    'create temp table tt (a); insert into $ values (1); begin; insert into $ values (2)',
+    undefined,
+    [1],
+  ],
+])('a temporary object lasts until the end of the script: %s', async (script, row, keys) => {
+  await create('(k)', [])
+  const run = await runScript(
+    client,
+    splitScript(script.replaceAll('$', NAME)),
+    true,
+    new AbortController().signal,
+  )
+  expect([run.error, run.results.at(-1)!.rows[0], (await stored()).flat()]).toEqual([
+    undefined,
+    row,
+    keys,
+  ])
+})
+
+test('a script with a temporary object reports which statements a failure has undone', async () => {
+  await create('(k)', [])
+  const script = `insert into ${NAME} values (1); create temp table tt (a); insert into ${NAME} values (2); select nothing_`
+  const run = await runScript(client, splitScript(script), true, new AbortController().signal)
+  expect([run.failed?.sql, run.undoneFrom, await stored()]).toEqual(['select nothing_', 1, [[1]]])
+})
+
+test('a reader can use a temporary table', async () => {
+  const token = await node.tokenOf('reader', 'read', 'main')
+  const reader = new SqlClient(new Gateway(new URL(node.url), token, () => undefined), 'main')
+  const script = splitScript('create temp table tt as select 1 a; select * from tt')
+  const run = await runScript(reader, script, false, new AbortController().signal)
+  expect([run.error, run.results.at(-1)?.rows]).toEqual([undefined, [[1n]]])
 })
