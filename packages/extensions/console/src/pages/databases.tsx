@@ -208,7 +208,7 @@ function ExportDialog({ gateway, database: { name, bytes } }: Change & { databas
     >
       <p>
         Download a snapshot as an SQLite file of {formatBytes(bytes)}. Writes can continue during
-        the export. Free pages in the file may contain deleted rows.
+        the export.
       </p>
     </Dialog>
   )
