@@ -60,7 +60,7 @@ test('a row with a single NULL is not a blank line, except in exact CSV', () => 
 })
 
 test.each(
-  `+4915112345678|00123|1e5|1,5|50%|$5|(5)|5 €|CHF 5|1/2|2024-01-05|2024-01-05T10:00:00Z|10:30 PM|SEPT2|5. Mai 2020|Monday, January 5, 2020|2020年1月5日|١٢٣|TRUE|wahr|#N/A|#DIV/0!`.split(
+  `+4915112345678|00123|1e5|1,5|50%|$5|(5)|5 €|CHF 5|1/2|2024-01-05|2024-01-05T10:00:00Z|10:30 PM|SEPT2|Mo 5.1.2020|5. Mai 2020|Monday, January 5, 2020|2020年1月5日|١٢٣|TRUE|wahr|#N/A|#DIV/0!`.split(
     '|',
   ),
 )('CSV for a spreadsheet keeps %s as text', (text) => {

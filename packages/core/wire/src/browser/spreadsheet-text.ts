@@ -24,9 +24,9 @@ export function escapeFormulas(text: string): string {
 /** Booleans, and error values such as `#N/A`. */
 const CONSTANT =
   /^(?:true|false|wahr|falsch|vrai|faux|verdadei?ro|vero|falso|waar|onwaar|prawda|fałsz|истина|ложь|#[\p{L}\d/]+[!?]|#n\/a)$/iu
-/** The notation for exponents, times, dates and currencies, other than month and weekday names. */
+/** Notation in numbers, times, dates and amounts, with the German abbreviations that `Intl` lacks. */
 const NOTATION =
-  'e t z a p m am pm de of st nd rd th г r rs rp rm fr kr zł kč ft lei лв р руб грн 年 月 日 時 时 分 秒 元 円 년 월 일'
+  'e t z a p m am pm de of mrz mo di mi do sa so st nd rd th г r rs rp rm fr kr zł kč ft lei лв р руб грн 年 月 日 時 时 分 秒 元 円 년 월 일'
 const LOCALES = 'en cs da de el es fi fr hu id it nb nl pl pt ro ru sv tr uk'
 const ABBREVIATION_LENGTH_MIN = 3
 
@@ -64,6 +64,5 @@ function listValueWords(): Set<string> {
       }
     }
   }
-  // Spreadsheets abbreviate the German "März" in a way that `Intl` does not.
-  return words.add('mrz')
+  return words
 }
