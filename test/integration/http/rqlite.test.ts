@@ -29,7 +29,7 @@ beforeEach(async () => {
 
 test('numbers keep their type and all digits', async () => {
   const body = String.raw`[["select ? a, 7 / ? b, 7 / ? c, ? d, ? e, ? f", 9223372036854775807, 2.0, 2, "\"1.5\\", "x'00ff'", 1e19]]`
-  expect(await text('/db/query?blob_array', body)).toBe(
+  expect(await text('/db/query?blob_array&hex_strings=blob', body)).toBe(
     String.raw`{"results":[{"columns":["a","b","c","d","e","f"],"types":["integer","real","integer","text","blob","real"],"values":[[9223372036854775807,3.5,3,"\"1.5\\",[0,255],10000000000000000000]]}]}`,
   )
 })

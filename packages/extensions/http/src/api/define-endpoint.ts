@@ -8,6 +8,7 @@ import type { Fleet } from '@quorumlite/fleet'
 import { ALL_DATABASES, checkDatabaseName } from '@quorumlite/wire'
 import * as v from 'valibot'
 import type { BodyReader } from '../routing/body-reader.ts'
+import { checkQuery } from '../routing/check-query.ts'
 import type { GatewayContext, RequestContext } from '../routing/route-context.ts'
 import type { Exchange } from '../exchange/exchange.ts'
 import { badRequest, HttpError } from '../exchange/http-error.ts'
@@ -102,6 +103,7 @@ export function endpoint<
       await c.var.caller.authorize(exchange, { role: 'read', database: database ?? ALL_DATABASES })
     } else if (typeof body === 'object')
       await c.var.caller.authorize(exchange, { role: 'admin', database: ALL_DATABASES })
+    checkQuery(c, Object.keys((description.isOfCluster ? CLUSTER_QUERY : query).entries))
     const parsedQuery = validate(query, c.req.query())
     const { signal } = c.req.raw
     const name = description.isOfCluster && c.req.query('cluster')

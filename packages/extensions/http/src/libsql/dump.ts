@@ -4,6 +4,7 @@
 import { QuorumliteError, quoteName, quoteText, storedDefinition } from '@quorumlite/wire'
 import type { Exchange, Steps } from '../exchange/exchange.ts'
 import { HttpError } from '../exchange/http-error.ts'
+import { checkQuery, isSet } from '../routing/check-query.ts'
 import { toBodyStream } from '../routing/respond.ts'
 import { measureRows } from '../json/encode-rows.ts'
 import {
@@ -42,7 +43,8 @@ export async function answerDump(c: RequestContext, context: GatewayContext): Pr
   const { exchange } = c.env
   const { signal } = exchange
   const database = c.var.client.database(await authorizedDatabase(c, context, 'read'))
-  const keepsRowids = c.req.query('preserve_row_ids') === 'true'
+  checkQuery(c, ['preserve_row_ids'])
+  const keepsRowids = isSet(c, 'preserve_row_ids')
   const options = { signal, values: true } as const
   const schema = (await database.query(SCHEMA_QUERY, [], options)) as unknown as SchemaRow[]
   exchange.hold(measureRows(schema).memoryBytes * SCHEMA_COPIES)

@@ -8,12 +8,14 @@ import {
   type RequestContext,
 } from '../routing/route-context.ts'
 import { badRequest } from '../exchange/http-error.ts'
+import { isSet } from '../routing/check-query.ts'
 import { respondJson, toBodyStream } from '../routing/respond.ts'
 import { GatewaySession } from '../sql/gateway-session.ts'
 import { RequestScope } from '../sql/request-scope.ts'
 import { toScriptSteps } from '../sql/step-runner.ts'
 import { runSteps, throwIfNothingRan } from './execute-and-query.ts'
 import { errorText } from './encode.ts'
+import { limitMs } from './query-parameters.ts'
 
 const MAGIC = 'SQLite format 3\0'
 /**
@@ -33,7 +35,9 @@ export async function answerBackup(c: RequestContext, context: GatewayContext): 
     )
   }
   const { exchange } = c.env
-  const file = c.var.client.database(databaseOf(c, context)).export({ signal: exchange.signal })
+  const timeoutMs = limitMs(c, 'timeout')
+  const options = { signal: exchange.signal, ...(timeoutMs && { timeoutMs }) }
+  const file = c.var.client.database(databaseOf(c, context)).export(options)
   exchange.onEnd(() => void file.close())
   const { bytesTotal } = await file.head()
   // The Content-Length lets a client notice a file that ends early.
@@ -49,6 +53,8 @@ export async function answerLoad(c: RequestContext, context: GatewayContext): Pr
   const { body, client } = c.var
   const { exchange } = c.env
   const database = await authorizedDatabase(c, context, 'write')
+  const timeoutMs = limitMs(c, 'timeout')
+  const replace = isSet(c, 'replace')
   const chunks = body.chunks()
   let head = Buffer.alloc(0)
   while (head.length < MODE_OFFSET + 2) {
@@ -64,12 +70,13 @@ export async function answerLoad(c: RequestContext, context: GatewayContext): Pr
     head.fill(1, MODE_OFFSET, MODE_OFFSET + 2)
     await client.importDatabase(database, body.toUpload(whole()), {
       create: false,
-      replace: ['', 'true'].includes(c.req.query('replace') ?? 'false'),
+      replace,
+      ...(timeoutMs && { timeoutMs }),
       signal: exchange.signal,
     })
     return respondJson(c, '{"results":[]}')
   }
-  const scope = new RequestScope(exchange, context.limits)
+  const scope = new RequestScope(exchange, context.limits, {}, timeoutMs)
   const steps = await exchange.run(toScriptSteps(await body.textOf(whole()), scope))
   if (steps.length === 0)
     throw badRequest('the request body must be an SQLite file or an SQL script')

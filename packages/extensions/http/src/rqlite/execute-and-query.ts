@@ -26,6 +26,8 @@ import { RequestScope } from '../sql/request-scope.ts'
 import { type Outcome, type Step, StepRunner, toSqlError } from '../sql/step-runner.ts'
 import { encodeResult, errorText, type ResultFormat } from './encode.ts'
 import { parseStatements } from './parse-statements.ts'
+import { isSet } from '../routing/check-query.ts'
+import { limitMs } from './query-parameters.ts'
 
 export type Endpoint = 'execute' | 'query' | 'request'
 
@@ -41,14 +43,6 @@ const COMMIT = parseSql('COMMIT')
  * rqlite's read consistency levels. `none` gives a stale read, and all others a linearizable one.
  */
 const LEVELS = ['none', 'weak', 'strong', 'linearizable', 'auto']
-const UNITS_MS: Readonly<Record<string, number>> = {
-  ns: 1e-6,
-  us: 1e-3,
-  ms: 1,
-  s: 1e3,
-  m: 6e4,
-  h: 36e5,
-}
 
 export async function answerStatements(
   c: RequestContext,
@@ -56,28 +50,45 @@ export async function answerStatements(
   endpoint: Endpoint,
 ): Promise<Response> {
   const startMs = systemClock.nowMs()
-  const flags = c.req.query()
-  const reads = { ...toReadOptions(flags), ...toAttachOptions(c.req.queries('attach'), endpoint) }
+  const requestedMs = limitMs(c, 'timeout', 'db_timeout', 'linearizable_timeout')
+  const timeoutMs = requestedMs && Math.min(requestedMs, context.limits.timeoutMs)
+  const reads = {
+    ...toReadOptions(c),
+    ...toAttachOptions(c.req.queries('attach'), endpoint),
+    // A read-only transaction takes its timeout from these options.
+    ...(timeoutMs && { timeoutMs }),
+  }
+  // `atomic` is the name in older releases of rqlite, which `rqlite-js` still offers.
+  const isAtomic = isSet(c, 'transaction') || isSet(c, 'atomic')
+  const format = { associative: isSet(c, 'associative'), blobArray: isSet(c, 'blob_array') }
+  // All flags are read first, so that an invalid one fails the request before anything is written.
+  const wants = {
+    timings: isSet(c, 'timings'),
+    sequenceNumber: isSet(c, 'queue'),
+    index: isSet(c, 'raft_index'),
+    indentation: isSet(c, 'pretty'),
+  }
   const database = await authorizedDatabase(c, context, endpoint === 'execute' ? 'write' : 'read')
-  const scope = new RequestScope(c.env.exchange, context.limits, reads)
+  const scope = new RequestScope(c.env.exchange, context.limits, reads, timeoutMs)
   const steps = await scope.exchange.run(toSteps(await readStatements(c, scope), endpoint, scope))
   const session = new GatewaySession(c.var.client, database)
-  const { outcomes, error } = await ('transaction' in flags
+  const { outcomes, error } = await (isAtomic
     ? runTransaction(steps, session, scope, endpoint === 'query')
     : runSteps(steps, session, scope))
   throwIfNothingRan(outcomes[0]?.error ?? error, scope)
-  const format = { associative: 'associative' in flags, blobArray: 'blob_array' in flags }
+  const index = c.var.client.position?.index ?? 0
   const fields = [
     error ? `,"error":${JSON.stringify(errorText(error))},"code":"${codeOf(error)}"` : '',
-    'timings' in flags ? `,"time":${(systemClock.nowMs() - startMs) / 1000}` : '',
-    'queue' in flags ? `,"sequence_number":${c.var.client.position?.index ?? 0}` : '',
+    wants.timings ? `,"time":${(systemClock.nowMs() - startMs) / 1000}` : '',
+    wants.sequenceNumber ? `,"sequence_number":${index}` : '',
+    wants.index ? `,"raft_index":${index}` : '',
   ]
   const json = encodeResponse(steps, outcomes, format, fields.join(''))
   // Clients take an error in a response with status 200 to mean that the statement had no effect.
   // So a write that may be committed gets 409.
   return respondPieces(
     c,
-    'pretty' in flags ? indent(json) : json,
+    wants.indentation ? indent(json) : json,
     mayBeCommitted(error) ? 409 : 200,
   )
 }
@@ -218,7 +229,7 @@ async function readStatements(c: RequestContext, scope: RequestScope): Promise<S
   const text = await c.var.body.text()
   const isPlain = c.req.header('content-type')?.startsWith('text/plain') && !/^\s*\[/.test(text)
   if (isPlain) return [{ parsed: await scope.exchange.run(parseSqlInSteps(text)) }]
-  return scope.exchange.run(parseStatements(text, scope))
+  return scope.exchange.run(parseStatements(text, scope, c.req.query('hex_strings')))
 }
 
 function refusalOfQuery({ kind }: ParsedSql): QuorumliteError | undefined {
@@ -230,13 +241,14 @@ function refusalOfQuery({ kind }: ParsedSql): QuorumliteError | undefined {
   return new QuorumliteError('SQL_ERROR', message, { details: { sqliteCode: 8 } })
 }
 
-function toReadOptions({ level, freshness }: Record<string, string>): ReadOptions {
-  const name = level?.toLowerCase()
+function toReadOptions(c: RequestContext): ReadOptions {
+  const name = c.req.query('level')?.toLowerCase()
   if (name && !LEVELS.includes(name))
     throw badRequest(`invalid level: expected one of ${LEVELS.join(', ')}`)
-  if (name !== 'none') return {}
-  const maxStalenessMs = freshness ? toMs(freshness) : 0
-  return { consistency: 'stale', readFrom: 'any', ...(maxStalenessMs > 0 && { maxStalenessMs }) }
+  const maxStalenessMs = limitMs(c, 'freshness')
+  // A strict limit also bounds the age of the data, which only a linearizable read does here.
+  if (name !== 'none' || isSet(c, 'freshness_strict')) return {}
+  return { consistency: 'stale', readFrom: 'any', ...(maxStalenessMs && { maxStalenessMs }) }
 }
 
 /**
@@ -259,20 +271,6 @@ function toAttachOptions(values: readonly string[] | undefined, endpoint: Endpoi
   checkAttachments(attachments)
   const attach = Object.fromEntries(attachments.map(({ alias, database }) => [alias, database]))
   return { attach }
-}
-
-/** Converts a duration in Go's syntax, such as `1m30s`, to milliseconds. */
-function toMs(duration: string): number {
-  let ms = 0
-  const rest = duration
-    .slice(0, 64)
-    .replaceAll(/(\d+(?:\.\d+)?)(ns|us|ms|s|m|h)/g, (_, count, unit: string) => {
-      ms += Number(count) * UNITS_MS[unit]!
-      return ''
-    })
-  if (rest !== '' && duration !== '0')
-    throw badRequest('invalid freshness: expected a duration such as 1s')
-  return Math.min(Math.ceil(ms), 2 ** 31 - 1)
 }
 
 /** Indents JSON for `?pretty`. It works on the text, because parsing would round large integers. */

@@ -16,12 +16,24 @@ import { keyBytes, parseJson } from '../json/parse-json.ts'
 import { parseSqlInSteps } from '../sql/parse-in-steps.ts'
 import type { RequestScope } from '../sql/request-scope.ts'
 
+type HexStrings = 'blob' | 'text' | undefined
+
 const SHAPE = 'Send an array like ["SQL", ["SQL", 1, "a"], ["SQL", {"name": 1}]].'
 const HEX_BLOB = /^[xX]'([\da-fA-F]*)'$/
 const INTEGER = /^-?\d{1,19}$/
 
-/** @throws HttpError 400, and the errors of `Exchange.hold` */
-export function* parseStatements(text: string, scope: RequestScope): Steps<SessionStatement[]> {
+/**
+ * @param hexStrings the `hex_strings` query parameter: whether a string like `x'00ff'` is a `blob`
+ * or `text`. rqlite always reads it as a blob, so that text from a user can turn into any bytes.
+ * @throws HttpError 400, and the errors of `Exchange.hold`
+ */
+export function* parseStatements(
+  text: string,
+  scope: RequestScope,
+  hexStrings: string | undefined,
+): Steps<SessionStatement[]> {
+  if (hexStrings !== undefined && hexStrings !== 'blob' && hexStrings !== 'text')
+    throw badRequest('invalid hex_strings: expected text or blob')
   const body = yield* parseJson(text, scope.exchange, toNumber)
   if (!Array.isArray(body) || body.length === 0)
     throw badRequest('the request body must be a non-empty array of statements', SHAPE)
@@ -31,7 +43,7 @@ export function* parseStatements(text: string, scope: RequestScope): Steps<Sessi
     const sql = values.shift()
     if (typeof sql !== 'string')
       throw badRequest(`statement ${index} is missing its SQL string`, SHAPE)
-    const params = toParameters(values, scope.exchange)
+    const params = toParameters(values, scope.exchange, hexStrings)
     // The statement replaces its item of the body, so the memory charged for the item covers it.
     body[index] = { parsed: yield* parseSqlInSteps(sql), params } satisfies SessionStatement
     yield
@@ -39,10 +51,14 @@ export function* parseStatements(text: string, scope: RequestScope): Steps<Sessi
   return body as SessionStatement[]
 }
 
-function toParameters(values: readonly unknown[], exchange: Exchange): SqlParameters {
+function toParameters(
+  values: readonly unknown[],
+  exchange: Exchange,
+  hexStrings: HexStrings,
+): SqlParameters {
   checkCount(values.length)
   const toCounted = (value: unknown): SqlParameter => {
-    const parameter = toValue(value)
+    const parameter = toValue(value, hexStrings)
     if (parameter !== value) exchange.hold(DECODED_BYTES.blob)
     return parameter
   }
@@ -66,12 +82,17 @@ function checkCount(count: number): void {
     throw badRequest(`a statement cannot have more than ${PARAMETERS_MAX} parameters`)
 }
 
-function toValue(value: unknown): SqlParameter {
+function toValue(value: unknown, hexStrings: HexStrings): SqlParameter {
   if (value === null || typeof value === 'number' || typeof value === 'boolean') return value
   if (typeof value === 'bigint' || isNumberObject(value)) return value as bigint | Real
   if (typeof value === 'string') {
     const hex = HEX_BLOB.exec(value)?.[1]
-    return hex !== undefined && hex.length % 2 === 0 ? Buffer.from(hex, 'hex') : value
+    if (hex === undefined || hex.length % 2 !== 0 || hexStrings === 'text') return value
+    if (hexStrings === 'blob') return Buffer.from(hex, 'hex')
+    throw badRequest(
+      "ambiguous parameter: a string like x'00ff' could be text or a blob",
+      'Add hex_strings=text or hex_strings=blob to the URL, or send a blob as an array of bytes.',
+    )
   }
   const isByte = (byte: unknown): boolean => typeof byte === 'number' && byte === (byte & 0xff)
   if (Array.isArray(value) && value.every(isByte)) return new Uint8Array(value as number[])

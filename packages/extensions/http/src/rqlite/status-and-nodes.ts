@@ -5,6 +5,8 @@
 import { clusterOf } from '@quorumlite/cluster'
 import { formatAddress } from '@quorumlite/transport'
 import type { GatewayContext, RequestContext } from '../routing/route-context.ts'
+import { isSet } from '../routing/check-query.ts'
+import { limitMs } from './query-parameters.ts'
 
 /** The release of rqlite whose API the gateway implements. Some clients check it. */
 const API_VERSION = 'v8.0.0'
@@ -18,7 +20,7 @@ export async function answerStatus(c: RequestContext, context: GatewayContext): 
   }))
   const leader = { node_id: id, addr: nodes.find((node) => node.id === id)?.addr ?? '' }
   const metadata = { [id]: { api_addr: new URL(publicUrlOf(c, context)).host } }
-  return c.json({
+  return respond(c, {
     build: { version: API_VERSION, product: 'quorumlite' },
     store: { ready: true, leader, nodes, metadata },
   })
@@ -26,10 +28,12 @@ export async function answerStatus(c: RequestContext, context: GatewayContext): 
 
 export async function answerNodes(c: RequestContext, context: GatewayContext): Promise<Response> {
   const leaderId = await leaderOf(c)
-  const status = await clusterOf(c.var.client).status({ signal: c.env.exchange.signal })
-  const { ver, nonvoters } = c.req.query()
+  const timeoutMs = limitMs(c, 'timeout')
+  const options = { signal: c.env.exchange.signal, ...(timeoutMs && { timeoutMs }) }
+  const status = await clusterOf(c.var.client).status(options)
+  const ver = c.req.query('ver')
   const nodes = status.nodes
-    .filter(({ role }) => role === 'voter' || nonvoters !== undefined)
+    .filter(({ role }) => role === 'voter' || isSet(c, 'nonvoters'))
     .map(({ member, role, error }) => ({
       id: String(member.nodeId),
       // Only one node gets an `api_addr`, because a client would repeat a write at each address.
@@ -40,7 +44,10 @@ export async function answerNodes(c: RequestContext, context: GatewayContext): P
       leader: member.nodeId === leaderId,
       ...(error && { error: error.message }),
     }))
-  return c.json(ver === '2' ? { nodes } : Object.fromEntries(nodes.map((node) => [node.id, node])))
+  return respond(
+    c,
+    ver === '2' ? { nodes } : Object.fromEntries(nodes.map((node) => [node.id, node])),
+  )
 }
 
 /**
@@ -48,7 +55,7 @@ export async function answerNodes(c: RequestContext, context: GatewayContext): P
  * runs.
  */
 export async function answerReady(c: RequestContext): Promise<Response> {
-  if (!c.get('client')) return c.text('[+]node ok\n')
+  if (!c.get('client') || isSet(c, 'noleader')) return c.text('[+]node ok\n')
   await leaderOf(c)
   return c.text('[+]node ok\n[+]leader ok\n[+]store ok\n')
 }
@@ -67,6 +74,12 @@ function publicUrlOf(c: RequestContext, { options }: GatewayContext): string {
   return URL.canParse(url) ? new URL(url).origin : own.origin
 }
 
+function respond(c: RequestContext, body: object): Response {
+  const json = JSON.stringify(body, null, isSet(c, 'pretty') ? 4 : 0)
+  return c.body(json, 200, { 'content-type': 'application/json' })
+}
+
 function leaderOf(c: RequestContext): Promise<number> {
-  return c.var.client.waitForLeader({ timeoutMs: TIMEOUT_MS, signal: c.env.exchange.signal })
+  const timeoutMs = limitMs(c, 'timeout') ?? TIMEOUT_MS
+  return c.var.client.waitForLeader({ timeoutMs, signal: c.env.exchange.signal })
 }
