@@ -126,7 +126,13 @@ test('load reports the progress of its upload', async () => {
 test('migrate --all --json has the error of each database that has failed', async () => {
   mkdirSync(path('migrations'))
   writeFileSync(path('migrations/0001_wrong.sql'), 'insert into missing values (1)')
-  const { code, out } = await run('migrate', path('migrations'), '--all', '--json')
+  const { code, out } = await run(
+    'migrate',
+    path('migrations'),
+    '--all',
+    '--include-copies',
+    '--json',
+  )
   expect(code).not.toBe(0)
   expect(JSON.parse(out).failed[0].error).toMatchObject({
     message: expect.stringContaining('no such table: missing'),

@@ -130,7 +130,9 @@ test('migrateAll waits for a copy of the template that another cluster is making
   await world.until(() => copiesOf('tenant').includes('c2:created'), 'complete copy')
   world.network.freeze('slow')
   world.clock.setTimer(2_000, () => world.network.thaw('slow'))
-  const [{ migrated }] = await run(Promise.all([migrateAll(fleet, MIGRATIONS), copying]))
+  const [{ migrated }] = await run(
+    Promise.all([migrateAll(fleet, MIGRATIONS, { databases: () => true }), copying]),
+  )
   expect(migrated.map(({ database }) => database)).toEqual(['main', 'template', 'tenant'])
 })
 
@@ -145,7 +147,7 @@ test('a service can take the steps of its start while the home is down', async (
   await run(late.copyDatabase('template', 'tenant', { ifNotExists: true }))
   expect(await codeOf(late.createDatabase('template'))).toBe('DATABASE_EXISTS')
   expect(await codeOf(late.createDatabase('new', { ifNotExists: true }))).toBe('TIMEOUT')
-  expect(await run(migrateAll(late, MIGRATIONS))).toMatchObject({
+  expect(await run(migrateAll(late, MIGRATIONS, { databases: () => true }))).toMatchObject({
     migrated: [{ database: 'template' }, { database: 'tenant' }],
     failed: [{ database: 'c1/*' }],
   })

@@ -150,7 +150,9 @@ test('a job for all databases refuses the client of one cluster', async () => {
   const { world, run, codeOf } = await startFleet()
   const client = await world.home.connect()
   const migrations = [{ name: '001', sql: 'create table added (v)' }]
-  expect(await codeOf(migrateAll(client, migrations))).toBe('FLEET_REQUIRED')
+  expect(await codeOf(migrateAll(client, migrations, { databases: () => true }))).toBe(
+    'FLEET_REQUIRED',
+  )
   expect(
     await codeOf(deliverMessages(client, { noted: () => ({ database: 'main', statements: [] }) })),
   ).toBe('FLEET_REQUIRED')

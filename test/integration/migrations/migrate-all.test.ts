@@ -156,8 +156,8 @@ test.each([
   { databases: 'tenant-*' },
   { databases: [1] },
   { databases: async () => false },
-  { concurrency: 0 },
-  { prefix: 'a' },
+  { databases: [], concurrency: 0 },
+  { databases: [], prefix: 'a' },
 ])('refuses %o', (options) =>
   run(async ({ client }) => {
     await expect(migrateAll(client, MIGRATIONS, options as never)).rejects.toMatchObject({
@@ -166,11 +166,12 @@ test.each([
   }),
 )
 
-test('without a selection, all databases are migrated', async () => {
-  const cluster = await InlineCluster.start({ seed: 3, nodes: 1 })
-  onTestFinished(() => cluster.close())
-  const client = await cluster.connect()
-  await cluster.run(client.createDatabase('tenant'))
-  const { migrated } = await cluster.run(migrateAll(client, MIGRATIONS))
-  expect(migrated.map(({ database }) => database)).toEqual(['main', 'tenant'])
-})
+test.each([undefined, {}, { dryRun: false }])('with %o, no database is migrated', (options) =>
+  run(async ({ client, db }) => {
+    await expect(migrateAll(client, MIGRATIONS, options as never)).rejects.toMatchObject({
+      code: 'INVALID_ARGUMENT',
+      message: expect.stringContaining('`databases`'),
+    })
+    expect(await db.query('select name from sqlite_schema')).toEqual([])
+  }),
+)

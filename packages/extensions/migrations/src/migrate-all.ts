@@ -12,11 +12,10 @@ import { applyMissing, type MigrateResult, upTo } from './migrate.ts'
  */
 export interface MigrateAllOptions extends OperationOptions {
   /**
-   * The databases to migrate, as a list of names or a predicate on the name. Default: every
-   * database on which the client has a role, including `main` and any copies that you kept from
-   * before a migration.
+   * The databases to migrate, as a list of names or a predicate on the name. There is no default,
+   * because a copy that you keep for a rollback cannot be told apart from a tenant's database.
    */
-  readonly databases?: readonly string[] | ((name: string) => boolean)
+  readonly databases: readonly string[] | ((name: string) => boolean)
   /** The number of databases to migrate concurrently (per cluster, in a fleet). Default: 4. */
   readonly concurrency?: number
   /** Skips the remaining databases once this many have failed. Default: no limit. */
@@ -98,8 +97,9 @@ const OPTIONS_RULE = rule.object<MigrateAllOptions>({
  * In a fleet, a cluster that is down is listed in `failed` and the other clusters are still
  * migrated, so that your service can start without it.
  *
- * @throws QuorumliteError INVALID_MIGRATIONS if the migration source itself is invalid; ABORTED,
- * CLOSED; any error from `Client.databases`, such as TIMEOUT if the cluster is down
+ * @throws QuorumliteError INVALID_MIGRATIONS if the migration source itself is invalid;
+ * INVALID_ARGUMENT; ABORTED, CLOSED; any error from `Client.databases`, such as TIMEOUT if the
+ * cluster is down
  * @example
  * const { failed } = await migrateAll(client, './migrations', {
  *   databases: (name) => name.startsWith('tenant-'),
@@ -109,7 +109,7 @@ const OPTIONS_RULE = rule.object<MigrateAllOptions>({
 export async function migrateAll(
   client: Client,
   source: MigrationSource,
-  options: MigrateAllOptions = {},
+  options: MigrateAllOptions,
 ): Promise<MigrateAllResult> {
   if (typeof client?.databases !== 'function') {
     const hint =
@@ -120,7 +120,14 @@ export async function migrateAll(
       { hint },
     )
   }
-  checkOptions(options, OPTIONS_RULE)
+  checkOptions(options ?? {}, OPTIONS_RULE)
+  if (options?.databases === undefined) {
+    const hint =
+      "Pass a list of names or a predicate, such as (name) => name.startsWith('tenant-'). Leave out any copies that you keep for a rollback."
+    throw new QuorumliteError('INVALID_ARGUMENT', 'migrateAll requires the `databases` option', {
+      hint,
+    })
+  }
   const { concurrency = CONCURRENCY, stopAfterFailures = Infinity } = options
   const migrations = await loadMigrations(source)
   if (options.baseline !== undefined) upTo(options.baseline, migrations)
@@ -189,7 +196,7 @@ export async function migrateAll(
  */
 async function select(
   client: Client,
-  { databases = () => true, signal }: MigrateAllOptions,
+  { databases, signal }: MigrateAllOptions,
   unreachable: Map<string, QuorumliteError>,
 ): Promise<{ id: string; name: string; cluster?: string }[]> {
   if (typeof databases !== 'function') return databases.map((name) => ({ id: name, name }))

@@ -45,10 +45,16 @@ To resume after a failure or interruption, rerun the same command.`)
     .addOption(
       new Option(
         '--all',
-        'migrate all databases, including main, unless restricted by --prefix',
+        'migrate the databases that --prefix or --include-copies selects',
       ).conflicts('db'),
     )
     .option('--prefix <TEXT>', 'migrate only databases whose names start with TEXT')
+    .addOption(
+      new Option(
+        '--include-copies',
+        'migrate every database, including main and any copies kept for a rollback',
+      ).conflicts('prefix'),
+    )
     .option(
       '--concurrency <N>',
       `number of databases to migrate at a time (default: ${CONCURRENCY})`,
@@ -60,12 +66,19 @@ To resume after a failure or interruption, rerun the same command.`)
       integer(1),
     )
     .action(async (directory, { db: database, json, dryRun = false, baseline, ...flags }) => {
-      const { all, prefix, concurrency, stopAfterFailures, migrationsTable } = flags
-      if (!all && (prefix ?? concurrency ?? stopAfterFailures) !== undefined) {
-        throw usage('--prefix, --concurrency and --stop-after-failures require --all')
+      const { all, prefix, includeCopies, concurrency, stopAfterFailures, migrationsTable } = flags
+      if (!all && (prefix ?? includeCopies ?? concurrency ?? stopAfterFailures) !== undefined) {
+        throw usage(
+          '--prefix, --include-copies, --concurrency and --stop-after-failures require --all',
+        )
       }
       // An unset shell variable would otherwise select every database.
       if (prefix === '') throw usage('--prefix must not be empty')
+      if (all && !prefix && !includeCopies) {
+        throw usage(
+          '--all requires --prefix, or --include-copies to migrate every database, even copies kept for a rollback',
+        )
+      }
       await using client = await connectToAllBy(flags, { database, signal: io.signal })
       const call = {
         timeoutMs: flags.timeout ?? MIGRATION_TIMEOUT_MS,
