@@ -40,7 +40,12 @@ orders and restores them from the continuous backup. Exits with code 0 if every 
       'write orders for at least this long (default: 12s)',
       durationFrom('0s'),
     )
-    .option('--seed <N>', 'random seed for the sample shop database', integer(0, 2 ** 32 - 1), 42)
+    .addOption(
+      new Option('--seed <N>', 'random seed for the sample shop database')
+        .argParser(integer(0, 2 ** 32 - 1))
+        .default(42)
+        .conflicts('load'),
+    )
     .option('--keep', 'leave the cluster running and print connection instructions')
     .addOption(
       new Option(

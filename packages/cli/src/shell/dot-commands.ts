@@ -24,6 +24,8 @@ interface DotCommand {
   readonly usage: string
   readonly summary: string
   readonly argumentsMax: number
+  /** Whether it changes the cluster at once, so that a ROLLBACK could not undo it. */
+  readonly commits?: true
   readonly run: (context: DotContext, args: readonly string[]) => Promise<void> | void
 }
 
@@ -40,6 +42,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   '.copy': {
     usage: '.copy SOURCE NAME',
     summary: 'create a database as a copy of SOURCE',
+    commits: true,
     argumentsMax: 2,
     run: async ({ session, signal }, [source, name]) => {
       const client = await session.client(signal)
@@ -50,6 +53,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   '.create': {
     usage: '.create NAME',
     summary: 'create a database',
+    commits: true,
     argumentsMax: 1,
     run: async ({ session, signal }, [name]) => {
       const client = await session.client(signal)
@@ -69,6 +73,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   '.drop': {
     usage: '.drop NAME',
     summary: 'permanently delete a database',
+    commits: true,
     argumentsMax: 1,
     run: async ({ session, signal }, [name]) => {
       const client = await session.client(signal)
@@ -84,6 +89,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   '.limit': {
     usage: '.limit SIZE [NAME]',
     summary: 'set the size limit for one or all databases: 512MiB, 2GiB, none',
+    commits: true,
     argumentsMax: 2,
     run: async ({ session, signal }, [size, name]) => {
       const given = required(size, '.limit SIZE [NAME]')
@@ -149,6 +155,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
     argumentsMax: 1,
     run: async (context, [name]) => {
       const rows = await query(context, SCHEMA, [name ?? null])
+      if (name !== undefined && rows.length === 0) throw invalid(`no such table: ${name}`)
       for (const [stored] of rows) {
         const sql = storedDefinition(String(stored))
         await context.output.line(sql === undefined ? NOT_SHOWN : `${sql};`)
@@ -170,6 +177,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
     argumentsMax: 0,
     run: async (context) => {
       const rows = await query(context, TABLES, [])
+      if (context.session.mode !== 'table') return show(context, ['name'], rows)
       for (const [name] of rows) await context.output.line(String(name))
     },
   },
@@ -200,6 +208,8 @@ export async function runDotCommand(line: string, context: DotContext): Promise<
   const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined
   if (!command) throw invalid(`unknown command '${word}'; enter '.help' to list the commands`)
   if (args.length > command.argumentsMax) throw invalid(`usage: ${command.usage}`)
+  if (command.commits && !context.session.sql.isAutocommit)
+    throw invalid(`${name} cannot be part of a transaction; COMMIT or ROLLBACK first`)
   await command.run(context, args)
 }
 

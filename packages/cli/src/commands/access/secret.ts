@@ -29,6 +29,7 @@ minute, remove the old secret with --retire, and distribute FILE again. No resta
       const [action, another] = ['add', 'retire', 'list'].filter((name) => name in options)
       if (another) throw usage(`--${action} cannot be combined with --${another}`)
       if (!action) {
+        if (options.json) throw usage('--json requires --add, --retire or --list')
         if (file === undefined) io.out(generateSecret())
         else await createSecretFile(file)
         return

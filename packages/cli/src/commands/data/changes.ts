@@ -30,6 +30,14 @@ import { parseSize } from '../../parse-size.ts'
 
 const AFTER_HELP = "a cursor, 'now', or 'snapshot' to begin with the schema and all existing rows"
 
+/** Commander accepts the options of a command with all of its actions. */
+const ACTIONS_OF_FLAG: Readonly<Record<string, readonly string[]>> = {
+  '--after': ['list', 'webhook'],
+  '--follow': ['list', 'webhook'],
+  '--no-reload-rows': ['list', 'webhook'],
+  '--changesets': ['list'],
+}
+
 export const define: DefineCommand = (command, io) => {
   const parent = withConnection(command)
     .usage('[ACTION] [--db NAME] [--after CURSOR] [--follow]')
@@ -47,6 +55,13 @@ subcommands to manage the feed and its webhooks. See docs/guides/changes.md.`)
       'print the session extension changesets and SQL needed to maintain a copy in SQLite',
     )
     .option('--no-reload-rows', "do not print a table's rows after a reload event")
+    .hook('preAction', (self, action) => {
+      for (const [flag, actions] of Object.entries(ACTIONS_OF_FLAG)) {
+        const name = self.options.find(({ long }) => long === flag)!.attributeName()
+        if (self.getOptionValueSource(name) === 'cli' && !actions.includes(action.name()))
+          throw usage(`${flag} cannot be used with '${action.name()}'`)
+      }
+    })
   const connect = (): Promise<Client> =>
     connectToAllBy(parent.opts(), { database: parent.opts().db })
   const done = (text: string, fields: object): void =>

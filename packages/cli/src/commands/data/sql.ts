@@ -89,6 +89,10 @@ the time specified by --at.`)
       }
       if (options.connect) throw usage('pass either --archive or --connect, but not both')
       if (options.data !== undefined) throw usage('pass either --archive or --data, but not both')
+      if ((options.token ?? options.secret) !== undefined)
+        throw usage(
+          '--token and --secret cannot be used with --archive; pass --archive-keys to decrypt it',
+        )
       if (options.attach)
         throw usage('--attach cannot be used with --archive, which reads only one database')
       const { withPastNode } = await import('../../time-travel-node.ts')
