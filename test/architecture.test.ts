@@ -335,6 +335,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
   },
   '@quorumlite/migrations': {
     'packages/extensions/migrations/src/dry-run.ts': ['randomUUID'],
+    'packages/extensions/migrations/src/orm-directory.ts': ['node:fs/promises'],
     'packages/extensions/migrations/src/orm-records.ts': ['randomUUID'],
     'packages/extensions/migrations/src/read-directory.ts': ['node:fs/promises'],
   },

@@ -368,7 +368,6 @@ describe('the files of other tools', () => {
             { tag: '0001_b', when: 2 },
           ],
         }),
-        '0000_stale.sql': DOWN,
         '0001_z.sql': step(1),
         '0001_b.sql': `select 1\n--> statement-breakpoint\n${TWO}`,
       },

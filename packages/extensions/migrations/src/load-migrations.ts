@@ -2,7 +2,8 @@ import { createHash } from 'node:crypto'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Migration } from './apply-migration.ts'
 import { compareNumbers, isRepeatable, numberOf } from './migration-name.ts'
-import { readDirectory, type StoredMigration } from './read-directory.ts'
+import { readDirectory } from './read-directory.ts'
+import type { StoredMigration } from './stored-migration.ts'
 
 /**
  * A directory of files with names such as `001-create-accounts.sql`, or an array of migrations
@@ -31,12 +32,13 @@ export interface LoadedMigration extends StoredMigration {
  */
 export async function loadMigrations(source: MigrationSource): Promise<LoadedMigration[]> {
   const { migrations, isOrdered } = isList(source)
-    ? { migrations: source, isOrdered: false }
+    ? { migrations: source.map(checkListed), isOrdered: false }
     : await readDirectory(source)
   const loaded = migrations.map((migration) => toLoaded(migration, isOrdered))
   if (!isOrdered) loaded.sort(compare)
-  for (const [i, { name, number, hash }] of loaded.entries()) {
-    const previous = loaded[i - 1]
+  const listed = loaded.filter((it) => !it.isUnlisted)
+  for (const [i, { name, number, hash }] of listed.entries()) {
+    const previous = listed[i - 1]
     if (previous?.name === name) throw invalid(`duplicate migration name ${name}`)
     if (
       previous?.hash === hash &&
@@ -51,10 +53,14 @@ export async function loadMigrations(source: MigrationSource): Promise<LoadedMig
   return loaded
 }
 
-function toLoaded(migration: StoredMigration, isOrdered: boolean): LoadedMigration {
+function checkListed(migration: Migration): Migration {
   if (typeof migration?.name !== 'string' || typeof migration.sql !== 'string') {
     throw invalid('invalid migration: expected an object with string properties `name` and `sql`')
   }
+  return { name: migration.name, sql: migration.sql }
+}
+
+function toLoaded(migration: StoredMigration, isOrdered: boolean): LoadedMigration {
   const { name, sql } = migration
   const number = numberOf(name)
   if (number.length === 0 && !isOrdered && !isRepeatable(name)) {
@@ -64,7 +70,7 @@ function toLoaded(migration: StoredMigration, isOrdered: boolean): LoadedMigrati
   // ones.
   const hash = createHash('sha256').update(sql.replaceAll('\r\n', '\n')).digest('hex')
   const isSummary = /(^|\/)B\d[\d._]*?__/.test(name) || /^--\s*atlas:checkpoint\b/m.test(sql)
-  return { ...(isOrdered && migration), name, sql, number, hash, isSummary }
+  return { ...migration, number, hash, isSummary }
 }
 
 function compare(a: LoadedMigration, b: LoadedMigration): number {
@@ -72,8 +78,14 @@ function compare(a: LoadedMigration, b: LoadedMigration): number {
     Number(isRepeatable(a.name)) - Number(isRepeatable(b.name)) ||
     compareNumbers(a.number, b.number) ||
     Number(a.isSummary) - Number(b.isSummary) ||
-    Number(a.name > b.name) - Number(a.name < b.name)
+    Number(sortKey(a) > sortKey(b)) - Number(sortKey(a) < sortKey(b))
   )
+}
+
+/** Flyway orders repeatable migrations by their descriptions, whatever their directories are. */
+function sortKey({ name }: LoadedMigration): string {
+  if (!isRepeatable(name)) return name
+  return name.replace(/^.*\/|\.sql$/g, '').replaceAll('_', ' ')
 }
 
 function isList(source: MigrationSource): source is readonly Migration[] {

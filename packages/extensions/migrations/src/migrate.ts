@@ -1,6 +1,7 @@
 import { type Database, type OperationOptions, sql } from '@quorumlite/client'
 import { checkDatabase, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
+import { withoutLeftovers } from './ambiguous-files.ts'
 import { applyMigration, type PendingMigration } from './apply-migration.ts'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
 import { isRepeatable } from './migration-name.ts'
@@ -40,9 +41,9 @@ export interface MigrateResult {
  * all migrations have been applied. It is safe to retry after any error. For a Drizzle or Prisma
  * migration directory, the ORM's history table is also kept up to date.
  *
- * @throws QuorumliteError INVALID_MIGRATIONS if a migration name has no number or an applied
- * migration was modified; a failed statement's error, including the file and line; any error that a
- * write can throw
+ * @throws QuorumliteError INVALID_MIGRATIONS if a migration name has no number, a file is
+ * ambiguous, or an applied migration was modified; a failed statement's error, including the file
+ * and line; any error that a write can throw
  * @example
  * await migrate(db, new URL('./migrations', import.meta.url))
  * await migrate(db, [{ name: '001-jobs', sql: 'create table job (id integer primary key)' }])
@@ -81,9 +82,11 @@ export async function applyMissing(
     if (earlier.length > 0) records = await recordBaseline(db, earlier, options)
     pending = findPending(migrations, records)
   }
-  const orm = ormTableOf(migrations, migrationsTable)
-  const notInOrm = migrations.filter((it) => !pending.includes(it) && !done.has(it))
-  if (orm && pending.length > 0 && notInOrm.length > 0)
+  pending = await withoutLeftovers(db, migrations, pending, done, options)
+  const orm =
+    pending.length > 0 ? await ormTableOf(db, migrations, migrationsTable, options) : undefined
+  const notInOrm = migrations.filter((it) => it.orm && !pending.includes(it) && !done.has(it))
+  if (orm && notInOrm.length > 0)
     await db.batch([orm.create, orm.insert(notInOrm, 'ignore')], options)
   const createTables = orm ? `${CREATE_TABLE}; ${orm.create}` : CREATE_TABLE
   const toBatch = (migration: LoadedMigration, i: number): PendingMigration => {
@@ -94,8 +97,10 @@ export async function applyMissing(
     const ofOrm = orm?.insert([migration], hasBaseline ? 'ignore' : 'abort')
     return { name, sql: upSection(migration), inserts: ofOrm ? [insert, ofOrm] : [insert] }
   }
+  let batches = pending.map(toBatch)
   while (pending.length > 0) {
-    const count = await applyMigration(db, createTables, pending.map(toBatch), options)
+    const count = await applyMigration(db, createTables, batches, options)
+    batches.splice(0, count)
     for (const migration of pending.splice(0, count)) {
       records.push(migration)
       if (done.has(migration)) continue
@@ -108,6 +113,8 @@ export async function applyMissing(
     records = await readRecords(db, options)
     pending = findPending(migrations, records)
     done = await readDone()
+    pending = await withoutLeftovers(db, migrations, pending, done, options)
+    batches = pending.map(toBatch)
     if (records.length > before || done.has(first) !== wasDone) continue
     const hint =
       'Remove the trigger or constraint that rejects the insert into the migration history table.'

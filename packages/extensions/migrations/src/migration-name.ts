@@ -59,13 +59,42 @@ export function isRepeatable(name: string): boolean {
   return /(^|\/)R__[^/]*$/.test(name)
 }
 
+/** Whether the file is a numbered migration in a programming language. */
+export function isProgram(name: string): boolean {
+  return /\.(go|[cm]?[jt]s|py|rb|java|kt|rs|php)$/.test(name) && numberOf(name).length > 0
+}
+
 /**
  * Whether the file undoes a migration. `003_scale_down.sql` does so only beside `003_scale_up.sql`
  * or `003_scale.sql`.
  */
 export function isDownFile(name: string, siblings: readonly string[]): boolean {
-  if (/(^|\.)(down|undo|rollback|revert)\.(.*\.)?sql$/i.test(name)) return true
-  const word = /([-_])(down|undo|rollback|revert)(?=[-_.])/i
-  const ups = ['', '$1up', '$1UP'].map((up) => name.replace(word, up))
+  if (/\.(up|do)\.(.*\.)?sql$/i.test(name)) return false
+  if (/(^|\.)(down|downgrade|undo|rollback|revert)\.(.*\.)?sql$/i.test(name)) return true
+  const word = /([-_])(down|downgrade|undo|rollback|revert)(?=[-_.])/i
+  const ups = ['', '$1up', '$1Up', '$1UP', '$1upgrade'].map((up) => name.replace(word, up))
   return word.test(name) && ups.some((up) => siblings.includes(up))
+}
+
+/** The words of a name in lower case: `add` and `users` for `003_AddUsers.sql`. */
+export function wordsOf(name: string): string[] {
+  const text = name
+    .replace(/\.sql$/i, '')
+    .replaceAll(/(\p{Ll})(\p{Lu})/gu, '$1 $2')
+    .toLowerCase()
+    .replaceAll(/roll[ _-]back/g, 'rollback')
+  return text.match(/\p{L}+/gu) ?? []
+}
+
+export function isUndoWord(word: string): boolean {
+  return /^(down|downgrade|undo|rollback|revert|reverse|backout|teardown)s?$/.test(word)
+}
+
+/**
+ * Whether `drizzle-kit up` turns one name into the other, as it turns `0003_users.sql` into
+ * `20240115093000_users`.
+ */
+export function isConverted(a: string, b: string): boolean {
+  const title = (name: string): string => name.replace(/^[^_]*_?/, '')
+  return title(a) === `${title(b)}.sql` || title(b) === `${title(a)}.sql`
 }

@@ -2,7 +2,7 @@
 import type { Database, OperationOptions } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { LoadedMigration } from './load-migrations.ts'
-import { compareNumbers, isRepeatable, numberOf } from './migration-name.ts'
+import { compareNumbers, isConverted, isRepeatable, numberOf } from './migration-name.ts'
 
 export interface MigrationRecord {
   readonly name: string
@@ -59,10 +59,10 @@ export async function recordBaseline(
 /**
  * Returns the migrations that have not been recorded, including any numbered lower than an applied
  * migration, which can happen after a merge. Records with no matching migration come from a newer
- * release.
+ * release. As in Flyway and Atlas, a new database starts at the last summary (`isSummary`).
  *
  * @throws QuorumliteError INVALID_MIGRATIONS if an applied migration's contents or number have
- * changed, or if the only way forward is a summary (`isSummary`), which requires an empty database
+ * changed, or if the only way forward is a summary, which requires an empty database
  */
 export function findPending(
   migrations: readonly LoadedMigration[],
@@ -70,9 +70,19 @@ export function findPending(
 ): LoadedMigration[] {
   const latest = new Map(records.map((record) => [record.name, record]))
   const names = new Set(migrations.map(({ name }) => name))
-  const others = records.filter(({ name }) => !names.has(name) && !isRepeatable(name))
+  let others = records.filter(({ name }) => !names.has(name) && !isRepeatable(name))
+  for (const { name, hash, orm } of migrations) {
+    if (!orm?.startsWith('drizzle') || latest.has(name)) continue
+    const converted = others.find((it) => it.hash === hash && isConverted(it.name, name))
+    if (!converted) continue
+    latest.set(name, converted)
+    others = others.filter((it) => it !== converted)
+  }
+  const start = migrations.findLastIndex(
+    ({ name, isSummary }) => isSummary && (records[0]?.name ?? name) === name,
+  )
   return migrations.filter(({ name, number, hash, isSummary }, i) => {
-    if (isSummary && i > 0) return false
+    if (i < start || (isSummary && i > 0 && i !== start)) return false
     if (isSummary && records.length > 0 && !latest.has(name)) {
       if (records.some((it) => compareNumbers(numberOf(it.name), number) >= 0)) return false
       const message = `${name} can only be applied to an empty database, but this database may be missing some of the migrations that the file replaces`

@@ -26,24 +26,34 @@ export interface OrmTable {
  * Returns the table of the ORM whose directory the migrations come from, if there is one. Neither
  * table has a unique column, so a second record gets NULL in a column that forbids that.
  */
-export function ormTableOf(
+export async function ormTableOf(
+  db: Database,
   all: readonly LoadedMigration[],
   drizzleTable: string,
-): OrmTable | undefined {
+  options: OperationOptions,
+): Promise<OrmTable | undefined> {
   const toParams = (rows: unknown[][]): string[] => [JSON.stringify(rows)]
-  if (all[0]?.orm === 'drizzle') {
+  const orm = ormOf(all)
+  if (orm === 'drizzle' || orm === 'drizzle-1') {
     const table = quoteName(drizzleTable)
+    // Drizzle 1.0 identifies migrations by name. It adds the names to an older table by itself.
+    const columns = await columnsOf(db, drizzleTable, options)
+    const hasNames = orm === 'drizzle-1' && (columns.length === 0 || columns.includes('name'))
+    const unitMs = orm === 'drizzle-1' ? 1000 : 1
     return {
-      create: `create table if not exists ${table} (id serial primary key, hash text not null, created_at numeric)`,
+      create: hasNames
+        ? `create table if not exists ${table} (id integer primary key, hash text not null, created_at numeric, name text, applied_at text)`
+        : `create table if not exists ${table} (id serial primary key, hash text not null, created_at numeric)`,
       insert: (migrations, onConflict) => ({
-        sql: `insert or ${onConflict} into ${table} (hash, created_at)
-          select iif(exists (select 1 from ${table} where hash = value ->> 0 and created_at = value ->> 1), null, value ->> 0), value ->> 1
+        sql: `insert or ${onConflict} into ${table} (hash, created_at${hasNames ? ', name, applied_at' : ''})
+          select iif(exists (select 1 from ${table} where hash = value ->> 0 and created_at / ${unitMs} = (value ->> 1) / ${unitMs}), null, value ->> 0), value ->> 1
+            ${hasNames ? ", value ->> 2, strftime('%Y-%m-%dT%H:%M:%fZ')" : ''}
           from json_each(?)`,
-        params: toParams(migrations.map((it) => [it.checksum, it.when])),
+        params: toParams(migrations.map((it) => [it.checksum, it.when, it.name])),
       }),
     }
   }
-  if (all[0]?.orm !== 'prisma') return undefined
+  if (orm !== 'prisma') return undefined
   return {
     create: `create table if not exists ${PRISMA_TABLE} (
   id text primary key not null,
@@ -79,12 +89,11 @@ export async function readAppliedByOrm(
   options: OperationOptions,
 ): Promise<Set<LoadedMigration>> {
   const read = async <Row extends object>(table: string, columns: string, where = 'true') => {
-    const find = 'select 1 from sqlite_schema where name = ? collate nocase'
-    if ((await db.query(find, [table], options)).length === 0) return []
+    if ((await columnsOf(db, table, options)).length === 0) return []
     const select = `select ${columns} from ${quoteName(table)} where ${where}`
     return db.query<Row>(select, [], { ...options, integers: 'number' })
   }
-  const ofDrizzle = await read<DrizzleRecord>(drizzleTable, 'hash, created_at as "when"')
+  const ofDrizzle = await read<DrizzleRecord>(drizzleTable, '*, created_at as "when"')
   const ofPrisma = await read<PrismaRecord>(
     PRISMA_TABLE,
     'migration_name as name, finished_at is null as isUnfinished',
@@ -94,7 +103,7 @@ export async function readAppliedByOrm(
     ...matchDrizzle(migrations, ofDrizzle),
     ...migrations.filter(({ name }) => ofPrisma.some((record) => record.name === name)),
   ])
-  const missing = pending.filter((migration) => !listed.has(migration))
+  const missing = pending.filter((migration) => !listed.has(migration) && !migration.isUnlisted)
   const isFirstRun = pending.length === migrations.length
   // A later run ignores an unfinished migration that a baseline has settled.
   const unfinished = ofPrisma.find(
@@ -118,13 +127,29 @@ export async function readAppliedByOrm(
       ),
   )
   if (isFirstRun && unknown) throw unlisted(PRISMA_TABLE, unknown.name)
-  if (migrations[0]?.orm === 'drizzle') refuseSkipped(migrations, missing, ofDrizzle, drizzleTable)
+  if (ormOf(migrations) === 'drizzle') refuseSkipped(migrations, missing, ofDrizzle, drizzleTable)
   else if (isFirstRun && missing.length > 0 && ofDrizzle.length > listed.size)
     throw refused(`${drizzleTable} lists a migration that is not among the provided migrations`)
   return listed
 }
 
+function ormOf(all: readonly LoadedMigration[]): LoadedMigration['orm'] {
+  return all.find(({ orm }) => orm)?.orm
+}
+
+/** Empty if the table does not exist. */
+async function columnsOf(
+  db: Database,
+  table: string,
+  options: OperationOptions,
+): Promise<string[]> {
+  const select = 'select name from temp.pragma_table_info(?)'
+  return (await db.query<{ name: string }>(select, [table], options)).map(({ name }) => name)
+}
+
 interface DrizzleRecord {
+  /** Only Drizzle 1.0 records names. */
+  readonly name?: string | null
   readonly hash: string
   readonly when: number
 }
@@ -134,7 +159,7 @@ interface PrismaRecord {
   readonly isUnfinished: number
 }
 
-/** Returns the migrations that the records stand for. Drizzle records no names. */
+/** Returns the migrations that the records stand for. */
 function matchDrizzle(
   migrations: readonly LoadedMigration[],
   records: readonly DrizzleRecord[],
@@ -150,9 +175,13 @@ function matchDrizzle(
   }
   const hasHash = (it: LoadedMigration, { hash }: DrizzleRecord): boolean =>
     it.hash === hash || it.checksum === hash
-  match((it, record) => it.when === record.when && hasHash(it, record))
+  // The names of Drizzle 1.0 have only the seconds of a timestamp.
+  const hasTime = (it: LoadedMigration, { when }: DrizzleRecord): boolean =>
+    it.when === (it.orm === 'drizzle-1' ? when - (when % 1000) : when)
+  match((it, record) => it.name === record.name)
+  match((it, record) => hasTime(it, record) && hasHash(it, record))
   // A migration also matches by timestamp alone: its file was edited, which Drizzle accepts.
-  match((it, record) => it.when === record.when)
+  match((it, record) => hasTime(it, record) && !(record.name && it.orm === 'drizzle-1'))
   // It also matches by hash alone: its timestamp was edited. Drizzle applies it again only if it is
   // now the newest.
   match((it, record) => hasHash(it, record) && (it.when ?? newest) <= newest)
@@ -170,7 +199,7 @@ function refuseSkipped(
   table: string,
 ): void {
   const newest = Math.max(...records.map(({ when }) => when))
-  const lastApplied = migrations.findLastIndex((it) => !missing.includes(it))
+  const lastApplied = migrations.findLastIndex((it) => !missing.includes(it) && !it.isUnlisted)
   const skipped = missing.find(
     (it) => it.when! <= newest && (migrations.indexOf(it) < lastApplied || lastApplied < 0),
   )

@@ -112,8 +112,14 @@ export async function readAppliedByOtherTool(
       for (const it of found) listed.add(it)
       // If the listed migration itself is not among the files, files with lower numbers may belong
       // to another series, and do not count as a match.
-      const isKnown = found.some((it) => isListed(it, row.id, false))
-      if (!isKnown && (found.length > 0 || !row.earlier)) missing ??= row.id
+      const exact = found.filter((it) => isListed(it, row.id, false))
+      const [one, another] = exact.filter((it) => !it.isSummary)
+      if (another) {
+        throw refused(
+          `${table} lists migration ${row.id}, which could be ${one!.name} or ${another.name}`,
+        )
+      }
+      if (exact.length === 0 && (found.length > 0 || !row.earlier)) missing ??= row.id
     }
     if (missing === undefined) for (const migration of listed) applied.add(migration)
     else if (listed.size > 0) throw unlisted(table, missing)
@@ -124,11 +130,11 @@ export async function readAppliedByOtherTool(
 }
 
 function isListed(
-  { name, number }: LoadedMigration,
+  { name, file, number }: LoadedMigration,
   id: string,
   includesEarlier: boolean,
 ): boolean {
-  if (/[a-z]/i.test(id)) return name === id
+  if (/[a-z]/i.test(id)) return id === name || id === file
   const listed = numberOf(id)
   if (number.length === 0 || listed.length === 0) return false
   // Only Flyway has numbers of several groups. For other tools, `003_2_columns` has the number 3.

@@ -3,8 +3,16 @@ import { readdir, readFile, stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { Migration } from './apply-migration.ts'
-import { isDownFile, isFlywayFile, isUndoFile, numberOf, undoes } from './migration-name.ts'
+import {
+  isDownFile,
+  isFlywayFile,
+  isProgram,
+  isUndoFile,
+  numberOf,
+  undoes,
+} from './migration-name.ts'
+import { findOrmFiles } from './orm-directory.ts'
+import type { MigrationFile, StoredMigration } from './stored-migration.ts'
 
 export interface MigrationDirectory {
   /** The migrations. The name of each is its path in the directory, with slashes. */
@@ -16,18 +24,11 @@ export interface MigrationDirectory {
   readonly isOrdered: boolean
 }
 
-export interface StoredMigration extends Migration {
-  /** The ORM whose command line has written the directory, and keeps records of its own. */
-  readonly orm?: 'drizzle' | 'prisma'
-  /** The timestamp of the migration in Drizzle's journal, in milliseconds. */
-  readonly when?: number
-  /** SHA-256 of the bytes of the file, in hex, as both ORMs record it. */
-  readonly checksum?: string
-}
-
 /** Diesel and Prisma have a directory for each migration, with one of these files. */
 const FILES_IN_SUBDIRECTORIES = ['up.sql', 'migration.sql']
-const PROGRAM = /\.(go|[cm]?[jt]s|py|rb|java|kt|rs|php)$/
+/** Flyway runs these files around its migrations, in whichever directory they are. */
+const FLYWAY_CALLBACK =
+  /^(before|after)(Each)?(Migrate|Repeatables|Versioned|Connect)(Statement|Applied)?(__.*)?\.sql$/
 
 /**
  * Finds the migrations in the layouts of docs/reference/migrations.md. @throws QuorumliteError
@@ -37,7 +38,7 @@ export async function readDirectory(source: string | URL): Promise<MigrationDire
   let path = String(source)
   try {
     const directory = (path = typeof source === 'string' ? source : fileURLToPath(source))
-    const ofOrm = (await readJournal(directory)) ?? (await findPrismaFiles(directory))
+    const ofOrm = await findOrmFiles(directory)
     const files = ofOrm ?? withoutUndoFiles(await findFiles(directory, ''))
     if (!ofOrm && files.length === 0)
       throw new QuorumliteError('INVALID_MIGRATIONS', `${path} contains no .sql files`)
@@ -47,7 +48,7 @@ export async function readDirectory(source: string | URL): Promise<MigrationDire
       path = join(directory, file)
       const bytes = await readFile(path)
       const checksum = createHash('sha256').update(bytes).digest('hex')
-      migrations.push({ ...rest, sql: utf8.decode(bytes), checksum })
+      migrations.push({ ...rest, file, sql: utf8.decode(bytes), checksum })
     }
     return { migrations, isOrdered: ofOrm !== undefined }
   } catch (cause) {
@@ -57,44 +58,6 @@ export async function readDirectory(source: string | URL): Promise<MigrationDire
       'Specify a directory of UTF-8 encoded .sql files, and make sure that it is deployed with your service.'
     throw new QuorumliteError('INVALID_MIGRATIONS', message, { cause, hint })
   }
-}
-
-interface MigrationFile extends Omit<StoredMigration, 'sql'> {
-  readonly file: string
-}
-
-async function readJournal(directory: string): Promise<MigrationFile[] | undefined> {
-  let text: string
-  try {
-    text = await readFile(join(directory, 'meta', '_journal.json'), 'utf8')
-  } catch (error) {
-    if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code!)) return undefined
-    throw error
-  }
-  const { entries } = JSON.parse(text) as { entries: { tag: string; when: number }[] }
-  return entries.map(({ tag, when }) => ({
-    name: `${tag}.sql`,
-    file: `${tag}.sql`,
-    orm: 'drizzle',
-    when,
-  }))
-}
-
-/**
- * Returns undefined unless all SQL is in directories as Prisma writes them. Newer releases of Drizzle
- * have the same directories, with a `snapshot.json` in each.
- */
-async function findPrismaFiles(directory: string): Promise<MigrationFile[] | undefined> {
-  const entries = (await readdir(directory)).filter((name) => !name.startsWith('.')).toSorted()
-  const files: MigrationFile[] = []
-  for (const name of entries) {
-    if (/\.sql$/i.test(name) || (PROGRAM.test(name) && numberOf(name).length > 0)) return undefined
-    if (!(await stat(join(directory, name))).isDirectory()) continue
-    const inner = await readdir(join(directory, name))
-    if (!inner.includes('migration.sql') || inner.includes('snapshot.json')) return undefined
-    files.push({ name, file: `${name}/migration.sql`, orm: 'prisma' })
-  }
-  return files.length > 0 ? files : undefined
 }
 
 /**
@@ -116,9 +79,16 @@ async function findFiles(directory: string, subdirectory: string): Promise<Migra
   for (const entry of entries) {
     const file = subdirectory + entry
     const counts = isNumbered || isFlywayName(entry)
-    if (/\.sql$/i.test(entry)) {
-      if (counts && !isDownFile(entry, entries)) files.push({ name: file, file })
-    } else if (counts && PROGRAM.test(entry) && numberOf(entry).length > 0) {
+    if (FLYWAY_CALLBACK.test(entry)) {
+      const message = `${file} is a Flyway callback, which is not supported`
+      const hint = 'Move its statements to a migration, or move the file out of the directory.'
+      throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
+    } else if (/\.sql$/i.test(entry)) {
+      if (!counts || isDownFile(entry, entries)) continue
+      const hasConfig = isFlywayFile(entry) && entries.includes(`${entry}.conf`)
+      const flywayConfig = hasConfig ? await readFile(join(directory, `${file}.conf`), 'utf8') : ''
+      files.push({ name: file, file, flywayConfig })
+    } else if (counts && isProgram(entry)) {
       throw new QuorumliteError(
         'INVALID_MIGRATIONS',
         `migration ${file} is program code, but only SQL migrations are supported`,
