@@ -155,6 +155,7 @@ class Delivery implements MessageDelivery {
       handlers,
       keepMs: Math.min(options.keepMs ?? DEFAULT_KEEP_MS, Number.MAX_SAFE_INTEGER),
       onParked: (error) => this.#report(error, true),
+      parkedTargets: new Map(),
     }
     this.#clock = originOf(client.database('main')).clock
     this.#lifetime = new Deadline({ clock: this.#clock })
@@ -162,7 +163,8 @@ class Delivery implements MessageDelivery {
     this.failed = new Promise((resolve) => (fail = resolve))
     const notices = watchAllCommits(client as Client, {
       notice: ({ kind, name, tables }) => {
-        if (kind !== 'dropped' && (tables?.includes('quorumlite_outbox') ?? true)) this.#wake(name)
+        if (kind === 'dropped') this.#parts.parkedTargets.delete(name)
+        else if (tables?.includes('quorumlite_outbox') ?? true) this.#wake(name)
       },
       gap: () => this.#wake(SCAN),
       failed: (cause) => {

@@ -6,9 +6,8 @@
 // A tenant may have written anything into its outbox, so nothing in a row is trusted.
 
 import type { Database, StatementInput } from '@quorumlite/client'
-import { mayBeCommitted } from '@quorumlite/client/internal'
-import { clockUncertaintyMs, QuorumliteError } from '@quorumlite/wire'
-import { mayPass } from '../reading/retrying-source.ts'
+import { clockUncertaintyMs, type ErrorCode, QuorumliteError, quoteText } from '@quorumlite/wire'
+import { ABSENT_CODES, isDuplicate, isTemporary } from './delivery-errors.ts'
 import { PAYLOAD_BYTES_MAX } from './message.ts'
 
 /**
@@ -36,6 +35,8 @@ export interface DeliveryParts {
   /** How long an inbox keeps the record of a message. */
   readonly keepMs: number
   readonly onParked: (error: QuorumliteError) => void
+  /** For each source, the target of each message that is parked because its target was absent. */
+  readonly parkedTargets: Map<string, Map<string, string | undefined>>
 }
 
 /** `won` if this process has deleted or parked a message, `lost` if another one was faster. */
@@ -43,14 +44,31 @@ export type DeliveryOutcome = 'empty' | 'won' | 'lost'
 
 type OutboxRow = Record<'id' | 'source' | 'kind' | 'payload', string>
 type Message = OutboxRow & MessageEffect
+/** A waiting message, or only the id and the error of a parked one. */
+type ReadRow = OutboxRow & { readonly error: string | null }
 
-/** Reads at most ?1 messages. All but the first have to fit into ?2 bytes. */
+const ID_LENGTH_MAX = 64
+/** How many parked messages of a source can hold back later ones. The newest ones count. */
+const PARKED_ROWS_MAX = 10_000
+const READ_BYTES_MAX = PAYLOAD_BYTES_MAX + 1024 + PARKED_ROWS_MAX * 2 * ID_LENGTH_MAX
+/**
+ * Reads at most ?1 waiting messages. All but the first have to fit into ?2 bytes. Between them are
+ * the messages that were parked because their target was absent.
+ */
 const READ_OLDEST = `with oldest as (
     select rowid as n, 256 + ifnull(octet_length(payload), 0) as bytes from quorumlite_outbox
     where error is null order by rowid limit ?1),
-  summed as (select n, bytes, sum(bytes) over (order by n) as total from oldest)
-  select id, source, kind, payload from quorumlite_outbox
-  where rowid in (select n from summed where total <= ?2 or total = bytes) order by rowid`
+  summed as (select n, bytes, sum(bytes) over (order by n) as total from oldest),
+  taken as materialized (select n from summed where total <= ?2 or total = bytes)
+  select id, source, kind, payload, error from (
+    select rowid as n, id, source, kind, payload, error from quorumlite_outbox where rowid in taken
+    union all
+    select * from (select rowid, id, null, null, null, error from quorumlite_outbox
+      where rowid < (select max(n) from taken) and octet_length(id) <= ${ID_LENGTH_MAX}
+        and error in (${ABSENT_CODES.map(quoteText).join()})
+      order by rowid desc limit ${PARKED_ROWS_MAX}))
+  order by n`
+const READ_MESSAGE = 'select id, source, kind, payload from quorumlite_outbox where id = ?'
 const COUNT_WAITING = 'select count(*) as count from quorumlite_outbox where error is null'
 const PARK = 'update quorumlite_outbox set error = ? where id is ? and error is null'
 const DELETE = 'delete from quorumlite_outbox where id in (select value from json_each(?))'
@@ -83,7 +101,6 @@ const EXPIRE = `with trusted as (${lastRecordUntil('unixepoch() - ?3 / 1000.0')}
   delete from quorumlite_inbox where rowid in (
     select n from expired cross join (select rowid as n, received_at from quorumlite_inbox order by rowid limit 8 * ?2)
     where n < number and received_at < time - ?3 / 1000.0)`
-const ID_LENGTH_MAX = 64
 
 /**
  * Delivers or parks up to `limit` of the oldest messages of a database. If it throws, a later call
@@ -97,15 +114,17 @@ export async function deliverOldest(
   isLate: () => boolean,
   parts: DeliveryParts,
 ): Promise<DeliveryOutcome> {
-  const rows = await readOutbox<OutboxRow>(parts.database(from), READ_OLDEST, [
+  const rows = await readOutbox<ReadRow>(parts.database(from), READ_OLDEST, [
     limit,
     PAYLOAD_BYTES_MAX,
   ])
-  const [oldest] = rows
-  if (!oldest) return 'empty'
+  if (rows.length === 0) return 'empty'
   // During a rollout, a process of the next release may have the handler.
-  const unknownAt = rows.findIndex(({ kind }) => !Object.hasOwn(parts.handlers, kind))
-  if (unknownAt === 0) throw new Error(`${describe(oldest)} has no handler`)
+  const unknownAt = rows.findIndex(
+    ({ kind, error }) => error === null && !Object.hasOwn(parts.handlers, kind),
+  )
+  if (unknownAt === rows.findIndex(({ error }) => error === null))
+    throw new Error(`${describe(rows[unknownAt]!)} has no handler`)
   const batch = new MessageBatch(from, isLate, parts)
   return (await batch.deliver(unknownAt < 0 ? rows : rows.slice(0, unknownAt))) ? 'won' : 'lost'
 }
@@ -116,9 +135,13 @@ export async function countWaiting(source: Database): Promise<number> {
   return Number(row?.count ?? 0)
 }
 
-async function readOutbox<T>(source: Database, sql: string, params: number[]): Promise<T[]> {
+async function readOutbox<T>(
+  source: Database,
+  sql: string,
+  params: (number | string)[],
+): Promise<T[]> {
   try {
-    return await source.query<T>(sql, params, { rowsBytesMax: PAYLOAD_BYTES_MAX + 1024 })
+    return await source.query<T>(sql, params, { rowsBytesMax: READ_BYTES_MAX })
   } catch (error) {
     if (!(error instanceof QuorumliteError)) throw error
     if (error.code === 'DATABASE_NOT_FOUND') return []
@@ -134,6 +157,8 @@ class MessageBatch {
   readonly #parts: DeliveryParts
   /** The messages that have taken effect, by this process or by another one. */
   readonly #delivered: Message[] = []
+  /** The targets for which an earlier message is parked because they were absent, with its error. */
+  readonly #absent = new Map<string, string>()
   #hasParked = false
 
   constructor(from: string, isLate: () => boolean, parts: DeliveryParts) {
@@ -143,9 +168,16 @@ class MessageBatch {
   }
 
   /** Resolves with whether this process has deleted or parked any of the messages. */
-  async deliver(rows: readonly OutboxRow[]): Promise<boolean> {
+  async deliver(rows: readonly ReadRow[]): Promise<boolean> {
+    const targets = await this.#readParkedTargets(rows)
     const run: Message[] = []
     for (const row of rows) {
+      if (row.error !== null) {
+        await this.#apply(run.splice(0))
+        const target = targets.get(row.id)
+        if (target !== undefined) this.#absent.set(target, row.error)
+        continue
+      }
       let message: Message
       try {
         message = this.#toMessage(row)
@@ -162,6 +194,38 @@ class MessageBatch {
     const source = this.#parts.database(this.#from)
     const { changes } = await source.execute(DELETE, [idsOf(this.#delivered)])
     return changes > 0 || this.#hasParked
+  }
+
+  /**
+   * Finds the targets of the parked messages by calling their handlers, because an outbox must not
+   * reveal targets to its tenant. Each message is read only once.
+   */
+  async #readParkedTargets(rows: readonly ReadRow[]): Promise<Map<string, string | undefined>> {
+    const { parkedTargets, database } = this.#parts
+    const known = parkedTargets.get(this.#from)
+    const targets = new Map<string, string | undefined>()
+    for (const { id, error } of rows) {
+      if (error === null) continue
+      if (known?.has(id)) targets.set(id, known.get(id))
+      else {
+        const [row] = await readOutbox<OutboxRow>(database(this.#from), READ_MESSAGE, [id])
+        targets.set(id, row && this.#targetOf(row))
+      }
+    }
+    if (targets.size > 0) parkedTargets.set(this.#from, targets)
+    else parkedTargets.delete(this.#from)
+    return targets
+  }
+
+  #targetOf(row: OutboxRow): string | undefined {
+    try {
+      return Object.hasOwn(this.#parts.handlers, row.kind)
+        ? this.#toMessage(row).database
+        : undefined
+    } catch {
+      // A message whose handler fails has no target, and so holds back no other message.
+      return undefined
+    }
   }
 
   /** Once true, this stays true, so that no message overtakes one that was skipped. */
@@ -198,6 +262,7 @@ class MessageBatch {
   async #apply(run: readonly Message[]): Promise<void> {
     const [first] = run
     if (!first || this.#hasEnded) return
+    if (this.#absent.has(first.database)) return this.#parkBehind(run)
     const { keepMs } = this.#parts
     try {
       await this.#parts
@@ -210,12 +275,27 @@ class MessageBatch {
       this.#delivered.push(...run)
     } catch (cause) {
       if (isTemporary(cause)) throw cause
-      if (run.length === 1 && !isDuplicate(cause)) return this.#park(first, cause)
+      if (run.length === 1 && !isDuplicate(cause)) {
+        const code = ABSENT_CODES.find(
+          (it) => cause instanceof QuorumliteError && cause.code === it,
+        )
+        if (code) this.#absent.set(first.database, code)
+        return this.#park(first, cause)
+      }
       if (run.length === 1) return void this.#delivered.push(...run)
       const rest = isDuplicate(cause) ? await this.#skipRecorded(first.database, run) : run
       const half = rest.length < run.length ? 0 : run.length >> 1
       await this.#apply(rest.slice(0, half))
       await this.#apply(rest.slice(half))
+    }
+  }
+
+  async #parkBehind(run: readonly Message[]): Promise<void> {
+    for (const message of run) {
+      const code = this.#absent.get(message.database) as ErrorCode
+      const text = `an earlier message to database ${quote(message.database)} is parked with ${code}`
+      const hint = 'Retry or delete the parked messages, oldest first.'
+      await this.#park(message, new QuorumliteError(code, text, { hint }))
     }
   }
 
@@ -239,25 +319,6 @@ class MessageBatch {
     const text = `${describe(row)} in database '${this.#from}' failed and was parked: ${String(cause)}`
     this.#parts.onParked(new QuorumliteError('MESSAGE_PARKED', text, { cause }))
   }
-}
-
-/** Whether `RECORD`, the first statement of a delivery, has found one of its messages in the inbox. */
-function isDuplicate(error: unknown): boolean {
-  return (
-    error instanceof QuorumliteError &&
-    error.code === 'CONSTRAINT_PRIMARYKEY' &&
-    error.details.statementIndex === 0
-  )
-}
-
-/** Whether the error concerns the cluster or the client, and not this message or its target. */
-function isTemporary(error: unknown): boolean {
-  if (!(error instanceof QuorumliteError)) return false
-  const { code } = error
-  // A tenant could keep its database full, and so hold up a source's messages to all others.
-  if (code === 'DATABASE_FULL') return false
-  const isOfClient = code === 'CLOSED' || code === 'AUTHENTICATION_FAILED'
-  return isOfClient || mayBeCommitted(error) || mayPass(error)
 }
 
 function idsOf(messages: readonly Message[]): string {

@@ -29,6 +29,9 @@ create table if not exists quorumlite_inbox (
 /** The maximum size of a JSON-encoded payload, in bytes. */
 export const PAYLOAD_BYTES_MAX: number = 1 << 20
 
+/** Built-in objects whose content is not in their properties. */
+const OPAQUE_TYPES = new Set(['ArrayBuffer', 'Blob', 'File', 'Map', 'Promise', 'RegExp', 'Set'])
+
 const KIND_RULE = rule.required(
   rule.where(
     '1 to 64 letters, digits, dots, dashes or underscores',
@@ -45,7 +48,7 @@ const KIND_RULE = rule.required(
  * @param source the database that will execute the statement. Its name is stored in the message, so
  * that a copy of the database does not resend it.
  * @throws QuorumliteError INVALID_ARGUMENT if the kind is invalid, or the payload is too large or
- * cannot be serialized as JSON
+ * has a value that JSON cannot hold, such as a bigint, NaN, a Map or a Uint8Array
  * @example
  * const email = 'ann@example.com'
  * await db.batch([sql`insert into member values (${email})`, message(db, 'memberAdded', { email })])
@@ -67,7 +70,7 @@ export function message<Messages = Record<string, unknown>>(
 function toJson(payload: unknown): string {
   let cause: unknown
   try {
-    const json = JSON.stringify(payload) as string | undefined
+    const json = JSON.stringify(payload, refuseLoss) as string | undefined
     if (json !== undefined && Buffer.byteLength(json) <= PAYLOAD_BYTES_MAX) return json
   } catch (error) {
     cause = error
@@ -77,7 +80,19 @@ function toJson(payload: unknown): string {
     'invalid message payload: expected a JSON-serializable value of at most 1 MiB',
     {
       cause,
-      hint: 'Pass null if there is no payload, convert bigints to strings, and split large payloads across several messages.',
+      hint: 'Pass null if there is no payload, convert bigints, NaN, Infinity, binary data, maps and sets to strings or arrays, and split large payloads across several messages.',
     },
   )
+}
+
+/** A replacer that throws for the values which JSON would turn into null or an unrelated object. */
+function refuseLoss(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  const type = typeof value === 'object' && Object.prototype.toString.call(value).slice(8, -1)
+  const isLost =
+    (typeof value === 'number' && !Number.isFinite(value)) ||
+    (value === null && this[key] instanceof Date) ||
+    (type && OPAQUE_TYPES.has(type)) ||
+    ArrayBuffer.isView(value)
+  if (isLost) throw new TypeError(`JSON cannot hold the value of ${JSON.stringify(key)}`)
+  return value
 }
