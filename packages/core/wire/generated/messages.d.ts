@@ -1327,6 +1327,8 @@ export interface CaptureSettings {
   readonly keepBytes: number
   /** The maximum size of the changes that are captured for one commit. */
   readonly bytesMax: number
+  /** True if offline sync has enabled the feed, and the application has not configured it. */
+  readonly automatic?: boolean | undefined
 }
 
 export declare const CaptureSettings: MessageCodec<CaptureSettings>
@@ -1335,6 +1337,11 @@ export declare const CaptureSettings: MessageCodec<CaptureSettings>
 export interface ConfigureChangesRequest {
   readonly database: string
   readonly settings?: CaptureSettings | undefined
+  /**
+   * If set, nothing changes unless this is the JSON of the stored settings, or is empty while the
+   * feed is off. Release 0.7 ignores it.
+   */
+  readonly expected?: string | undefined
 }
 
 export declare const ConfigureChangesRequest: MessageCodec<ConfigureChangesRequest>

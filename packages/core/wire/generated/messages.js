@@ -7335,7 +7335,7 @@ export const TimelineState = {
 }
 
 export const CaptureSettings = {
-  create: () => ({ tables: [], keepMs: 0, keepBytes: 0, bytesMax: 0 }),
+  create: () => ({ tables: [], keepMs: 0, keepBytes: 0, bytesMax: 0, automatic: undefined }),
   encode: function (m, w, q) {
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
@@ -7345,6 +7345,7 @@ export const CaptureSettings = {
     if (m.keepMs != null && m.keepMs !== 0) w.uint32(16).uint64(m.keepMs)
     if (m.keepBytes != null && m.keepBytes !== 0) w.uint32(24).uint64(m.keepBytes)
     if (m.bytesMax != null && m.bytesMax !== 0) w.uint32(32).uint64(m.bytesMax)
+    if (m.automatic != null) w.uint32(40).bool(m.automatic)
 
     return w
   },
@@ -7389,6 +7390,12 @@ export const CaptureSettings = {
           else m.bytesMax = 0
           continue
         }
+        case 5: {
+          if (u !== 0) break
+          m.automatic = r.bool()
+
+          continue
+        }
       }
       r.skipType(u, q, t)
     }
@@ -7402,12 +7409,13 @@ export const CaptureSettings = {
 }
 
 export const ConfigureChangesRequest = {
-  create: () => ({ database: '', settings: undefined }),
+  create: () => ({ database: '', settings: undefined, expected: undefined }),
   encode: function (m, w, q) {
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
     if (m.settings != null) CaptureSettings.encode(m.settings, w.uint32(18).fork(), q + 1).ldelim()
+    if (m.expected != null) w.uint32(26).string(m.expected)
 
     return w
   },
@@ -7437,6 +7445,12 @@ export const ConfigureChangesRequest = {
         case 2: {
           if (u !== 2) break
           m.settings = CaptureSettings.decode(r, r.size(), undefined, q + 1, m.settings)
+
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          m.expected = r.stringVerify()
 
           continue
         }

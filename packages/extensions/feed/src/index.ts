@@ -46,6 +46,7 @@ export {
   watchAllCommits,
   watchCommits,
 } from './commit-watch.ts'
+export { captureAllTables, captureTables, refuseAutomaticFeed } from './capture/automatic-feed.ts'
 export type { ChangeSelection } from './reading/change-reader.ts'
 export { readSchemaObjects } from './reading/read-schema.ts'
 export { identityOf, rowidName, valueIdentity } from './row-identity.ts'

@@ -64,9 +64,16 @@ const write: Arbitrary<WriteRequest> = fc.record({
     configureChanges: fc.record({
       database: text,
       settings: fc.option(
-        fc.record({ tables: list(text), keepMs: natural, keepBytes: natural, bytesMax: natural }),
+        fc.record({
+          tables: list(text),
+          keepMs: natural,
+          keepBytes: natural,
+          bytesMax: natural,
+          automatic: fc.option(flag, { nil: undefined }),
+        }),
         { nil: undefined },
       ),
+      expected: fc.option(text, { nil: undefined }),
     }),
     trimChanges: fc.record({
       database: text,

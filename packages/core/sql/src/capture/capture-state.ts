@@ -123,14 +123,19 @@ function runInTransaction(
     case 'trimChanges':
       return capture.isEnabled() && trimChanges(capture.own, value)
     case 'configureChanges':
+      if (value.expected !== undefined && value.expected !== settingsText(capture)) return false
       return value.settings ? enable(writer, capture, value.settings) : disable(writer, capture)
   }
 }
 
+function settingsText(capture: ChangeCapture): string {
+  return capture.isEnabled() ? JSON.stringify(readSettings(capture.own)) : ''
+}
+
 function enable(writer: Connection, capture: ChangeCapture, wanted: CaptureSettings): boolean {
   const { own } = capture
-  const { tables, keepMs, keepBytes, bytesMax } = wanted
-  const settings = { tables, keepMs, keepBytes, bytesMax }
+  const { tables, keepMs, keepBytes, bytesMax, automatic } = wanted
+  const settings = { tables, keepMs, keepBytes, bytesMax, automatic }
   const text = JSON.stringify(settings)
   const old = capture.isEnabled() ? readSettings(own) : undefined
   if (text === JSON.stringify(old)) return false

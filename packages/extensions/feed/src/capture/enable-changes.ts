@@ -2,7 +2,13 @@
 
 import type { Database, OperationOptions, QueryOptions } from '@quorumlite/client'
 import { sendCaptureRequest } from '@quorumlite/client/internal'
-import { CAPTURE_BYTES_MAX, CAPTURE_BYTES_MIN, checkOptions, rule } from '@quorumlite/wire'
+import {
+  CAPTURE_BYTES_MAX,
+  CAPTURE_BYTES_MIN,
+  type CaptureSettings,
+  checkOptions,
+  rule,
+} from '@quorumlite/wire'
 import { type Reader, readSettings } from './stored-cursors.ts'
 
 export interface EnableChangesOptions extends OperationOptions {
@@ -12,8 +18,8 @@ export interface EnableChangesOptions extends OperationOptions {
    */
   readonly tables?: readonly string[] | undefined
   /**
-   * How long changes are retained, in milliseconds or as a string such as `90s` or `7 days`.
-   * Default: 24 hours.
+   * How long changes are retained, in milliseconds. Older changes are deleted even if the database
+   * is idle. Default: 24 hours.
    */
   readonly keepMs?: number | undefined
   /**
@@ -40,7 +46,13 @@ export interface ChangeSettings {
 }
 
 const MIB = 1024 * 1024
-const DAY_MS = 86_400_000
+
+export const DEFAULT_SETTINGS: CaptureSettings = {
+  tables: [],
+  keepMs: 86_400_000,
+  keepBytes: 512 * MIB,
+  bytesMax: 64 * MIB,
+}
 
 const ENABLE_RULE = rule.object<EnableChangesOptions>({
   tables: {
@@ -75,9 +87,9 @@ export async function enableChanges(
   checkOptions(options, ENABLE_RULE)
   const {
     tables = [],
-    keepMs: wantedMs = DAY_MS,
-    keepBytes = 512 * MIB,
-    bytesMax = 64 * MIB,
+    keepMs: wantedMs = DEFAULT_SETTINGS.keepMs,
+    keepBytes = DEFAULT_SETTINGS.keepBytes,
+    bytesMax = DEFAULT_SETTINGS.bytesMax,
     ...call
   } = options
   const keepMs = Math.min(Math.round(wantedMs), Number.MAX_SAFE_INTEGER)
@@ -111,7 +123,7 @@ export async function changeSettings(
   options?: QueryOptions,
 ): Promise<ChangeSettings | undefined> {
   const settings = await readSettings(db, options)
-  return (
-    settings && { ...settings, tables: settings.tables.length > 0 ? settings.tables : undefined }
-  )
+  if (!settings) return undefined
+  const { tables, keepMs, keepBytes, bytesMax } = settings
+  return { tables: tables.length > 0 ? tables : undefined, keepMs, keepBytes, bytesMax }
 }

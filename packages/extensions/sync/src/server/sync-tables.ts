@@ -2,7 +2,7 @@
 // They are in its feed, so a device learns an outcome in the same commit as its effects.
 
 import type { Database } from '@quorumlite/client'
-import { changeSettings, enableChanges } from '@quorumlite/feed'
+import { captureTables } from '@quorumlite/feed'
 import { foldName } from '@quorumlite/wire'
 import { LOST, type SyncProblem } from '../api/sync-error.ts'
 
@@ -52,18 +52,8 @@ export async function prepareDatabase(db: Database, synced: ReadonlySet<string>)
   )
   const existing = new Set(rows.map(({ name }) => foldName(name)))
   if (!existing.has(DEVICE_TABLE) || !existing.has(REJECTED_TABLE)) await db.batch(SCHEMA)
-  const settings = await changeSettings(db)
-  if (!settings) await enableChanges(db)
-  if (!settings?.tables) return true
-  const { keepMs, keepBytes, bytesMax } = settings
-  const captured = new Set(settings.tables.map(foldName))
-  const missing = [DEVICE_TABLE, REJECTED_TABLE, ...synced].filter((it) => !captured.has(it))
-  // The feed accepts only the names of existing tables.
-  existing.add(DEVICE_TABLE).add(REJECTED_TABLE)
-  const tables = [...captured, ...missing].filter((it) => existing.has(it))
-  if (missing.some((it) => existing.has(it)))
-    await enableChanges(db, { tables, keepMs, keepBytes, bytesMax })
-  return [...synced].every((it) => existing.has(it))
+  const needed = [DEVICE_TABLE, REJECTED_TABLE, ...[...synced].filter((it) => existing.has(it))]
+  return (await captureTables(db, needed)) || [...synced].every((it) => existing.has(it))
 }
 
 /** Resolves with the number of the last handled mutation, or with undefined for a new device. */
