@@ -9,7 +9,7 @@ const duckdb = await DuckDBInstance.create(file)
 const client = await connect({ addresses, secret: { file: secretFile } })
 const onWarning = (/** @type {import('@quorumlite/duckdb').DuckDBSyncWarning} */ warning) =>
   console.log(JSON.stringify({ ...warning, error: warning.error?.code }))
-const options = /** @type {const} */ ({ follow: true, intervalMs: 10, onWarning })
+const options = /** @type {const} */ ({ follow: true, intervalMs: 10, mixedTypes: true, onWarning })
 process.on('disconnect', () => process.exit(1))
 process.send?.('connected')
 const syncs = await Promise.all([

@@ -2,7 +2,7 @@ import { cpSync, mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api'
 import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
-import { createSeededRandom } from '@quorumlite/runtime'
+import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { type DuckDBSyncWarning, syncToDuckDB } from '@quorumlite/duckdb'
 import { type Client, connect, type Database, open, type Quorumlite } from 'quorumlite'
 import { disableChanges, enableChanges } from 'quorumlite/changes'
@@ -27,6 +27,7 @@ let warnings: DuckDBSyncWarning[]
 let serial = 0
 
 const onWarning = (warning: DuckDBSyncWarning): void => void warnings.push(warning)
+const MIXED = { mixedTypes: true, onWarning }
 const databases = (name: string): boolean => name.startsWith(`t${serial}-`)
 const query = async (sql: string): Promise<unknown[][]> =>
   (await reader.runAndReadAll(sql)).getRows()
@@ -93,8 +94,8 @@ describe('under random SQL', () => {
     )
     for (let round = 0; round < ROUNDS; round++) {
       for (const [i, db] of tenants.entries()) for (let n = 0; n < 7; n++) await sqls[i]!.run(db)
-      await syncToDuckDB(client, duckdb, { catalog: 'file', databases, onWarning })
-      await syncToDuckDB(tenants[0]!, duckdb, { catalog: 'file', schema: 'one', onWarning })
+      await syncToDuckDB(client, duckdb, { ...MIXED, catalog: 'file', databases })
+      await syncToDuckDB(tenants[0]!, duckdb, { ...MIXED, catalog: 'file', schema: 'one' })
       await recover(round + 1)
       await expectCopied(...tenants)
       expect(await duckDBContents(reader, { schema: 'one' })).toEqual(
@@ -106,7 +107,7 @@ describe('under random SQL', () => {
 })
 
 describe('values and names', () => {
-  test('a column has its declared type, and other values are kept beside it', async () => {
+  test('a column has its declared type, and with mixedTypes other values are kept beside it', async () => {
     const db = await create(
       'a',
       `create table t (id integer primary key, n int, price decimal(9, 2), name text, at datetime, data blob, twice as (n * 2));
@@ -124,7 +125,7 @@ describe('values and names', () => {
     await db.execute(
       `insert into t values (3, 'n/a', 9007199254740993, cast(x'61ff' as text), 5, 'text'), (4, 1.5, 9e999, x'01', 0.5, 1)`,
     )
-    await syncToDuckDB(db, reader, { onWarning })
+    await syncToDuckDB(db, reader, MIXED)
     expect(await duckDBContents(reader)).toEqual(await expectedInDuckDB(db))
     expect(await query('select n, n__text, name from t where id = 3')).toEqual([
       [null, 'n/a', 'a\uFFFD'],
@@ -159,7 +160,7 @@ describe('values and names', () => {
     ]) {
       for (const table of ['keyed', 'plain', 'folded'])
         await db.execute(sql.replaceAll('TABLE', table))
-      await syncToDuckDB(client, duckdb, { databases, onWarning })
+      await syncToDuckDB(client, duckdb, { ...MIXED, databases })
       await expectCopied(db)
     }
   })
@@ -199,6 +200,86 @@ describe('values and names', () => {
       ['b', 'z', null, null],
     ])
     expect(await query('select n from _quorumlite_cursors_')).toEqual([])
+  })
+})
+
+describe('mismatched values', () => {
+  const MISMATCH = { code: 'DUCKDB_FAILED', message: expect.stringContaining('"v" of table "t"') }
+  const values = async () => (await query('select v from t order by _quorumlite_key')).flat()
+
+  test('are exact in the column of their name, or fail the sync until they are corrected', async () => {
+    const VALUES = ['1', '2.5', '9007199254740993', '1e300', "'a'", "x'00'", "cast(x'ff' as text)"]
+    const types = ['integer', 'real', 'numeric', 'text', 'blob', 'boolean', 'datetime', '']
+    const random = createSeededRandom(SEED)
+    const pick = (all: string[]) => all[randomInteger(random, 0, all.length - 1)]!
+    for (const [i, type] of types.entries()) {
+      const db = await create(`${i}`, `create table t (v ${type})`)
+      const schema = `s${i}`
+      const sync = () => syncToDuckDB(db, duckdb, { schema, onWarning })
+      for (let round = 0; round < 3; round++) {
+        await db.execute(`insert into t values (${pick(VALUES)})`)
+        await sync().catch(async (error: unknown) => {
+          expect(error).toMatchObject(MISMATCH)
+          await db.execute('delete from t where rowid = (select max(rowid) from t)')
+          await sync()
+        })
+        expect(await query(`describe ${schema}.t`)).toHaveLength(2)
+        expect(await duckDBContents(reader, { schema })).toEqual(await expectedInDuckDB(db))
+      }
+    }
+    expect(warnings).toEqual([])
+  })
+
+  test('a fraction makes an INTEGER column DOUBLE, unless that would round an integer', async () => {
+    const db = await create('a', 'create table t (v integer); insert into t values (1000), (999)')
+    await syncToDuckDB(db, duckdb)
+    await db.execute('update t set v = v * 1.5')
+    await syncToDuckDB(db, duckdb)
+    expect(await values()).toEqual([1500, 1498.5])
+    await db.execute('alter table t add w; insert into t (v) values (9007199254740993)')
+    await expect(syncToDuckDB(db, duckdb)).rejects.toMatchObject(MISMATCH)
+    expect(await values()).toEqual([1500, 1498.5])
+    await db.execute('update t set v = cast(v as integer)')
+    await syncToDuckDB(db, duckdb)
+    expect(await values()).toEqual([1500n, 1498n, 9007199254740993n])
+  })
+
+  test('the default of an added column is checked too', async () => {
+    const db = await create('a', 'create table t (n); insert into t values (1)')
+    await syncToDuckDB(db, duckdb)
+    await db.execute("alter table t add v integer default 'none'")
+    await expect(syncToDuckDB(db, duckdb)).rejects.toMatchObject(MISMATCH)
+  })
+
+  test('a tenant fails alone, and cannot displace the values of another one', async () => {
+    const a = await create('a', 'create table t (v); insert into t values (9007199254740993)')
+    await syncToDuckDB(client, duckdb, { databases })
+    const b = await create('b', 'create table t (v); insert into t values (0.5)')
+    await a.execute('insert into t values (1)')
+    const { failed } = await syncToDuckDB(client, duckdb, {
+      databases,
+      skipFailed: true,
+      onWarning,
+    })
+    expect(failed).toMatchObject([{ database: b.name, error: MISMATCH }])
+    expect(await values()).toEqual([9007199254740993n, 1n])
+  })
+
+  test('a copy that has extra columns is checked without a new commit', async () => {
+    const schema = 'create table t (v integer, w integer); insert into t values (1, 1)'
+    const a = await create('a', `${schema}, ('x', 2)`)
+    await create('b', `${schema}, (2, 0.5)`)
+    await syncToDuckDB(client, duckdb, { ...MIXED, databases })
+    const { failed } = await syncToDuckDB(client, duckdb, {
+      databases,
+      skipFailed: true,
+      onWarning,
+    })
+    expect(failed).toMatchObject([{ database: a.name, error: MISMATCH }])
+    expect(await query('select sum(w) from t')).toEqual([[4.5]])
+    await a.execute("update t set v = 3 where v = 'x'")
+    await syncToDuckDB(client, duckdb, { databases })
+    expect(await columnsOf('t')).toBe('tenant VARCHAR, v BIGINT, w DOUBLE, _quorumlite_key HUGEINT')
   })
 })
 

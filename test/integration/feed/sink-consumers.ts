@@ -83,8 +83,13 @@ export function duckDBConsumer(
       const connection = await duckdb.connect()
       const onWarning = (warning: DuckDBSyncWarning): void => void warnings.push(warning)
       try {
-        await syncToDuckDB(db, duckdb, { schema: 'one', onWarning })
-        await syncToDuckDB(db, duckdb, { schema: 'many', databases: () => true, onWarning })
+        await syncToDuckDB(db, duckdb, { schema: 'one', mixedTypes: true, onWarning })
+        await syncToDuckDB(db, duckdb, {
+          schema: 'many',
+          databases: () => true,
+          mixedTypes: true,
+          onWarning,
+        })
         expect(await duckDBContents(connection, { schema: 'one' })).toEqual(
           await expectedInDuckDB(db),
         )

@@ -6,12 +6,13 @@
 
 import type { Client, OperationOptions } from '@quorumlite/client'
 import { type Deadline, Semaphore } from '@quorumlite/client/internal'
-import { type ChangeBatch, changes, enableChanges } from '@quorumlite/feed'
+import { captureAllTables, type ChangeBatch, changes, refuseAutomaticFeed } from '@quorumlite/feed'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { DuckDBSchema } from './duckdb-connection.ts'
 import { sizeOf } from './pending-rows.ts'
 import type { DuckDBSyncOptions, DuckDBSyncWarning } from './sync-options.ts'
 import { type SyncSource, SyncState } from './sync-state.ts'
+import { isMixed } from './table-layout.ts'
 import { TableWriter } from './table-writer.ts'
 
 export interface CopyListener {
@@ -92,12 +93,20 @@ export class DatabaseCopier {
     this.#call = { signal: abort.signal, ...(timeoutMs && { timeoutMs }) }
   }
 
-  /** The databases that DuckDB has, with their versions. */
+  /**
+   * The databases that DuckDB has, with their versions. A database has no version if its values
+   * have to be checked, because they may have been stored with `mixedTypes`.
+   */
   stored(): Promise<Map<string, string | undefined>> {
     return this.#runSerially(async () => {
       this.hasLostTables = false
       const state = this.#state
-      return new Map(state.databases().map((name) => [name, state.cursorOf(name)?.version]))
+      const needsCheck = (name: string): boolean =>
+        !this.#parts.options.mixedTypes &&
+        state.tablesOf(name).some((table) => isMixed(state.layouts.get(table)!))
+      const versionOf = (name: string): string | undefined =>
+        needsCheck(name) ? undefined : state.cursorOf(name)?.version
+      return new Map(state.databases().map((name) => [name, versionOf(name)]))
     })
   }
 
@@ -203,13 +212,15 @@ export class DatabaseCopier {
     let after = this.#state.cursorOf(database)?.cursor ?? 'snapshot'
     for (let mayEnable = options.enableChanges; ;) {
       try {
+        // A feed never becomes automatic without a new history, so a valid cursor needs no check.
+        if (after === 'snapshot') await refuseAutomaticFeed(db, this.#call)
         yield* changes(db, { after, ...settings })
         return undefined
       } catch (error) {
         if (hasCode(error, 'CHANGES_NOT_ENABLED')) {
           if (!mayEnable) throw notEnabled(error)
           mayEnable = false
-          await enableChanges(db, this.#call)
+          await captureAllTables(db, this.#call)
           continue
         }
         const isLost = hasCode(error, 'CURSOR_INVALID')
@@ -235,6 +246,11 @@ export class DatabaseCopier {
           for (const batch of batches) rows += await this.#apply(writer, database, batch)
           this.#setVersion(database, version)
         }
+        const mismatch = await this.#unifyTypes(
+          writer,
+          reads.map(({ database }) => database),
+        )
+        if (mismatch) throw mismatch
       })
     } catch (error) {
       if (reads.length === 1) return this.#recover(reads[0]!.database, error)
@@ -259,8 +275,13 @@ export class DatabaseCopier {
             const rows = await this.#apply(writer, database, batch)
             listener.progress(rows)
             total += rows
-            if (batch.consistent && total >= TRANSACTION_ROWS) return
+            if (!batch.consistent || total < TRANSACTION_ROWS) continue
+            // A later commit may have corrected a mismatched value, so the transaction goes on.
+            if (!(await this.#unifyTypes(writer, [database]))) return
+            total = 0
           }
+          const mismatch = await this.#unifyTypes(writer, [database])
+          if (mismatch) throw mismatch
           this.#setVersion(database, version)
           hasEnded = true
         })
@@ -273,13 +294,21 @@ export class DatabaseCopier {
   }
 
   async #transaction(work: (writer: TableWriter) => Promise<void>): Promise<void> {
-    const { schema, source, listener } = this.#parts
+    const { schema, source, listener, options } = this.#parts
     const writer = new TableWriter(schema, this.#state, source.tenantColumn)
     await this.#state.transaction(async () => {
       await work(writer)
       await writer.flush()
     })
+    if (!options.mixedTypes) return
     for (const message of writer.warnings) listener.warn({ kind: 'column', message })
+  }
+
+  async #unifyTypes(
+    writer: TableWriter,
+    databases: readonly string[],
+  ): Promise<QuorumliteError | undefined> {
+    return this.#parts.options.mixedTypes ? undefined : writer.unifyTypes(databases)
   }
 
   /** Applies a batch and records its cursor. Resolves with the number of changed rows. */

@@ -39,9 +39,9 @@ export interface DuckDBSyncOptions {
    */
   readonly intervalMs?: number | undefined
   /**
-   * Enables the change feed, with the `enableChanges` defaults, on any database that does not have
-   * it. This requires the `admin` role and adds overhead to writes. Default: false, in which case a
-   * database without a change feed fails to sync.
+   * Enables the change feed, with the `enableChanges` defaults, on any database for which you have
+   * not enabled it. This requires the `admin` role and adds overhead to writes. Default: false, in
+   * which case a database without a change feed fails to sync.
    */
   readonly enableChanges?: boolean | undefined
   /**
@@ -50,6 +50,12 @@ export interface DuckDBSyncOptions {
    * and keeps its rows.
    */
   readonly rebuild?: boolean | undefined
+  /**
+   * What happens if no DuckDB type holds all values of a column exactly. If false (default), the
+   * database fails with DUCKDB_FAILED, and keeps its rows. If true, a value that does not match the
+   * column's type is NULL there, and is stored in an extra column such as `total__text`.
+   */
+  readonly mixedTypes?: boolean | undefined
   /**
    * Whether to tolerate databases that fail to sync. A failure in one database never stops the
    * others. If false (default), `syncToDuckDB` and `waitFor` reject once the other databases have
@@ -93,7 +99,7 @@ export interface DuckDBSyncStatus {
 export interface DuckDBSyncWarning {
   /**
    * - `rebuild`: a database's rows are being replaced with a new snapshot.
-   * - `column`: an extra column was added to hold values that do not match their column's type.
+   * - `column`: with `mixedTypes`, an extra column was added for values of another type.
    * - `failed`: a database failed to sync or, if `database` is not set, the whole sync failed.
    */
   readonly kind: 'rebuild' | 'column' | 'failed'
@@ -151,6 +157,7 @@ export const SYNC_OPTIONS_RULE: OptionRule = rule.object<DuckDBSyncOptions>({
   intervalMs: rule.number(0),
   enableChanges: rule.boolean,
   rebuild: rule.boolean,
+  mixedTypes: rule.boolean,
   skipFailed: rule.boolean,
   onProgress: rule.callback,
   onWarning: rule.callback,

@@ -3,8 +3,8 @@
 //
 // A column of SQLite becomes one or more columns of DuckDB, called *fields* here. The main field
 // has the column's name and its usual type. A value of another type is NULL there, and is in a
-// field beside it, like `price__text`. So one odd value neither stops the sync nor changes the type
-// that reports rely on.
+// field beside it, like `price__text`. Unless `mixedTypes` is set, such fields exist only within a
+// transaction: see exact-types.ts.
 
 import { InvalidText, type TableInfo } from '@quorumlite/feed'
 import { foldName, quoteName, type SqlValue, toHex } from '@quorumlite/wire'
@@ -33,6 +33,8 @@ export interface ColumnLayout {
    */
   readonly type: FieldType | null
   readonly isDeclared: boolean
+  /** The declared type, if the values have required the other numeric type. */
+  readonly declaredAs?: FieldType
   readonly otherTypes: readonly FieldType[]
 }
 
@@ -73,6 +75,8 @@ export function layoutFor(
   }
   const columns = [...declared.values()].map(({ name, types }): ColumnLayout => {
     const old = present && findColumn(present, name)
+    if (old?.declaredAs && types.length > 0 && types.every((it) => it === old.declaredAs))
+      return { ...old, name }
     const kept = old?.type && (types.length === 0 || types.includes(old.type)) ? old.type : types[0]
     const type = kept === 'integer' && types.includes('real') ? 'real' : (kept ?? null)
     const otherTypes = old?.otherTypes.filter((other) => other !== type) ?? []
@@ -82,6 +86,11 @@ export function layoutFor(
   // appended. So does every name that the result could collide with.
   const { name } = shapes[0]!
   return { name: /^(_quorumlite_(cursors|layout))?_*$/i.test(name) ? `${name}_` : name, columns }
+}
+
+/** Whether any column has more than one field. */
+export function isMixed({ columns }: TableLayout): boolean {
+  return columns.some(({ otherTypes }) => otherTypes.length > 0)
 }
 
 export function findColumn(layout: TableLayout, name: string): ColumnLayout | undefined {

@@ -5,8 +5,15 @@
 // run a migration cause that.
 
 import type { Change, TableChange, TableInfo } from '@quorumlite/feed'
-import { foldName, quoteName, quoteText, type SqlValue } from '@quorumlite/wire'
+import {
+  foldName,
+  type QuorumliteError,
+  quoteName,
+  quoteText,
+  type SqlValue,
+} from '@quorumlite/wire'
 import type { DuckDBSchema } from './duckdb-connection.ts'
+import { findMismatch, wasMixed, withExactType } from './exact-types.ts'
 import { PendingRows, sizeOf } from './pending-rows.ts'
 import { type SyncState, TABLE_COMMENT } from './sync-state.ts'
 import { type FieldType, SQL_TYPES } from './column-types.ts'
@@ -17,6 +24,7 @@ import {
   type FieldSources,
   fieldTypeOf,
   findColumn,
+  isMixed,
   KEY_COLUMN,
   layoutFor,
   literalsOf,
@@ -58,6 +66,8 @@ export class TableWriter {
    * snapshot empties each table twice.
    */
   readonly #emptied = new Set<string>()
+  /** The layouts that this transaction has replaced, by case-folded table name. */
+  readonly #replaced = new Map<string, TableLayout | undefined>()
 
   constructor(schema: DuckDBSchema, state: SyncState, tenantColumn: string | undefined) {
     this.#schema = schema
@@ -94,6 +104,32 @@ export class TableWriter {
   async flush(): Promise<void> {
     for (const table of this.#pending.keys()) await this.#flush(table)
     this.#pendingBytes = 0
+  }
+
+  /**
+   * Gives each column one type that holds all of its values. Resolves with an error if there is no
+   * such type because of this transaction, or because of the rows of these databases. Values of
+   * other databases, which were stored with `mixedTypes`, stay in their fields.
+   */
+  async unifyTypes(databases: readonly string[]): Promise<QuorumliteError | undefined> {
+    await this.flush()
+    const [schema, tenantColumn] = [this.#schema, this.#tenantColumn]
+    for (const table of new Set(databases.flatMap((it) => this.#state.tablesOf(it)))) {
+      const layout = this.#state.layouts.get(table)!
+      if (!isMixed(layout)) continue
+      const earlier = this.#replaced.has(table) ? this.#replaced.get(table) : layout
+      const mixed = { schema, layout, tenantColumn }
+      const columns: ColumnLayout[] = []
+      for (const column of layout.columns) {
+        const exact = column.otherTypes.length > 0 ? await withExactType(mixed, column) : column
+        const suspects = wasMixed(earlier, column) ? databases : undefined
+        const mismatch = exact ? undefined : await findMismatch(mixed, column, suspects)
+        if (mismatch) return mismatch
+        columns.push(exact ?? column)
+      }
+      await this.#setLayout(table, { ...layout, columns })
+    }
+    return undefined
   }
 
   async #reset(database: string, tables: readonly TableInfo[]): Promise<void> {
@@ -195,6 +231,7 @@ export class TableWriter {
   async #setLayout(table: string, wanted: TableLayout): Promise<void> {
     const old = this.#state.layouts.get(table)
     if (JSON.stringify(old) === JSON.stringify(wanted)) return
+    if (!this.#replaced.has(table)) this.#replaced.set(table, old)
     const describe = (it: TableLayout): string =>
       JSON.stringify([it.name, this.#fieldsOf(it).map(({ name, type }) => [name, type])])
     if (old && describe(old) === describe(wanted)) return this.#state.layouts.put(table, wanted)
