@@ -142,6 +142,37 @@ test(
   },
 )
 
+test('status 410 stops every process, also after a restart, and another URL misses nothing', async () => {
+  const { cluster, db, run, requests, receiver, start, insert, until } = await setUp()
+  const deliveries = [await start(), await start()]
+  receiver.answer = () => Promise.resolve(new Response(null, { status: 410 }))
+  await insert(1)
+  await until(1)
+  await insert(2)
+  deliveries.push(await start())
+  for (const { failed } of deliveries) expect((await run(failed)).code).toBe('WEBHOOK_GONE')
+  await cluster.clock.advance(30_000)
+  expect(requests).toHaveLength(1)
+  expect(await run(listWebhooks(db))).toMatchObject([{ error: { code: 'WEBHOOK_GONE' } }])
+  receiver.answer = () => Promise.resolve(new Response())
+  await start({ url: 'https://successor.test/' })
+  await until(3)
+  expect(requests.map((it) => it.values)).toEqual([[1], [1], [2]])
+})
+
+test('the expiry of delivered changes sends nothing, and keeps the cursor valid', async () => {
+  const { cluster, db, run, requests, errors, start, insert } = await setUp()
+  await run(enableChanges(db, { keepMs: 5000 }))
+  for (const v of [1, 2, 3]) {
+    const deliveries = [await start(), await start()]
+    await insert(v)
+    await cluster.clock.advance(12_000)
+    if (v > 1) for (const delivery of deliveries) await run(delivery.close())
+  }
+  expect(requests.map((it) => it.values)).toEqual([[1], [2], [3]])
+  expect(errors).toEqual([])
+})
+
 test('it ends with its client, also within a pause', async () => {
   const { cluster, receiver, start, insert, until } = await setUp()
   const client = await cluster.connect({ database: 'shop' })

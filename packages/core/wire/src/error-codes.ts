@@ -292,11 +292,15 @@ export const ERROR_CODES = {
     retryable: true,
     hint: 'No data was lost, and delivery will be retried. If the error persists, fix the reported problem.',
   },
+  WEBHOOK_GONE: {
+    retryable: false,
+    hint: 'The receiver has asked for no more requests. The webhook keeps its cursor, and resumes if you start it with another URL. To resume with the same URL, note the cursor (`listWebhooks` or `quorumlite changes status --json`), remove the webhook, and restart it with `after` set to that cursor.',
+  },
 
   // Outbox.
   MESSAGE_PARKED: {
     retryable: false,
-    hint: "This message does not block later messages. To retry it, fix the cause and set its row's `error` column in quorumlite_outbox to null. To discard it, delete the row.",
+    hint: "Later messages are still delivered, except to a target that was missing or denied access. To retry this message, fix the cause and set its row's `error` column in quorumlite_outbox to null. To discard it, delete the row.",
   },
 
   // Distributed locks.

@@ -7,6 +7,7 @@ import type { Database } from '@quorumlite/client'
 import { originOf } from '@quorumlite/client/internal'
 import { AbortScope, backoffMs, systemRandom } from '@quorumlite/runtime'
 import { checkOptions, QuorumliteError, rule, throwIfAborted } from '@quorumlite/wire'
+import { refuseAutomaticFeed } from '../capture/automatic-feed.ts'
 import { readStoredCursors, storeCursor } from '../capture/stored-cursors.ts'
 import { ChangeReader } from '../reading/change-reader.ts'
 import { CommitWaiter } from '../reading/commit-waiter.ts'
@@ -16,12 +17,19 @@ import { mayPass, Source } from '../reading/retrying-source.ts'
 import { nextMessage, type WebhookMessage } from './next-message.ts'
 import { WEBHOOK_RULES, type WebhookOptions } from './options.ts'
 import { type Failure, postMessage } from './post-message.ts'
-import { parseState, storedNameOf, type WebhookState } from './webhook-state.ts'
+import {
+  goneFields,
+  parseState,
+  storedNameOf,
+  throwIfGone,
+  type WebhookState,
+} from './webhook-state.ts'
 
 export interface WebhookDelivery extends AsyncDisposable {
   /**
-   * Resolves with the error that stopped delivery, such as CURSOR_INVALID, PERMISSION_DENIED, or
-   * CLOSED if the client is closed. Failed requests and outages do not stop delivery.
+   * Resolves with the error that stopped delivery, such as CURSOR_INVALID, PERMISSION_DENIED,
+   * WEBHOOK_GONE if the receiver has responded with status 410, or CLOSED if the client is closed.
+   * Other failed requests and outages do not stop delivery.
    */
   readonly failed: Promise<QuorumliteError>
   /**
@@ -83,6 +91,7 @@ async function register(db: Database, options: WebhookOptions): Promise<void> {
   const { name, after = 'now', signal = new AbortController().signal } = options
   const source = new Source(db, { timeoutMs: originOf(db).timeoutMs, signal })
   if ((await readState(source, name, true)) !== undefined) return
+  await source.repeat(() => refuseAutomaticFeed(source.db, { signal }))
   using reader = new ChangeReader(source, {
     ...READER_OPTIONS,
     after: after === 'snapshot' ? 'now' : after,
@@ -186,6 +195,7 @@ class Delivery implements WebhookDelivery {
       throw new QuorumliteError('CURSOR_INVALID', message)
     }
     this.#text = text
+    throwIfGone(this.#state, this.#options.url)
     return text !== earlier
   }
 
@@ -215,7 +225,7 @@ class Delivery implements WebhookDelivery {
 
   /**
    * Sends a message until the receiver accepts it. Resolves with true once that is stored, or with
-   * false if another process has become the sender.
+   * false if this process is no longer the sender.
    */
   async #send(message: WebhookMessage): Promise<boolean> {
     const { timeoutMs = TIMEOUT_MS } = this.#options
@@ -236,6 +246,11 @@ class Delivery implements WebhookDelivery {
           leaseMs: IDLE_LEASE_MS,
         }
         return this.#write({ ...done, sending: undefined, error: undefined })
+      }
+      if (failure.isGone) {
+        // Every process stops when it next reads the state, including this one.
+        await this.#write(goneFields(this.#options.url, failure.reason, clock.wallMs()))
+        return false
       }
       if (!(await this.#backOff(message, failure))) return false
     }

@@ -56,8 +56,12 @@ export async function nextMessage(
     if (leftBytes < 0 && batches.length > 0) break
     const read = await reader.next({ fits, until, repeatableOnly: !!until || batches.length > 0 })
     if (!read) break
+    const position = encodeFeedPosition(read.feedPosition)
+    // A trimmed feed ends with a row without changes, which is no reason for a request.
+    const isBlank = read.isRepeatable && read.batch.consistent && read.batch.changes.length === 0
+    if (isBlank && batches.length === 0 && position !== repeats) continue
     batches.push(read.batch)
-    id = encodeFeedPosition(read.feedPosition)
+    id = position
     isRepeatable = read.isRepeatable
   } while (isRepeatable && id !== repeats)
   const last = batches.at(-1)

@@ -11,6 +11,8 @@ export interface Failure {
   readonly cause?: unknown
   /** The delay that the receiver has asked for with Retry-After. */
   readonly retryAfterMs?: number
+  /** Whether the receiver has asked for no more requests, with status 410. */
+  readonly isGone?: boolean
 }
 
 export interface Posting {
@@ -51,6 +53,7 @@ export async function postMessage(
     return {
       reason: `the receiver returned HTTP status ${response.status}${advice}`,
       retryAfterMs,
+      isGone: response.status === 410,
     }
   } catch (cause) {
     if (request.signal.aborted)

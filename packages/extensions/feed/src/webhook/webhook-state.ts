@@ -1,8 +1,9 @@
 // The state that the processes which deliver a webhook share. It is kept in the database as JSON,
 // in the place of a stored cursor.
 
+import { createHash } from 'node:crypto'
 import type { Database, OperationOptions } from '@quorumlite/client'
-import { checkOption, currentCode, type ErrorCode } from '@quorumlite/wire'
+import { checkOption, currentCode, type ErrorCode, QuorumliteError } from '@quorumlite/wire'
 import { readStoredCursors, storeCursor } from '../capture/stored-cursors.ts'
 import type { Cursor } from '../change-types.ts'
 import { WEBHOOK_NAME_RULE } from './options.ts'
@@ -35,6 +36,8 @@ export interface WebhookState {
   readonly sending?: string | undefined
   readonly deliveredAtMs?: number | undefined
   readonly error?: WebhookError | undefined
+  /** The hash of the URL to which a WEBHOOK_GONE `error` applies. The URL may be a secret. */
+  readonly goneUrlHash?: string | undefined
 }
 
 export interface WebhookError {
@@ -63,6 +66,22 @@ const PREFIX = 'webhook:'
 
 export function storedNameOf(webhook: string): string {
   return PREFIX + webhook
+}
+
+/** Returns the fields of a state which record that this URL wants no more requests. */
+export function goneFields(url: string, message: string, timeMs: number): Partial<WebhookState> {
+  const error = { code: 'WEBHOOK_GONE', message, attempts: 1, timeMs } as const
+  return { error, goneUrlHash: hashOf(url), holder: undefined }
+}
+
+/** @throws QuorumliteError WEBHOOK_GONE if this URL wants no more requests */
+export function throwIfGone({ error, goneUrlHash }: WebhookState, url: string): void {
+  if (error?.code === 'WEBHOOK_GONE' && goneUrlHash === hashOf(url))
+    throw new QuorumliteError(error.code, error.message)
+}
+
+function hashOf(url: string): string {
+  return createHash('sha256').update(url).digest('hex')
 }
 
 /**
