@@ -50,6 +50,7 @@ export const DIRECTORY_ORDER: Readonly<Record<string, readonly (string | readonl
     'replica/leadership',
     'replica/membership',
     'replica/writes',
+    'replica/feed-expiry',
     'replica/leases',
     'replica/reads',
     'replica/checkpoint',

@@ -77,6 +77,7 @@ export function createWrites(
     drafts,
     members,
     gate: new PlacementGate({ state, commits, clock }),
+    clock,
     writeRefusal: others.writeRefusal,
     blank,
     onFailure,

@@ -8,9 +8,11 @@ import {
   type EntryPayload,
   type FleetChange,
   type RequestKey,
+  type TrimChangesRequest,
 } from '@quorumlite/wire'
-import { queueMicrotask } from '@quorumlite/runtime'
+import { type Clock, queueMicrotask } from '@quorumlite/runtime'
 import type { PublishedIndex } from '@quorumlite/sql'
+import { FeedExpiry } from '../feed-expiry/feed-expiry.ts'
 import { notLeader } from '../raft/not-leader.ts'
 import type { DraftMembers } from './draft-members.ts'
 import { encodeMetadataOperation } from './metadata-operations.ts'
@@ -37,6 +39,7 @@ export interface WriteServiceOptions extends WriteRunnerOptions {
   readonly admission: WriteAdmission
   readonly members: DraftMembers
   readonly gate: PlacementGate
+  readonly clock: Clock
   /** Returns an error while this node must accept no writes, even as the leader. */
   readonly writeRefusal: () => QuorumliteError | undefined
 }
@@ -67,6 +70,9 @@ export class WriteService {
   readonly #held = new Set<PendingWrite>()
   #isDraining = false
   #refusesTransactions = false
+  /** Defined while this node runs writes. */
+  #feedExpiry: FeedExpiry | undefined
+  #internalWrites = 0
 
   constructor(options: WriteServiceOptions) {
     this.#options = options
@@ -186,6 +192,7 @@ export class WriteService {
     this.provisional.dropAbandoned()
     if (!this.isOpen) return
     this.#options.gate.tick()
+    this.#feedExpiry?.tick()
     // Unfreezing a database is not a request, so there is no completion to release its held writes.
     this.#releaseHeld()
   }
@@ -217,7 +224,7 @@ export class WriteService {
    * predecessors.
    */
   beginTerm(term: number): void {
-    const { state, epochs, commits, sql } = this.#options
+    const { state, epochs, commits, sql, published, clock } = this.#options
     assert(this.term === 0, 'a term begins after the previous one ended')
     assert(state.appliedTerm === term, 'an entry of the term is applied')
     epochs.beginTerm(term)
@@ -225,6 +232,14 @@ export class WriteService {
     commits.startTerm()
     for (const { id, sequence } of state.databases.all()) epochs.setSequence(id, sequence)
     sql.send({ kind: 'setLeadership', term, epochs: epochs.all() })
+    this.#feedExpiry = new FeedExpiry({
+      state,
+      sql,
+      published,
+      clock,
+      openTransactions: this.openTransactions,
+      trim: (request) => this.#trimFeed(request, term),
+    })
     this.#releaseHeld()
   }
 
@@ -236,6 +251,7 @@ export class WriteService {
     const { epochs, commits, sql, pending } = this.#options
     this.#isDraining = false
     this.#held.clear()
+    this.#feedExpiry = undefined
     commits.endTerm()
     if (this.term > 0) {
       epochs.endTerm()
@@ -325,6 +341,25 @@ export class WriteService {
     await this.proposeInternal(encodeMetadataOperation(operation, request, this.#options.blank))
   }
 
+  /** Trims a change feed without a client's request. Session 0 makes the log record no result. */
+  #trimFeed(value: TrimChangesRequest, term: number): Promise<void> {
+    const { admission, pending } = this.#options
+    if (!this.isOpen || this.term !== term || this.refusal || admission.diskRefusal('execute'))
+      return Promise.resolve()
+    return new Promise((resolve) => {
+      const request = { session: 0, sequenceNumber: ++this.#internalWrites, lowWatermark: 0 }
+      const writes = { database: value.database, count: 1, statements: new Uint8Array(0) }
+      const operation = {
+        kind: 'execute',
+        writes,
+        capture: { kind: 'trimChanges', value },
+      } as const
+      const write = new PendingWrite(request, operation, [{ respond: () => resolve() }])
+      pending.add(write)
+      this.#run(write)
+    })
+  }
+
   /**
    * Runs coalesced writes as one request if each of them could run now; otherwise submits them one
    * by one.
@@ -395,6 +430,8 @@ export class WriteService {
     if (this.#options.gate.holdsWrites(changedBy(operation))) return void this.#held.add(write)
     if (operation.kind === 'changeFleet')
       return void this.#changeFleet(write, operation.change).catch(this.#options.onFailure)
+    if (operation.kind === 'execute' && operation.capture?.kind === 'configureChanges')
+      write.waiters.push({ respond: () => this.#feedExpiry?.onConfigured(write.database) })
     this.#runner.run(write)
   }
 
