@@ -7,6 +7,7 @@ import type { Database, OperationOptions } from '@quorumlite/client'
 import { lineageOf } from '@quorumlite/client/internal'
 import { type ErrorCode, QuorumliteError } from '@quorumlite/wire'
 import { SyncError } from '../api/sync-error.ts'
+import { ADVANCE_FEED } from './sync-tables.ts'
 
 const DATABASE_TABLE = 'sync_database'
 
@@ -33,7 +34,10 @@ export async function readDatabaseIds(
   const ids = (await lineageOf(db, options)).map((identity) => digestOf(identity).slice(0, 32))
   const sql = `insert or ignore into ${DATABASE_TABLE} (tenant, id) values (?, ?)`
   try {
-    await db.batch([SCHEMA, ...ids.map((id) => ({ sql, params: [tenant, id] }))], options)
+    // Copies of a template share its cursors, so each needs a commit of its own before a device
+    // gets one. A valid cursor then identifies the database.
+    const inserts = ids.map((id) => ({ sql, params: [tenant, id] }))
+    await db.batch([SCHEMA, ...inserts, ...ADVANCE_FEED], options)
   } catch (error) {
     // Devices can still pull from a full database. A later request stores the same ids.
     if (!(error instanceof QuorumliteError && NO_SPACE.has(error.code))) throw error

@@ -29,6 +29,13 @@ const SCHEMA = [
     primary key (user, device, number)) without rowid`,
 ]
 
+/** Statements that add a commit to the feed, whichever tables it captures, and leave no row. */
+export const ADVANCE_FEED: readonly string[] = [
+  ...SCHEMA,
+  `replace into ${DEVICE_TABLE} (user, device, last) values ('', '', 0)`,
+  `delete from ${DEVICE_TABLE} where user = '' and device = ''`,
+]
+
 const OWN = 'user = :user and device = :device'
 const AT_NUMBER = `${OWN} and last = :number - 1`
 const MESSAGE_CHARS_MAX = 1000
