@@ -74,7 +74,6 @@ test(
       }
       previous = last
     }
-    if (process.env['S3_FIGURES']) console.log(JSON.stringify(weeks))
     for (const kind of ['latest', 'yesterday'] as const)
       expect(Math.max(...weeks.map((week) => week[kind]))).toBeLessThanOrEqual(2 * weeks[0]![kind])
     await archive.verify()
