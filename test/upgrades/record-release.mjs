@@ -101,7 +101,7 @@ async function recordCluster(root, secret, scenario) {
   const copyFile = async (source, name) => {
     const chunks = []
     for await (const chunk of client.database(source).export()) chunks.push(Buffer.from(chunk))
-    await client.importDatabase(name, Buffer.concat(chunks))
+    await client.importDatabase(name, Buffer.concat(chunks), isAtLeast(8) ? { replace: true } : {})
   }
 
   await client.batch([
