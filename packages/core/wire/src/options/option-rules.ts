@@ -1,4 +1,6 @@
-export { path, problemOfPath } from './path-rule.ts'
+import { problemOfPath } from './problem-of-path.ts'
+
+export { problemOfPath }
 
 /** The values that an option may have. */
 export interface OptionRule {
@@ -101,3 +103,10 @@ export const signal: OptionRule = where('an AbortSignal', withMethods('addEventL
 export const anyObject: OptionRule = required(
   where('a plain object', (it) => typeof it === 'object' && !!it && !(Symbol.iterator in it)),
 )
+
+/** The rule for every option, flag and environment variable that takes a path or a URL. */
+export const path: OptionRule = {
+  expected: 'a path',
+  accepts: (value) => typeof value === 'string' && value !== '',
+  problemOf: problemOfPath,
+}

@@ -2,8 +2,6 @@
 // path that still has such syntax is legal, so a node would create it and start there without its
 // data. The rule never guesses the intended path, because the data may be under either name.
 
-import type { OptionRule } from './option-rules.ts'
-
 /**
  * Quotes count only at the ends of the text or around a whole segment, so that names such as
  * `/home/o'brien` stay valid, also after a relative path has been resolved against them.
@@ -28,13 +26,6 @@ const MISTAKES: readonly (readonly [pattern: RegExp, problem: string])[] = [
 
 const WAY_OUT =
   'If a file or directory with this literal name exists, it may contain your data: rename it or create a symbolic link to it, and pass the new path. In a URL, percent-encode the character'
-
-/** The rule for every option, flag and environment variable that takes a path or a URL. */
-export const path: OptionRule = {
-  expected: 'a path',
-  accepts: (value) => typeof value === 'string' && value !== '',
-  problemOf: problemOfPath,
-}
 
 /** Completes the sentence "the path …". The result omits the path, which may contain credentials. */
 export function problemOfPath(value: unknown): string | undefined {
