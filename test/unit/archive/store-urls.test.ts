@@ -31,7 +31,7 @@ test.each([
   ['s3:b/a', /must be s3:/],
   ['s3:///a', /must be s3:/],
   ['s3//b/a', /mistyped/],
-  ['"s3://b/a"', /mistyped/],
+  ['"s3://b/a"', /quotes/],
   ['b/a?endpoint=h', /mistyped/],
   ['~/backups', /'~'/],
   ['file:///a?region=eu', /must not have query parameters/],
