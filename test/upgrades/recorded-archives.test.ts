@@ -8,7 +8,7 @@ import { file, openSynced } from '@quorumlite/sync/node'
 import { createSyncHandler } from '@quorumlite/sync/server'
 import { PRODUCT_VERSION } from '@quorumlite/wire'
 import { connect, generateSecret, open } from 'quorumlite'
-import { openArchive } from 'quorumlite/archive'
+import { backup, openArchive } from 'quorumlite/archive'
 import { describe, expect, test } from 'vitest'
 import { directoryForTest } from '../support/directories.ts'
 
@@ -133,6 +133,13 @@ describe('a backup of release 0.2', () => {
     const error = { code: 'ARCHIVE_DAMAGED', message: expect.stringContaining(name) }
     await expect(archive.verify()).rejects.toMatchObject(error)
     await expect(restoreAndOpen(archive)).rejects.toMatchObject(error)
+  })
+
+  test('is not hidden by a new backup in its directory', async () => {
+    const url = join(unpack('0.2').root, 'backup')
+    await using restored = await restoreAndOpen(await openArchive(url))
+    await expect(backup(restored.client, url)).rejects.toMatchObject({ code: 'ARCHIVE_REFUSED' })
+    expect(await (await openArchive(url)).verify()).toMatchObject({ databases: 3 })
   })
 
   test('restores a file that equals its own, and offers no URL for Litestream', async () => {

@@ -6,6 +6,7 @@ import { checkNewestKeys, claimArchive } from './encryption/check-keys.ts'
 import { README, README_KEY } from './encryption/readme-object.ts'
 import { listHistories } from './objects/histories.ts'
 import { NODES_PREFIX } from './objects/object-layout.ts'
+import { isBackupV1 } from './old-formats/is-backup-v1.ts'
 import { isAuthentic, readBytes, type ObjectStore } from './stores/object-store.ts'
 import { openStore } from './open-store.ts'
 import { collect } from './waiting.ts'
@@ -44,6 +45,10 @@ export async function findHistories(url: string, options: CheckOptions = {}): Pr
  * because a store tests its own capabilities in its first `create`.
  */
 export async function checkStore(store: ObjectStore): Promise<void> {
+  if (store.kind === 'directory' && (await isBackupV1(store))) {
+    const message = `${store.urlOf('')} contains a backup of release 0.2, which a new backup would hide`
+    throw new QuorumliteError('ARCHIVE_REFUSED', message, { hint: 'Choose another directory.' })
+  }
   await claimArchive(store)
   await store.create(README_KEY, README)
   await readBytes(store, README_KEY)

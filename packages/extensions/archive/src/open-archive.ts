@@ -6,7 +6,7 @@ import type { ArchivedState, ArchivedTimeline, VerifyResult } from './api/result
 import { RULES } from './check-options.ts'
 import { checkKeys } from './encryption/check-keys.ts'
 import { type ClusterStores, findOrigin, openStores, withTimeline } from './fleet-stores.ts'
-import { TIMELINE_ID } from './objects/object-layout.ts'
+import { isBackupV1 } from './old-formats/is-backup-v1.ts'
 import { packTimeline } from './packing.ts'
 import { readCluster } from './read/read-cluster.ts'
 import { restoreFile } from './read/restore-file.ts'
@@ -25,7 +25,6 @@ import { openStore } from './open-store.ts'
 import { Lineage } from './lineage/lineage.ts'
 import { chooseHistory } from './lineage/link-history.ts'
 import { deleteRotatingKeys } from './lineage/rotating-key.ts'
-import type { ObjectStore } from './stores/object-store.ts'
 
 /**
  * Opens the archive at `url`, which is the URL that the archiver writes to. Checks that the archive
@@ -153,14 +152,4 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
         return { timeline: layout.id, replaced: await chooseHistory(layout) }
       }),
   }
-}
-
-/** Whether the store has the manifest or the checksums of a backup of release 0.2, and no timeline. */
-async function isBackupV1(store: ObjectStore): Promise<boolean> {
-  let hasOldFile = false
-  for await (const name of store.list('')) {
-    if (TIMELINE_ID.test(name.slice(0, -1))) return false
-    hasOldFile ||= name === 'manifest.json' || name === 'SHA256SUMS'
-  }
-  return hasOldFile
 }
