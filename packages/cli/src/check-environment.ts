@@ -37,7 +37,8 @@ export async function checkEnvironment(
     .filter((name) => normalize(name).startsWith(PREFIX))
     .filter((name) => !GENERAL_VARIABLES.includes(name) && !own.includes(name))
   if (others.length === 0) return
-  const known = [...(await nodeVariables(io)), ...GENERAL_VARIABLES]
+  // A node must honor every variable, so `start` does not accept those that only `run` reads.
+  const known = [...(own.length > 0 ? own : await nodeVariables(io)), ...GENERAL_VARIABLES]
   // A name in another style, such as lower case, counts only if it stands for an unset variable.
   const isUnknown = (name: string): boolean =>
     name.startsWith(PREFIX)

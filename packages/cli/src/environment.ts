@@ -49,11 +49,11 @@ export function splitList(text: string): string[] {
 }
 
 function parse(option: Option, text: string): unknown {
-  if (!option.required) {
-    if (!/^(1|true|0|false)$/.test(text)) throw usage('It must be 1 or 0.')
-    return /^(1|true)$/.test(text) ? !option.negate : undefined
-  }
   if (/^(["']).*\1\s*$/.test(text)) throw usage('It must not be in quotes.')
+  if (!option.required) {
+    if (!/^(1|true|0|false)\r?$/.test(text)) throw usage('It must be 1 or 0.')
+    return /^(1|true)/.test(text) ? !option.negate : undefined
+  }
   const value: unknown = option.parseArg?.(text, undefined) ?? text
   if (typeof value === 'string' && /\p{Cc}/u.test(value))
     throw usage('It must not contain a control character, such as a carriage return.')

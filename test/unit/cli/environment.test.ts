@@ -42,7 +42,6 @@ test.each([
   ['QUORUMLITE_SECRET', 'QUORUMLITE_SECRET_FILE'],
   ['QUORUMLITE_METRICS', 'QUORUMLITE_NO_METRICS'],
   ['QUORUMLITE_TOKN', 'QUORUMLITE_TOKEN'],
-  ['QUORUMLITE_HTTP_PORT', 'QUORUMLITE_APP_PORT'],
   ['QUORUMLITE_ARCHIVE ', 'QUORUMLITE_ARCHIVE'],
   ['\uFEFFQUORUMLITE_ARCHIVE', 'QUORUMLITE_ARCHIVE'],
   ...(process.platform === 'win32' ? [] : [['quorumlite_archive', 'QUORUMLITE_ARCHIVE']]),
@@ -83,6 +82,10 @@ test('every variable in the documentation and the examples is accepted by every 
   expect(names.size).toBeGreaterThan(10)
   for (const name of names)
     expect(await errorWith({ [name]: '1' }, 'archive prune a')).toContain('--keep DURATION is')
+})
+
+test('start rejects the variables that only run reads', async () => {
+  expect(await errorWith({ QUORUMLITE_PORT: '4100' }, 'start')).toContain('QUORUMLITE_PORT (the')
 })
 
 test('empty variables, and the health command, are exempt', async () => {
