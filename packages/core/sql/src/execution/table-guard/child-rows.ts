@@ -18,7 +18,7 @@ const CONSTRAINT_CODES: ReadonlyMap<string, number> = new Map([
   ['NO ACTION', 787],
 ])
 const HINT =
-  'DROP TABLE does not run ON DELETE actions. To rebuild the table, run all the statements in one transaction, script or migration. To remove it, first delete its rows or drop the tables that reference it.'
+  'DROP TABLE does not run ON DELETE actions. To rebuild the table, create its replacement under another name, copy the rows, drop the table and rename the replacement, all in one transaction, script or migration. To remove it, first delete its rows or drop the tables that reference it.'
 
 /**
  * Protects the rows that reference a dropped table. SQLite would delete or change them through
