@@ -3,6 +3,7 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { backup, openArchive } from '@quorumlite/archive'
 import { litestreamRestore, versionOf } from '@quorumlite/harness/minio'
 import { digest } from '@quorumlite/harness/sample-database'
@@ -10,7 +11,7 @@ import { createTestDatabase } from 'quorumlite/testing'
 import { expect, test } from 'vitest'
 import { directoryForTest } from '../../support/directories.ts'
 import { scrubbed } from '../../support/scrubbed-file.ts'
-import { sha256Of, TABLE } from './archived-cluster.ts'
+import { TABLE } from './archived-cluster.ts'
 
 test.runIf(versionOf('litestream'))('Litestream restores the state of each backup', async () => {
   const directory = directoryForTest()
@@ -31,6 +32,7 @@ test.runIf(versionOf('litestream'))('Litestream restores the state of each backu
   for (const [i, { options, sha256 }] of [...backups, latest].entries()) {
     const path = join(directory, `restored-${i}`)
     await litestreamRestore(litestreamUrl!, path, {}, ...options)
-    expect(sha256Of(scrubbed(readFileSync(path))), options.join(' ')).toBe(sha256)
+    const restored = Readable.from([scrubbed(readFileSync(path))])
+    expect(await digest(restored), options.join(' ')).toBe(sha256)
   }
 })
