@@ -37,11 +37,12 @@ const FOR_READERS = /( \/api\/databases\/:database\/(live|changes)|\/dump)$/
 /** They report a refusal within their response. */
 const FOR_SQL = /\/(pipeline|cursor|v1\/(execute|batch)|db\/(execute|query|request|load))$/
 
-/** By the end of the path. */
+/** By the method and the end of the path. */
 const QUERIES: Record<string, string> = {
-  query: `?q=${encodeURIComponent(READ)}`,
-  file: '?replace=true',
-  changes: '?after=snapshot&follow=false&more=',
+  'GET query': `?q=${encodeURIComponent(READ)}`,
+  'PUT file': '?replace=true',
+  'POST load': '?replace=true',
+  'GET changes': '?after=snapshot&follow=false',
 }
 
 interface Sample {
@@ -89,7 +90,7 @@ beforeAll(async () => {
   }
   samples = gateway.routes.flatMap(({ method, path }) => {
     const route = `${method} ${path}`
-    const query = QUERIES[path.split('/').at(-1)!] ?? ''
+    const query = QUERIES[`${method} ${path.split('/').at(-1)}`] ?? ''
     const filled = path.replaceAll(/:(\w+)/g, (_, name: string) => values[name]!) + query
     return bodiesOf(route, file).map((body) => ({ route, method, path: filled, body }))
   })
