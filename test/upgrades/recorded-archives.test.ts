@@ -82,8 +82,8 @@ test.each([
 test.each(since('0.3'))('release %s: its archive has the earlier states too', async (release) => {
   const { root, earlierIndex } = unpack(release)
   const archive = await openArchive(join(root, 'continuous'))
-  await using past = await archive.open('main', { at: { index: earlierIndex } })
-  expect(await past.query(SELECT)).toEqual(NOTES.slice(0, 3))
+  using past = await archive.open('main', { at: { index: earlierIndex } })
+  expect(past.query(SELECT)).toEqual(NOTES.slice(0, 3))
 })
 
 test.each(since('0.4'))('release %s: a device sends each queued mutation once', async (release) => {
