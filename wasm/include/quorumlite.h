@@ -38,7 +38,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 23                   /* is raised whenever a signature or a layout below changes */
+#define QL_ABI 24                   /* is raised whenever a signature or a layout below changes */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 28) - 1) /* a database can have about 1 TiB */
 #define QL_ROOT_BYTES 32
@@ -362,7 +362,7 @@ int QL_EXPORT(ql_entry_check)(const uint8_t *entry, uint32_t length);
 
 /* ---- Connections ------------------------------------------------------------------------------- */
 
-/* The connection may write. In the writer, this requires QL_OPEN_SPECULATIVE. In a reader, the changes stay in the page
+/* The connection may write. Without QL_OPEN_SPECULATIVE, and so in every reader, the changes stay in the page
 ** cache of the connection: a COMMIT fails, and so does a transaction that outgrows the cache. */
 #define QL_OPEN_WRITABLE 1
 #define QL_OPEN_SPECULATIVE 2       /* the connection reads S instead of C */
@@ -408,6 +408,9 @@ int QL_EXPORT(ql_conn_profile)(sqlite3 *conn, int profile);
 /* Sets whether BEGIN, COMMIT, ROLLBACK and SAVEPOINT may be prepared. By default they may not. The host must also
 ** allow them while it runs its own BEGIN and COMMIT, because SQLite may recompile a statement when it runs. */
 void QL_EXPORT(ql_conn_allow_transactions)(sqlite3 *conn, int allow);
+
+/* Sets whether the connection calls the import `new_key` for each key that it generates in the main database. */
+void QL_EXPORT(ql_conn_choose_keys)(sqlite3 *conn, int chooses);
 
 /* Allows temporary objects of up to `pages_max` pages, until ql_conn_reset. The reset does not remove such objects,
 ** so the host must close a connection that has compiled a statement which creates one. ql_conn_state reports whether

@@ -18,6 +18,10 @@
 static const char text[] = "a text of some forty bytes, as they come";
 
 double ql_import_now(void) { return 1.8e12; }
+int64_t ql_import_new_key(sqlite3 *db, const char *table, int flags, int64_t key) {
+  (void)db, (void)table, (void)flags;
+  return key;
+}
 int64_t ql_import_next_tick(void) { return 0; }
 int ql_import_poll(void) { return 0; }
 int ql_import_scratch_open(void) { return 0; }

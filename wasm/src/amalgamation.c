@@ -2,6 +2,7 @@
 ** the files in patches/. */
 
 /* The functions of ours that the patches call. */
+#include "sql/generated-keys.h"
 #include "sql/planning.h"
 #include "sql/schema-steps.h"
 #include "sql/settings.h"

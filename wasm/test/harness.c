@@ -41,6 +41,11 @@ uint32_t random_below(uint32_t n) { return n ? (uint32_t)((xorshift(&state) >> 1
 
 int poll_answer;
 double ql_import_now(void) { return 1.79e12; }
+int64_t ql_import_new_key(sqlite3 *db, const char *table, int flags, int64_t key) {
+  (void)db, (void)table, (void)flags;
+  return key;
+}
+
 int64_t ql_import_next_tick(void) {
   static int64_t count;
   return (int64_t)ql_import_now() * 4096 + count++;

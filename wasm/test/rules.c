@@ -7,7 +7,10 @@ static void only_speculative_writers_write(void) {
   CHECK_EQUAL(sqlite3_open_v2("rules", &plain, SQLITE_OPEN_READWRITE, 0), SQLITE_OK);
   CHECK_EQUAL(try_sql(plain, "CREATE TABLE t(a)"), SQLITE_READONLY);
   sqlite3 *committed = conn_open(store, QL_OPEN_WRITABLE), *reader = conn_open(store, QL_OPEN_SPECULATIVE);
-  CHECK_EQUAL(try_sql(committed, "CREATE TABLE t(a)"), SQLITE_READONLY);
+  /* A connection on the committed version keeps its changes to itself, and cannot commit them. */
+  SQL(committed, "BEGIN; CREATE TABLE private(a)");
+  CHECK_EQUAL(query_int(reader, "SELECT count(*) FROM sqlite_schema"), 0);
+  CHECK_EQUAL(try_sql(committed, "COMMIT") & 0xff, SQLITE_IOERR);
   CHECK_EQUAL(try_sql(reader, "CREATE TABLE t(a)"), SQLITE_READONLY);
   sqlite3 *writer = conn_open(store, WRITER);
   SQL(writer, "CREATE TABLE t(a)");

@@ -16,6 +16,9 @@
 QL_IMPORT("now") double ql_import_now(void);
 /* Returns the time in 4096ths of a millisecond since 1970, raised above all earlier results. */
 QL_IMPORT("next_tick") int64_t ql_import_next_tick(void);
+/* Returns the key for a new row of `table`, for which SQLite has generated `key`. See
+** generated-keys.h. */
+QL_IMPORT("new_key") int64_t ql_import_new_key(sqlite3 *db, const char *table, int flags, int64_t key);
 /* Returns the seconds by which local time is ahead of UTC, at a time in milliseconds since 1970. */
 QL_IMPORT("utc_offset") int ql_import_utc_offset(double at_ms);
 /* Returns nonzero to interrupt the running statement. */

@@ -25,6 +25,7 @@ typedef struct {
   ql_allocations allocations;
   int profile;
   int allow_transactions;
+  int host_chooses_keys;
   /* Set during ql_prepare: the statement was written by the user, not by SQLite itself. */
   int preparing;
   int host_control;     /* set during ql_prepare with QL_PREPARE_HOST_CONTROL */

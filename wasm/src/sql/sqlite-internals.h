@@ -20,6 +20,22 @@ void ql_forget_actions(sqlite3 *db) {
   sqlite3ExpirePreparedStatements(db, 0);
 }
 
+/* SQLite inserts a generated key without checking that it is free. Only a key below its own can be
+** taken. If the search fails, so does the insert that follows. */
+i64 ql_choose_key(Vdbe *program, const VdbeOp *op, VdbeCursor *cursor, i64 key) {
+  if (op->p4type != P4_TABLE || cursor->iDb != 0 || cursor->useRandomRowid) return key;
+  sqlite3 *db = program->db;
+  const Table *table = op->p4.pTab;
+  int flags = table->iPKey >= 0 ? QL_KEY_DECLARED : 0;
+  if (!program->pFrame && db->nVdbeExec == 1) flags |= QL_KEY_OUTERMOST;
+  i64 chosen = ql_ask_for_key(db, table->zName, flags, key);
+  if (chosen >= key) return chosen;
+  int comparison = 0;
+  if (sqlite3BtreeTableMoveto(cursor->uc.pCursor, chosen, 0, &comparison) == SQLITE_OK && comparison != 0) return chosen;
+  chosen = ql_ask_for_key(db, table->zName, flags | QL_KEY_TAKEN, key);
+  return MAX(chosen, key);
+}
+
 int ql_has_statistics(sqlite3 *db) {
   const Hash *tables = &db->aDb[0].pSchema->tblHash;
   return sqlite3HashFind(tables, "sqlite_stat1") || sqlite3HashFind(tables, "sqlite_stat4");

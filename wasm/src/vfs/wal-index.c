@@ -178,10 +178,10 @@ static void unlock_read(ql_file *file, uint16_t locks) {
 static int lock_write(ql_file *file) {
   ql_store *store = file->store;
   if (file->doomed) return QL_FILE_DOOMED;
-  /* A reader's changes stay in its page cache, because ql_file_writes is false for it. So it needs
-  ** no lock, and it may change a version that is not the newest. */
-  if (file->writable && store->remote) return SQLITE_OK;
-  if (!file->writable || !file->speculative) return SQLITE_READONLY;
+  if (!file->writable) return SQLITE_READONLY;
+  /* Changes to the committed version stay in the connection's page cache, because ql_file_writes is
+  ** false for it. So it needs no lock, and it may change a version that is not the newest. */
+  if (!file->speculative) return SQLITE_OK;
   if (store->transaction.owner) return SQLITE_BUSY;
   QL_ASSERT(file->pin);
   /* The change id is compared too: at a commit SQLite increments the one in its header, and

@@ -29,6 +29,7 @@ test('allocated blocks are aligned, keep their content, and are freed', async ()
     poll: () => 0,
     watchdog: () => undefined,
     callFunction: () => undefined,
+    newKey: (_connection, _table, _flags, key) => key,
     readPage: () => -1,
     scratch: new ScratchHandles(() => expect.unreachable()),
     onUnwound: (cause) => cause as Error,

@@ -1,4 +1,5 @@
 // The interface of one SQLite connection on a page store. wasm-connection.ts implements it.
+import type { KeySource } from '../module/key-source.ts'
 import type { Setting } from './statement-kind.ts'
 import type { Statement } from './statement-types.ts'
 import type { IntegerMode } from './values.ts'
@@ -19,8 +20,8 @@ export type ConnectionView = 'committed' | 'speculative'
 export interface ConnectOptions {
   readonly view: ConnectionView
   /**
-   * Whether the connection may write. That requires the speculative view, because a write is based
-   * on the newest version. The exception is `ReaderStore.connect`. Default: false.
+   * Whether the connection may write. With the committed view, its changes stay in its page cache,
+   * where no other connection sees them, and it can only roll them back. Default: false.
    */
   readonly writable?: boolean
   readonly profile: ConnectionProfile
@@ -67,6 +68,8 @@ export interface Connection extends Disposable {
    * settings of an FTS5 table, or the estimates of the planner ("Plans" in wasm/README.md).
    */
   readonly isResettable: boolean
+  /** Chooses the keys of new rows instead of SQLite. `resetRequestState` leaves it in place. */
+  keySource: KeySource | undefined
 
   /** Prepares the first statement of `sql` from `fromOffset` on. Throws SqliteError. */
   prepare(sql: string, fromOffset?: number): Prepared

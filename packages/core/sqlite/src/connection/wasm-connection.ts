@@ -18,6 +18,7 @@ import {
   SQLITE_ROW,
   SQLITE_TOOBIG,
 } from '../module/abi.ts'
+import type { KeySource } from '../module/key-source.ts'
 import type { Runtime } from '../module/runtime.ts'
 import { limitConnection, ROW_BYTES_MAX } from './connection-limits.ts'
 import type {
@@ -66,6 +67,7 @@ export class WasmConnection implements Connection, StatementConnection {
   #closed: ClosedReason | undefined
   #allowTransactions: boolean
   #hasTemporaryObjects = false
+  #keySource: KeySource | undefined
   /**
    * Whether the four fields below match SQLite's state. False after a call of SQLite that does not
    * report that state.
@@ -120,6 +122,16 @@ export class WasmConnection implements Connection, StatementConnection {
 
   get isResettable(): boolean {
     return this.runtime.heap.u32(this.#queryState() + 44) === 0
+  }
+
+  get keySource(): KeySource | undefined {
+    return this.#keySource
+  }
+
+  set keySource(source: KeySource | undefined) {
+    if (!source !== !this.#keySource && !this.closed)
+      this.runtime.exports.ql_conn_choose_keys(this.#pointer, Number(source !== undefined))
+    this.#keySource = source
   }
 
   lastInsertRowid(): number | bigint {

@@ -3,7 +3,7 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 23
+export const ABI_VERSION = 24
 export const PAGE_BYTES = 4096
 export const ROOT_BYTES = 32
 export const HASH_BYTES = 8
@@ -192,6 +192,7 @@ export interface Exports {
   ql_step(statement: Pointer): number
   ql_conn_profile(connection: Pointer, profile: number): number
   ql_conn_allow_transactions(connection: Pointer, allow: number): void
+  ql_conn_choose_keys(connection: Pointer, chooses: number): void
   ql_conn_allow_temp(connection: Pointer, pagesMax: number): void
   ql_conn_temp_limit(connection: Pointer): number
   ql_conn_take_written(connection: Pointer, names: Pointer): number

@@ -44,6 +44,8 @@ export interface InstantiateOptions {
   readonly watchdog: () => void
   readonly mayGrow?: ((bytes: number) => boolean) | undefined
   readonly callFunction: HostFunctionCall
+  /** Returns the key for a new row: see wasm/src/sql/generated-keys.h. It must not throw. */
+  readonly newKey: (connection: Pointer, table: Pointer, flags: number, key: bigint) => bigint
   /** Reads a page that is not in memory: see wasm/src/base/wasm-imports.h. It must not throw. */
   readonly readPage: (root: Pointer, pgno: number, hash: Pointer, page: Pointer) => number
   /** Set in a reader engine, which reads the pages of another instance. */
@@ -136,6 +138,7 @@ export function instantiate(options: InstantiateOptions): Instance {
       may_grow: (pages: number): number =>
         Number(options.mayGrow?.(pages * WASM_PAGE_BYTES) ?? true),
       call_function: options.callFunction,
+      new_key: options.newKey,
       read_page: options.readPage,
       random: (address: number, bytes: number): void => {
         const kept = options.keptInputs()

@@ -13,12 +13,20 @@ import { ClosedError, type ClosedReason, SqliteError } from '../errors.ts'
 import { Heap } from './heap.ts'
 import { type InstantiateOptions, instantiate, type StatementInputs } from './instantiate.ts'
 import { type InterruptSources, Interrupts } from './interrupts.ts'
+import { type KeySource, toNewKey } from './key-source.ts'
 import type { ReaderPages } from './page-reader.ts'
 import { type ScratchFile, ScratchHandles } from './scratch-handles.ts'
 
 export type RuntimeOptions = Omit<
   InstantiateOptions,
-  'keptInputs' | 'poll' | 'watchdog' | 'callFunction' | 'readPage' | 'onUnwound' | 'scratch'
+  | 'keptInputs'
+  | 'newKey'
+  | 'poll'
+  | 'watchdog'
+  | 'callFunction'
+  | 'readPage'
+  | 'onUnwound'
+  | 'scratch'
 > &
   InterruptSources & {
     readonly remote?: ReaderPages
@@ -79,7 +87,10 @@ export class Runtime {
   /** Recovers from a call of the module that was ended from outside. Returns the error to throw. */
   readonly unwind: (cause: unknown) => Error
   /** The open connections, by address. */
-  readonly connections: Map<Pointer, { abandon(): void }> = new Map()
+  readonly connections: Map<
+    Pointer,
+    { abandon(): void; readonly keySource?: KeySource | undefined }
+  > = new Map()
   /** The number of traps so far. */
   traps = 0
   #closed: ClosedReason | undefined
@@ -94,6 +105,10 @@ export class Runtime {
       keptInputs: () => this.keptInputs,
       poll: () => this.interrupts.poll(),
       callFunction: (id, ...call) => this.functions.get(id)?.(...call),
+      newKey: (connection, table, flags, key) => {
+        const source = this.connections.get(connection >>> 0)?.keySource
+        return source?.(toNewKey(this.heap.readText(table >>> 0)!, flags, key)) ?? key
+      },
       readPage: (root, pgno, hash, page) =>
         this.#readPage(root >>> 0, pgno, hash >>> 0, page >>> 0),
       watchdog: () => this.interrupts.watchdog(),
