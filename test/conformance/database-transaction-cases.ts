@@ -84,7 +84,8 @@ export function testTransactions(on: DatabaseHarness): void {
     await using tx = await on.db.begin({ concurrent: true })
     await tx.query(BALANCES)
     await on.db.execute(DEPOSIT)
-    await expect(tx.execute(DEPOSIT)).rejects.toMatchObject({ code: 'TRANSACTION_CONFLICT' })
+    await tx.execute(DEPOSIT)
+    await expect(tx.commit()).rejects.toMatchObject({ code: 'TRANSACTION_CONFLICT' })
   })
 
   describe('that are read-only', () => {

@@ -489,6 +489,7 @@ function withWriters(
     transactions: {
       isDiskSlow: false,
       beginReading: (...given) => thread.beginReading(...given),
+      beginUnlocked: (...given) => thread.beginUnlocked(...given),
       inTimeSlice: (work) => thread.inTimeSlice(work),
       tablesOf: (...given) => thread.tablesOf(...given),
       beginWriting: async (...given) => {

@@ -99,6 +99,42 @@ test.runIf(release)(
 )
 
 test.runIf(release)(
+  'drivers of both releases run transactions with generated keys under leaders of both',
+  { timeout: 2 * ROUND_TIMEOUT_MS },
+  async () => {
+    await bootstrapCluster(NEW, OLD, NEW)
+    await using oldClient = await connectOldDriver()
+    await client.execute(
+      'create table item (id integer primary key, name); create table note (name)',
+    )
+    const keys = new Map<string, unknown>()
+    let count = 0
+    const insert = async (db: Client, concurrent: boolean): Promise<void> => {
+      const name = `item ${count++}`
+      const key = await db.transaction(
+        async (tx) => {
+          await tx.execute('insert into note values (?)', [name])
+          return (await tx.execute('insert into item (name) values (?)', [name])).lastInsertRowid
+        },
+        { concurrent, retries: 10 },
+      )
+      keys.set(name, key)
+    }
+    for (const leader of [0, 1, 2, 1, 0]) {
+      const callers = [client, oldClient].flatMap((db) =>
+        [true, true, false].map(async (concurrent) => {
+          for (let i = 0; i < 10; i++) await insert(db, concurrent)
+        }),
+      )
+      await Promise.all([lead(leader), ...callers])
+    }
+    const rows = await client.query('select name, id from item join note using (name)')
+    expect(rows).toHaveLength(count)
+    expect(new Map(rows.map(({ name, id }) => [name, id]))).toEqual(keys)
+  },
+)
+
+test.runIf(release)(
   'a rolling upgrade with a rollback fails no call of an old driver, and raises the cluster version',
   async () => {
     const useFeature = FEATURES[CLUSTER_VERSION]

@@ -6,7 +6,8 @@ import { connect as connectWithoutSqlite } from './connect-without-sqlite.ts'
  * enough, but listing several lets the client connect even if that node is down. The client tracks
  * the leader and retries requests during a failover.
  *
- * Set `pageCacheBytes` if the application runs many interactive transactions.
+ * A client that runs interactive transactions regularly runs them on a page cache, if its credential
+ * allows that. See docs/guides/page-cache.md.
  *
  * If the cluster is part of a fleet, the fleet code is loaded on demand, and the client can access
  * the databases in every cluster. A fleet client does not support `position`, because it is
@@ -20,7 +21,14 @@ import { connect as connectWithoutSqlite } from './connect-without-sqlite.ts'
  */
 export async function connect(options: ConnectOptions): Promise<Client> {
   // Options that are not an object are passed on unchanged, and rejected there.
-  if (!options?.pageCacheBytes) return connectWithoutSqlite(options)
-  const { createPageCache } = await import('@quorumlite/node')
-  return connectWithoutSqlite({ ...options, createPageCache })
+  if (typeof options !== 'object' || options === null) return connectWithoutSqlite(options)
+  const shared = { ...options, purgeListeners: new Set<() => void>() }
+  if (!options.pageCacheBytes) return connectWithoutSqlite({ ...shared, loadPageCache })
+  const { createPageCache } = await import('./page-cache.ts')
+  return connectWithoutSqlite({ ...shared, createPageCache })
+}
+
+const loadPageCache: NonNullable<ConnectOptions['loadPageCache']> = async (clock, random) => {
+  const { createOptionalPageCache, defaultPageCacheBytes } = await import('./page-cache.ts')
+  return createOptionalPageCache(defaultPageCacheBytes(), clock, random)
 }

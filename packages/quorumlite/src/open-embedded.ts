@@ -5,9 +5,7 @@ import { connectEmbedded } from '@quorumlite/client/internal'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
 import {
   createMetricsReader,
-  createPageCache,
   type LocalDatabases,
-  machineBytes,
   type NodeHealth,
   type NodeInfo,
   type ReadMetrics,
@@ -20,6 +18,7 @@ import { DatabaseHandles } from './database-handles.ts'
 import type { FleetNode } from './fleet/prepare-fleet-node.ts'
 import { createLocalDatabase } from './local/local-database.ts'
 import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from './open-types.ts'
+import { createPageCache, defaultPageCacheBytes } from './page-cache.ts'
 import { InProcessTransport, knownAddresses } from './services/in-process-transport.ts'
 import { SharedNode } from './process/shared-node.ts'
 import { secretOf } from './options/secret-option.ts'
@@ -58,9 +57,8 @@ const DEFAULT_DATABASE = 'main'
 
 /** Adds the page cache, which `open` enables by default. */
 export function withPageCache(options: ClientOptions = {}): ClientOptions {
-  // Even the full caches of 16 worker processes take only a quarter of their container's memory.
-  const defaultBytes = Math.min(Math.floor(machineBytes() / 64), 256 * 1024 * 1024)
-  return { ...options, pageCacheBytes: options.pageCacheBytes ?? defaultBytes, createPageCache }
+  const { pageCacheBytes = defaultPageCacheBytes() } = options
+  return { ...options, pageCacheBytes, createPageCache, purgeListeners: new Set() }
 }
 
 /** Adds a client to a running node. Closing the result also closes the node and the transport. */

@@ -210,7 +210,7 @@ describe('transactions', () => {
           cluster.crash(cluster.leader()!)
           throw new Error('no such ship')
         })
-      await expect(failing).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
+      await expect(failing).rejects.toMatchObject({ code: 'TRANSACTION_CONFLICT' })
     }))
 
   test('see their own changes, also in streams, which others see after the commit', () =>

@@ -145,7 +145,6 @@ describe.each(Object.entries(ADAPTERS))('%s', (name, open) => {
 
   test.each([
     ['concurrent', { long: true, concurrent: true }],
-    ['concurrent', { pipelined: false, concurrent: true }],
     ['maxStalenessMs', { maxStalenessMs: 5 }],
     ['foreignKeysOff', { foreignKeysOff: true } as Options],
     ['values', { values: true } as Options],

@@ -54,7 +54,7 @@ test('a span says why its statement has not run in the calling thread', async ()
   const spans = await spansOf(async () => {
     await db.query('select 1', [], { consistency: 'stale' })
     await db.query(large, [], { consistency: 'stale' })
-    await db.transaction((tx) => tx.query('select 1'), { concurrent: true })
+    await db.transaction((tx) => tx.query('select 1'), { long: true })
   })
   const reasons = spans
     .filter(({ name }) => /^(SELECT|COMMIT)/.test(name))

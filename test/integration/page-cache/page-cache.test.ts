@@ -122,7 +122,6 @@ test.each<[string, (scene: Scene) => Promise<unknown>]>([
       await plain.execute('vacuum')
     },
   ],
-  ['a purge', ({ plain }) => clusterOf(plain).purge()],
   ['a failover', async ({ cluster }) => cluster.crash(0)],
   [
     'a failover after a fragmented commit',

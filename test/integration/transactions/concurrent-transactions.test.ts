@@ -1,4 +1,4 @@
-// Transactions that yield the write lock between their statements, and BEGIN with the first statement.
+// Concurrent transactions on the leader, and the confirmation of what a transaction has read.
 
 import type { Database, OpenTransaction, Transaction } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
@@ -82,7 +82,8 @@ describe('a concurrent transaction', () => {
       }
       await db.execute(other)
       const conflict = { code: 'TRANSACTION_CONFLICT', retryable: true }
-      await expect(stepping.query('select 1')).rejects.toMatchObject(conflict)
+      // A schema change takes the write lock, and so replays the log before the commit does.
+      await expect(stepping.execute('create table more (a)')).rejects.toMatchObject(conflict)
       await expect(stepping.commit()).rejects.toMatchObject(conflict)
       await expect(committing.commit()).rejects.toMatchObject({
         ...conflict,
@@ -187,14 +188,21 @@ describe('a concurrent transaction', () => {
     ['savepoints and settings', true, 'pragma foreign_keys = off; savepoint a; release a;', []],
     ['a script that begins with one', false, 'savepoint a; create table more (a)', []],
     ['a short query', true, COUNT, [100]],
-    ['32 statements', true, 'select 1', [], 32],
-    ['a generated id', false, 'insert into account values (null, ?)', [50]],
+    ['a generated id', true, 'insert into account values (null, ?)', [50]],
+    [
+      'a script of data changes',
+      true,
+      'delete from note; insert into account values (null, 1)',
+      [],
+    ],
+    ['a long query', true, COUNT, [20_000]],
+    ['a large result', true, 'select zeroblob(200000)', []],
+    ['a large parameter', true, 'select length(?)', [new Uint8Array(200_000)]],
+    ['200 statements', true, 'select 1', [], 200],
     ['a change of the schema', false, 'create table more (a)', []],
     ['a temporary table', false, 'create temp table more (a)', []],
-    ['a long query', false, COUNT, [20_000]],
-    ['a large result', false, 'select zeroblob(200000)', []],
-    ['a large parameter', false, 'select length(?)', [new Uint8Array(200_000)]],
-    ['33 statements', false, 'select 1', [], 33],
+    ['results above 4 MiB', false, 'select zeroblob(2200000)', [], 2],
+    ['parameters above 1 MiB', false, 'select length(?)', [new Uint8Array(600_000)], 2],
   ])('after %s yields the write lock: %s', (_, expected, sql, params, times = 1) =>
     run(async (db, { cluster }) => {
       const tx = await db.begin(CONCURRENT)
@@ -203,19 +211,17 @@ describe('a concurrent transaction', () => {
     }),
   )
 
-  test('keeps the write lock when its earlier statements have become expensive', () =>
+  test('goes on without the write lock after a statement that does not compile', () =>
     run(async (db, { cluster }) => {
       const tx = await db.begin(CONCURRENT)
-      await tx.query('select 1 from note where length(text) = 99')
-      await db.execute(`insert into note ${COUNT.replace('max(i)', 'i')}`, [50_000])
-      await tx.query('select 1')
-      expect(await yields(db, tx, cluster)).toBe(false)
+      await expect(tx.query('select * from missing')).rejects.toMatchObject({ code: 'SQL_ERROR' })
+      expect(await yields(db, tx, cluster)).toBe(true)
     }))
 
   test('counts all bytes of a statement that it keeps', () =>
     run(async (db, { cluster }) => {
       const tx = await db.begin(CONCURRENT)
-      const parameters = { cells: new Uint8Array(0), names: ['x'.repeat(200_000)] }
+      const parameters = { cells: new Uint8Array(0), names: ['x'.repeat(1_100_000)] }
       await (tx as unknown as { send(it: Statement): Promise<unknown> }).send({
         sql: 'select 1',
         parameters,
@@ -252,7 +258,7 @@ describe('a concurrent transaction', () => {
       const [keeping, yielding] = [await db.begin(CONCURRENT), await db.begin(CONCURRENT)]
       await yielding.query('select 1')
       await keeping.execute('create table more (a)')
-      const waiting = yielding.execute(DEPOSIT)
+      const waiting = yielding.execute('insert into account values (null, 1)')
       await pause(cluster, 50)
       const { activities: records } = await clusterOf(client).activity()
       const holder = records.find(
@@ -330,24 +336,30 @@ describe('what a transaction has read from a leader that is cut off', () => {
 
   test.each(ends)('is not passed on by %s', (_, end) =>
     run(async ({ name }, { cluster }) => {
+      await using other = await cluster.connecting()
       const leader = cluster.leader()!
       const client = await cluster.connecting()
       const db = client.database(name)
       await db.transaction((tx) => tx.execute(DEPOSIT))
       await db.execute(DEPOSIT)
-      for (const [i, { peerId }] of cluster.machines.entries())
-        if (i !== leader) cluster.network.partition(cluster.machines[leader]!.peerId, peerId)
-      const write = db.execute('update account set balance = 0')
-      let seen: SqlValue[] = []
+      let write: Promise<unknown> | undefined
+      const seen: SqlValue[] = []
+      const stop = new Error('the callback runs again')
       const outcome = db.transaction(async (tx) => {
-        await pause(cluster, 10)
+        if (write) throw stop
         await tx.query(UNREPEATABLE)
-        seen = await valuesOf(tx, BALANCE)
+        for (const [i, { peerId }] of cluster.machines.entries())
+          if (i !== leader) cluster.network.partition(cluster.machines[leader]!.peerId, peerId)
+        write = other.database(name).execute('update account set balance = 0')
+        await pause(cluster, 10)
+        seen.push(...(await valuesOf(tx, BALANCE)))
         await end(tx, (ms) => pause(cluster, ms))
       }, CONCURRENT)
-      await expect(outcome).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
-      expect(seen).toEqual([0])
+      const error = await outcome.catch((error: unknown) => error as QuorumliteError)
       cluster.network.heal()
+      // On the next leader, the log has another outcome. If SQLite has ended it, it is not replayed.
+      if (error !== stop) expect(error).toMatchObject({ code: 'TRANSACTION_LOST' })
+      expect(seen).toEqual([102])
       await write
       await client.close()
     }),
@@ -379,8 +391,8 @@ describe('what a transaction has read from a leader that is cut off', () => {
       const tx = await db.begin(CONCURRENT)
       await tx.query(UNREPEATABLE)
       cluster.crash(cluster.leader()!)
-      await expect(tx.query(BALANCE)).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
-      await expect(tx.rollback()).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
+      await expect(tx.query(BALANCE)).rejects.toMatchObject({ code: 'TRANSACTION_CONFLICT' })
+      await expect(tx.rollback()).rejects.toMatchObject({ code: 'TRANSACTION_CONFLICT' })
     }))
 
   test('is passed on while the leader has its majority, and later reads see it', () =>
@@ -515,7 +527,7 @@ test.each(seeds(3))(
     }),
 )
 
-test('a concurrent transaction that rolls back after a very large write runs again', async () => {
+test('a concurrent transaction keeps its snapshot during a very large write', async () => {
   const node = { limits: { transactionPagesMax: 8, shortWriteSteps: 1_000 } }
   const cluster = await InlineCluster.start({ seed: 1, nodes: 1, node })
   const [db, other] = [await cluster.connect(), await cluster.connect()]
@@ -525,10 +537,11 @@ test('a concurrent transaction that rolls back after a very large write runs aga
   const seen: SqlValue[] = []
   const work = async (tx: Transaction): Promise<void> => {
     seen.push(...(await valuesOf(tx, 'select count(*) from note')))
-    if (seen.length === 1) await other.execute(large)
+    await other.execute(large)
+    seen.push(...(await valuesOf(tx, 'select count(*) from note')))
     await tx.rollback()
   }
   await cluster.run(db.transaction(work, CONCURRENT))
-  expect(seen).toEqual([0, 500])
+  expect(seen).toEqual([0, 0])
   await cluster.close()
 })

@@ -135,24 +135,29 @@ describe('a local transaction', () => {
     'a rollback': (tx) => tx.rollback(),
     'an error of its function': () => Promise.reject(new Error('the note exists')),
   }
-  test.each(Object.keys(ENDS))('that has seen a refused one does not report %s', (end) =>
-    withLocalCluster(SCHEMA, async ({ db, remote, pause }) => {
-      await remote.setSizeLimit(64 * 1024)
-      await db.query('select 1').then(() => pause(100))
-      const seen: unknown[] = []
-      const large = (tx: Transaction) =>
-        tx.execute('insert into note (text) values (zeroblob(1e5))')
-      const dependent = async (tx: Transaction): Promise<void> => {
-        seen.push(...(await valuesOf(tx, 'select count(*) from note')))
-        await ENDS[end]!(tx)
-      }
-      const calls = [db.transaction(large), db.transaction(dependent)]
-      // A transaction whose outcomes do not depend on the refused one is committed.
-      calls.push(db.transaction((tx) => tx.execute(DEPOSIT)))
-      const codes = await Promise.all(calls.map(codeOf))
-      expect(codes).toEqual(['DATABASE_FULL', 'TRANSACTION_LOST', 'ok'])
-      expect(seen).toEqual([1])
-    }),
+  test.each(Object.keys(ENDS))(
+    'that follows a refused one sees nothing of it, and reports %s',
+    (end) =>
+      withLocalCluster(SCHEMA, async ({ db, remote, pause }) => {
+        await remote.setSizeLimit(64 * 1024)
+        await db.query('select 1').then(() => pause(100))
+        const seen: unknown[] = []
+        const large = (tx: Transaction) =>
+          tx.execute('insert into note (text) values (zeroblob(1e5))')
+        const dependent = async (tx: Transaction): Promise<void> => {
+          seen.push(...(await valuesOf(tx, 'select count(*) from note')))
+          await ENDS[end]!(tx)
+        }
+        const calls = [db.transaction(large), db.transaction(dependent)]
+        calls.push(db.transaction((tx) => tx.execute(DEPOSIT)))
+        const codes = await Promise.all(calls.map(codeOf))
+        expect(codes).toEqual([
+          'DATABASE_FULL',
+          end.includes('error') ? 'the note exists' : 'ok',
+          'ok',
+        ])
+        expect(seen).toEqual([0])
+      }),
   )
 
   test(

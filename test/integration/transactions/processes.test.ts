@@ -6,6 +6,7 @@ import { Subprocess } from '@quorumlite/harness/subprocess'
 import { freeAddresses, generateSecret, type OpenOptions } from 'quorumlite'
 import { expect, onTestFinished, test } from 'vitest'
 import { checkListAppend, type ListStep, type ListTransaction } from '../../checkers/list-append.ts'
+import { checkTransactionReads } from '../../sim/full/checks/committed-reads.ts'
 import { SeededRandom } from '../../sim/random.ts'
 import { directoryForTest } from '../../support/directories.ts'
 import { scaled } from '../../support/scale.mjs'
@@ -38,6 +39,8 @@ class Machine {
   calls = 0
   /** The command that runs a program in its network namespace; empty if it has none. */
   readonly enter: readonly string[]
+  /** Each read of a callback, after the appends that its transaction may have made. */
+  readonly seen: ListStep[][] = []
   readonly #options: OpenOptions
   readonly #waiting = new Map<number, (reply: Reply) => void>()
   #lastId = 0
@@ -58,9 +61,11 @@ class Machine {
     const file = join(import.meta.dirname, 'service.js')
     const command = [...this.enter, process.execPath, file, JSON.stringify(this.#options)]
     this.child = new Subprocess(command, { ipc: true, output: 'inherit' })
-    this.child.onMessage((reply: 'striking' | (Reply & { id: number })) =>
-      reply === 'striking' ? this.onStriking?.() : this.#waiting.get(reply.id)?.(reply),
-    )
+    this.child.onMessage((reply: 'striking' | { seen: ListStep[] } | (Reply & { id: number })) => {
+      if (reply === 'striking') this.onStriking?.()
+      else if ('seen' in reply) this.seen.push(reply.seen)
+      else this.#waiting.get(reply.id)?.(reply)
+    })
     void this.child.closed.then(() => {
       this.isUp = false
       for (const answer of this.#waiting.values())
@@ -91,6 +96,7 @@ class Load {
   /** The processes that get no further calls for now. */
   readonly paused = new Set<Machine>()
   readonly #random = new SeededRandom(SEED)
+  readonly #writers: readonly Machine[]
   readonly #loops: Promise<void>[]
   readonly #hasReadOnly: boolean
   #calls = 0
@@ -98,6 +104,7 @@ class Load {
 
   constructor(writers: readonly Machine[], { hasReadOnly = false } = {}) {
     this.#hasReadOnly = hasReadOnly
+    this.#writers = writers
     this.#loops = writers.flatMap((it) => Array.from({ length: CALLERS }, () => this.#loop(it)))
   }
 
@@ -119,6 +126,7 @@ class Load {
       steps: planned,
       rollsBack,
       readOnly,
+      concurrent: !readOnly && !fault && random.chance(0.2),
       fault,
     })
     const isOpen = error?.code === 'KILLED' || error?.code === 'OUTCOME_UNKNOWN'
@@ -151,6 +159,19 @@ class Load {
     const steps = lists.map((values, key): ListStep => ({ kind: 'read', key, values }))
     const last: ListTransaction = { call, return: performance.now(), steps, outcome: 'committed' }
     expect(checkListAppend([...this.history, last])).toEqual([])
+    const appends = items.map(({ list, value }): ListStep => ({ kind: 'append', key: list, value }))
+    expect(
+      checkTransactionReads(
+        this.#writers.flatMap(({ seen }) => seen),
+        [appends],
+      ),
+    ).toEqual([])
+    const receipts = new Map((await reader.ask('receipts')).result as [number, number][])
+    const committed = this.history.flatMap((it) => (it.outcome === 'committed' ? it.steps : []))
+    const moved = committed.filter(
+      (it) => 'receipt' in it && it.kind === 'append' && receipts.get(it.value) !== it.receipt,
+    )
+    expect(moved).toEqual([])
   }
 
   async #loop(machine: Machine): Promise<void> {

@@ -11,9 +11,10 @@ const client =
   ql?.client ??
   (await connect({ ...options.client, addresses: options.peers, secret: options.secret }))
 const { db = client, cluster, node } = ql ?? {}
-await db.execute(`create table if not exists item (
-  id integer primary key autoincrement, list integer, value integer);
-  create index if not exists item_of_list on item (list)`)
+// Hidden rowids are in commit order. Reserved keys are not, so those of `receipt` only have to stay.
+await db.execute(`create table if not exists item (list integer, value integer);
+  create index if not exists item_of_list on item (list);
+  create table if not exists receipt (id integer primary key autoincrement, value integer)`)
 
 const FAULTS = {
   kill: () => process.kill(process.pid, 'SIGKILL'),
@@ -23,20 +24,19 @@ const FAULTS = {
 
 const commands = {
   /** Returns the steps with what they have read. `fault` strikes after the first one. */
-  transact: ({ steps, rollsBack, readOnly, fault }) =>
+  transact: ({ steps, rollsBack, readOnly, concurrent, fault }) =>
     db.transaction(
       async (tx) => {
         for (const step of steps) {
-          if (step.kind === 'append')
-            await tx.execute('insert into item (list, value) values (?, ?) returning id', [
-              step.key,
-              step.value,
-            ])
-          else {
-            const rows = await tx.query('select value from item where list = ? order by id', [
-              step.key,
-            ])
-            step.values = rows.map(({ value }) => value)
+          if (step.kind === 'append') {
+            await tx.execute('insert into item values (?, ?)', [step.key, step.value])
+            const sql = 'insert into receipt (value) values (?)'
+            step.receipt = (await tx.execute(sql, [step.value])).lastInsertRowid
+          } else {
+            const sql = 'select value from item where list = ? order by rowid'
+            step.values = (await tx.query(sql, [step.key])).map(({ value }) => value)
+            // The parent learns of each read at once, because the transaction may still fail.
+            process.send({ seen: [...steps.filter(({ kind }) => kind === 'append'), step] })
           }
           if (!fault || step !== steps[0]) continue
           await new Promise((resolve) => process.send('striking', resolve))
@@ -45,9 +45,11 @@ const commands = {
         if (rollsBack) await tx.rollback()
         return steps
       },
-      { readOnly },
+      { readOnly, concurrent },
     ),
-  items: () => db.query('select list, value from item order by id').then((rows) => [...rows]),
+  items: () => db.query('select list, value from item order by rowid').then((rows) => [...rows]),
+  receipts: () =>
+    db.query('select value, id from receipt', [], { values: true }).then((rows) => [...rows]),
   leads: async () => (await client.waitForLeader()) === node?.nodeId,
   /** The counters of the node, or null if this process does not run it. */
   async counters() {

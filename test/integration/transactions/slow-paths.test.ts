@@ -116,8 +116,7 @@ test('each call that leaves the thread is counted once, with its reason', () =>
       'transaction large_request': running('select length(?)', 'x'.repeat(200_000)),
       'transaction unsuitable_sql': running('create table other (v)'),
       'transaction error': running("insert or rollback into t (v) values ('taken')"),
-      'transaction option': () =>
-        db.transaction((tx) => tx.query('select 1'), { concurrent: true }),
+      'transaction option': () => db.transaction((tx) => tx.query('select 1'), { long: true }),
       'transaction open_too_long': () => db.transaction(() => pause(300)),
       'query no_lease': () => pause(5_000).then(() => db.query('select 1')),
     }

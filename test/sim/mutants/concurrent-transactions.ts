@@ -1,8 +1,11 @@
-// Mutants in transactions that yield the write lock.
+// Mutants in concurrent transactions. Their rules are in packages/core/client/README.md.
 
 import { type Mutant, mutantsOf, mutantsOfTests } from './mutant.ts'
 
-const LOG = 'sql/src/writer/transactions/replay-log.ts'
+const LOG = 'sql/src/writer/transactions/replay-logs.ts'
+const EXECUTOR = 'sql/src/writer/transactions/unlocked-executor.ts'
+const INPUTS = 'sql/src/execution/recorded-inputs.ts'
+const HANDLER = 'node/src/server/transaction-handler.ts'
 const DRIVER = 'client/src/transactions/interactive-transaction.ts'
 const ENGINE = 'sqlite/src/engine/engine-base.ts'
 
@@ -13,11 +16,6 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
       '!hasSameOutcome(logged, again.result)',
       'false',
     ],
-    'a concurrent transaction commits without its earlier statements': [
-      'sql/src/writer/transactions/concurrent-executor.ts',
-      'this.#log.repeat(executor.statements, timer)',
-      'void timer',
-    ],
   }),
   ...mutantsOfTests('test/integration/transactions/concurrent-transactions.test.ts', {
     'conflicts when another write changes': {
@@ -25,13 +23,6 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
         LOG,
         '!hasSameOutcome(logged, again.result)',
         'logged.outcome[0] !== 1 && !hasSameOutcome(logged, again.result)',
-      ],
-    },
-    'rolls back after a very large write runs again': {
-      'a rollback after a very large write loses the transaction': [
-        'node/src/replica/writes/write-service.ts',
-        'basis.term === epochs.term && !epochs.holds(basis) ? readsOutdated() : unconfirmed()',
-        'basis.term !== epochs.term ? readsOutdated() : unconfirmed()',
       ],
     },
     'keeps the time and the random values of each statement': {
@@ -43,7 +34,7 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
     },
     'is not passed on by': {
       'a concurrent transaction is rolled back without a confirmation': [
-        'node/src/server/transaction-handler.ts',
+        HANDLER,
         'if (!confirms) done()',
         'if (!confirms || basis) done()',
       ],
@@ -61,6 +52,85 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
         DRIVER,
         'this.#isUnconfirmed && mayDependOnData(error)',
         'this.#isUnconfirmed && !this.ended && mayDependOnData(error)',
+      ],
+    },
+  }),
+  ...mutantsOfTests('test/integration/transactions/committed-reads.test.ts', {
+    'a concurrent transaction sees no unconfirmed write': {
+      'a concurrent transaction takes the write lock on top of speculative commits': [
+        EXECUTOR,
+        'this.#lock(false,',
+        'this.#lock(true,',
+      ],
+    },
+  }),
+  ...mutantsOfTests('test/integration/transactions/unlocked-transactions.test.ts', {
+    'keeps its keys, which every other kind of insert skips': {
+      'the leader generates reserved keys': [
+        'sql/src/writer/writer-connection.ts',
+        'keySource = this.#keys.source',
+        'keySource = undefined',
+      ],
+      'a grant generates reserved keys': [
+        'client/src/transactions/write-lock-grant.ts',
+        'withLowestKeys(statement, this.#freeKeys)',
+        'statement',
+      ],
+      'a write thread generates reserved keys': [
+        'sql/src/writer/long-writes/long-write.ts',
+        'host.reservedKeys.free',
+        '[]',
+      ],
+      'a key is reserved twice': [
+        'sql/src/writer/transactions/reserved-keys.ts',
+        'known && known.free > next ? known.free : next',
+        'next',
+      ],
+    },
+    'gets keys above those that were committed before it began': {
+      'a spare key is below a committed one': [
+        'sql/src/execution/key-ranges.ts',
+        'spare.next < lowest && spare.next < spare.end',
+        'false',
+      ],
+    },
+    'reserves no key on top of an unconfirmed one': {
+      'a reservation reveals a speculative key': [
+        EXECUTOR,
+        'this.#awaitTurn(false,',
+        'this.#awaitTurn(true,',
+      ],
+    },
+    'gets its hidden rowids at its commit': {
+      'a provisional rowid is reported': [INPUTS, 'isOutermost && !isDeclared', 'false'],
+    },
+    'is not committed in a new database of the same name': {
+      'a concurrent transaction commits in another database': [
+        'client/src/transactions/replay.ts',
+        'database === begun.grant?.database',
+        'true',
+      ],
+    },
+    'equals a serial order on plain SQLite': {
+      'the commit in a grant ignores that results have changed': [
+        'client/src/transactions/replay.ts',
+        '!hasSameOutcome(logged, outcomeOf(again))',
+        'false',
+      ],
+    },
+    'a write token can neither reserve nor supply keys': {
+      'a token reserves keys': [HANDLER, ' && !this.#stream.principal', ''],
+      'a token supplies the inputs of a concurrent transaction': [
+        EXECUTOR,
+        'mayChooseInputs(this.#begin)',
+        'true',
+      ],
+    },
+    'until the cluster is upgraded': {
+      'keys are reserved while a leader of 0.7 can be elected': [
+        HANDLER,
+        'clusterVersion >= RESERVED_KEYS_VERSION',
+        'clusterVersion >= 0',
       ],
     },
   }),

@@ -190,8 +190,8 @@ const SIMULATED = mutantsOf('full', {
   'speculative commits are not aborted': [EXECUTOR, '    this.store.abort()\n', ''],
   'a transaction begins before earlier commits are published': [
     EXECUTOR,
-    "task.kind === 'execute' || task.kind === 'resume'",
-    "task.kind !== 'import'",
+    "task.kind === 'execute' || (task.kind === 'turn'",
+    "task.kind === 'execute' || task.kind === 'begin' || (task.kind === 'turn'",
   ],
   'a write thread starts before earlier commits are published': [
     EXECUTOR,

@@ -6,16 +6,17 @@ import { type Mutant, mutantsOf, mutantsOfTests } from './mutant.ts'
 const MOVING = 'client/src/transactions/moving-transaction.ts'
 const GRANT = 'client/src/transactions/write-lock-grant.ts'
 const REPLAY = 'client/src/transactions/replay.ts'
+const VIEW = 'client/src/transactions/committed-view.ts'
 const THREAD = 'sql/src/reader/budgeted-transactions.ts'
 
 export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('transactions', {
     '3: a snapshot reads the changes of the open grant': [
-      [THREAD, 'this.#writer = writer', 'this.#writer = Object.assign(writer, { connection })'],
+      [THREAD, 'let isHeld = true', 'let isHeld = true; Object.assign(this, { last: connection })'],
       [
         THREAD,
         'return this.#read(version, statement)',
-        `{ const own = ((this.#writer ?? version) as unknown as OpenVersion).connection
+        `{ const own = this.#hasWriter ? (this as unknown as { last: Connection }).last : version.connection
            return this.#run(own, new StatementRunner(own, 'interactive'), statement) }`,
       ],
     ],
@@ -23,6 +24,11 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
       MOVING,
       'return this.#grant?.awaitEarlier(sql)',
       'return void sql',
+    ],
+    '12: a callback sees the changes of an unconfirmed transaction': [
+      GRANT,
+      'isSeen || !this.#committed.isBehind',
+      'true',
     ],
     '6: the end of a transaction without writes is not verified': [
       MOVING,
@@ -42,7 +48,7 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
   ...mutantsOfTests('test/integration/transactions/local-transactions.test.ts', {
     'is not committed if the leader finds another outcome': {
       '1: the leader commits a log without comparing its outcomes': [
-        'sql/src/writer/transactions/replay-log.ts',
+        'sql/src/writer/transactions/replay-logs.ts',
         '!hasSameOutcome(logged, again.result)',
         'false',
       ],
@@ -69,8 +75,29 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
     'cannot choose the time': {
       '11: the holder of a token chooses the time of a statement': [
         'sql/src/writer/transactions/short-executor.ts',
-        'statement.inputs && (!this.#owner.principal || this.#owner.cache)',
-        'statement.inputs',
+        '!principal || cache !== undefined',
+        'true',
+      ],
+    },
+  }),
+  ...mutantsOfTests('test/integration/transactions/committed-reads.test.ts', {
+    'waits for an outcome that would reveal it': {
+      '12: outcomes are not compared with those of committed data': [
+        VIEW,
+        'isSame(outcome, again) &&',
+        '',
+      ],
+      '13: a key reveals an unconfirmed explicit key': [
+        VIEW,
+        'if (first === natural) return true',
+        'return true',
+      ],
+    },
+    'never sees it if it fails for lack of space': {
+      '12: an outcome is returned although the earlier transaction has failed': [
+        GRANT,
+        'this.#committed.isBehind || this.#running !== transaction',
+        'false',
       ],
     },
   }),
@@ -85,8 +112,8 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
     'in a new database of the same name': {
       '9: a transaction goes on in a database that was dropped and created again': [
         REPLAY,
-        'first.grant?.database !== second.grant?.database',
-        'false',
+        'database === begun.grant?.database',
+        'true',
       ],
     },
     'only after the earlier one': {
@@ -108,7 +135,7 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
     'after the recovery of a lost majority': {
       '9: a transaction goes on in another timeline': [
         REPLAY,
-        '!isSameTimeline(first.position, second.position)',
+        '!isSameTimeline(position, begun.position)',
         'false',
       ],
     },

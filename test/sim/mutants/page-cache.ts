@@ -65,6 +65,29 @@ export const PAGE_CACHE_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
+  ...mutantsOfTests('test/integration/page-cache/optional-cache.test.ts', {
+    'is used only where the token allows it': {
+      'a client loads a cache that its token does not allow': [
+        'node/src/server/transaction-handler.ts',
+        'Boolean(lacksCache) && allowsCache',
+        'Boolean(lacksCache)',
+      ],
+    },
+    'never waits for a page before it has saved a round trip': {
+      'an optional cache starts with credit': [
+        'sql/src/page-cache/database-policy.ts',
+        'isOptional ? 0 : CREDIT_MAX',
+        'CREDIT_MAX',
+      ],
+    },
+    'is emptied by a purge': {
+      'a purge does not reach the caches': [
+        'node/src/server/client-connection.ts',
+        'if (this.#followsPurges)',
+        'if (false)',
+      ],
+    },
+  }),
   ...mutantsOfTests('test/integration/page-cache/permissions.test.ts', {
     'pages and statement logs need the role admin': {
       'any token may commit a statement log': [

@@ -78,7 +78,6 @@ describe('conflicting options', () => {
     ['long', { readOnly: true, long: true, concurrent: true }, TRANSACTIONS],
     ['concurrent', { readOnly: true, concurrent: true }, TRANSACTIONS],
     ['concurrent', { long: true, concurrent: true }, TRANSACTIONS],
-    ['concurrent', { concurrent: true, pipelined: false }, TRANSACTIONS],
     ['consistency', { consistency: 'stale' }, TRANSACTIONS],
     ['readFrom', { readFrom: 2 }, TRANSACTIONS],
     ['position', { readOnly: true, position }, TRANSACTIONS],

@@ -11,6 +11,7 @@ import type { OpenCalls } from './open-calls.ts'
 import type { EmbeddedReads } from './reads/embedded-reads.ts'
 import type { ReadRequests } from './reads/read-requests.ts'
 import type { Deadline } from './timing/deadline.ts'
+import type { OptionalPageCache } from './transactions/optional-page-cache.ts'
 import type { TransactionRunner } from './transactions/transaction-runner.ts'
 import type { ExactlyOnceRequests } from './writes/exactly-once-requests.ts'
 import { endedWrite } from './writes/outcome-resolver.ts'
@@ -22,6 +23,7 @@ export interface ClientContext {
   /** Set in a process that embeds a node. */
   readonly embedded?: EmbeddedReads | undefined
   readonly pageCache?: PageCache | undefined
+  readonly optionalCache?: OptionalPageCache | undefined
   /** Whether the application could speed up its transactions by enabling the page cache. */
   readonly lacksPageCache?: boolean
   readonly writes: ExactlyOnceRequests

@@ -20,6 +20,7 @@ import { ReadRequests } from './reads/read-requests.ts'
 import { RemoteClient } from './remote-client.ts'
 import { Deadline } from './timing/deadline.ts'
 import { Semaphore } from './timing/semaphore.ts'
+import { OptionalPageCache } from './transactions/optional-page-cache.ts'
 import { TransactionRunner } from './transactions/transaction-runner.ts'
 import { ExactlyOnceRequests } from './writes/exactly-once-requests.ts'
 import { OutcomeResolver } from './writes/outcome-resolver.ts'
@@ -71,12 +72,20 @@ async function createClient(
   const { clock = systemClock, random = systemRandom } = options
   const { outcomeGraceMs: graceMs = OUTCOME_GRACE_MS } = options
   const pageCache = createPageCache(options, clock, random)
+  const { loadPageCache, purgeListeners = new Set() } = options
+  const optionalCache =
+    loadPageCache && options.pageCacheBytes === undefined
+      ? new OptionalPageCache(clock, () => loadPageCache(clock, random))
+      : undefined
   const keys = await openCredentialSource(options)
   const credential: CredentialSource = hooks
     ? async () => ({ ...(await keys()), forwardedFor: hooks.forwardedFor() })
     : keys
   const transport = options.transport ?? (await openLibp2pTransport())
   const lifetime = new Deadline({ clock })
+  const clearCache = (): void => (pageCache ?? optionalCache)?.clear()
+  purgeListeners.add(clearCache)
+  lifetime.onEnd(() => purgeListeners.delete(clearCache))
   const topology = new ClusterTopology(seeds, clock)
   const positions = new PositionTracker()
   const dials = options.transport ? new Semaphore(DIALS_MAX) : dialsOfProcess
@@ -90,6 +99,7 @@ async function createClient(
     lifetime,
     dials,
     onClosed: hooks?.onConnectionClosed,
+    onPurge: () => purgeListeners.forEach((listener) => listener()),
     meter: hooks?.meter,
   })
   const operations = new Deadline({ clock, parent: lifetime })
@@ -131,6 +141,7 @@ async function createClient(
     reads,
     embedded: node && new EmbeddedReads(node, positions, topology),
     pageCache,
+    optionalCache,
     lacksPageCache: !node && !hooks && options.pageCacheBytes === undefined,
     writes: writes.requests,
     transactions,

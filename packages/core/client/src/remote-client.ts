@@ -417,6 +417,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     this.closeBegun.end(reason)
     await calls.close(reason, drainMs)
     this.context.pageCache?.clear()
+    this.context.optionalCache?.clear()
     if (this.context.routing) return this.context.routing.close()
     // Pending writes ask for their outcomes before they reject, which takes open connections.
     await this.#waitAtMost(CLOSE_OUTCOMES_MS, writes.whenIdle())

@@ -500,7 +500,11 @@ export class RemoteDatabase implements Database {
       concurrent: isConcurrent(options, this.context.concurrent),
       pipelined: options.pipelined ?? this.context.pipelined,
       embedded,
-      pageCache: !embedded || embedded.needsPageCache ? this.context.pageCache : undefined,
+      pageCache:
+        !embedded || embedded.needsPageCache
+          ? (this.context.pageCache ?? this.context.optionalCache?.cache)
+          : undefined,
+      optionalCache: this.context.optionalCache,
       lacksPageCache: this.context.lacksPageCache ?? false,
       tracer: this.#tracer,
       paramsInErrors: this.context.paramsInErrors,

@@ -122,6 +122,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
       ...unlistedMajority(leader),
       ...mostlySlowPaths(statuses),
       ...missingPageCache(leader),
+      ...idleWriteLock(leader),
     ],
     ...(leader && { leaderId: leader.nodeId }),
     term,
@@ -401,7 +402,16 @@ function mostlySlowPaths(statuses: readonly NodeStatus[]): string[] {
 function missingPageCache(leader: NodeStatus | undefined): string[] {
   if (!leader?.remotelyLockedDatabase) return []
   return [
-    `transactions from connect() recently held the write lock of database '${leader.remotelyLockedDatabase}' most of the time, because each statement takes a round trip; set the pageCacheBytes option on those clients`,
+    `transactions from connect() recently held the write lock of database '${leader.remotelyLockedDatabase}' most of the time, because each statement takes a round trip; to run them on a page cache, import connect from 'quorumlite' and use the cluster secret or an admin token (setting the pageCacheBytes option to 0 silences this warning)`,
+  ]
+}
+
+function idleWriteLock(leader: NodeStatus | undefined): string[] {
+  if (!leader?.idleLock) return []
+  const { database, sql } = leader.idleLock
+  const statements = sql.length > 0 ? ` (in transactions with: ${sql.join('; ')})` : ''
+  return [
+    `transactions recently held the write lock of database '${database}' most of the time while they were waiting for something else${statements}; set concurrent: true on them so that other writes can proceed, provided that their callbacks are safe to rerun after a conflict`,
   ]
 }
 

@@ -71,3 +71,4 @@ export {
   type UploadFile,
 } from './writer/threads/scratch-disk-types.ts'
 export { DriverPageCache } from './page-cache/driver-page-cache.ts'
+export { PagePool } from './page-cache/page-pool.ts'

@@ -339,7 +339,7 @@ export interface Statement {
    */
   readonly rowsBytesMax?: number | undefined
   /**
-   * In a transaction: the time and the random values with which the statement has run before. They
+   * In a transaction: the time, random values and keys with which the statement has run before. They
    * are ignored unless the client has the cluster secret, because they could backdate a row.
    */
   readonly inputs?: StatementInputs | undefined
@@ -360,9 +360,31 @@ export interface StatementInputs {
   readonly seed?: Uint8Array | undefined
   /** The time of the first result of uuid7(), in 4096ths of a millisecond, as a decimal number. */
   readonly firstTick?: string | undefined
+  /** The keys that the statement has generated. */
+  readonly keys?: readonly KeyRange[] | undefined
+  /** The statement has not reported the hidden rowid that it has generated, which may thus change. */
+  readonly hidesRowid?: boolean | undefined
 }
 
 export declare const StatementInputs: MessageCodec<StatementInputs>
+
+/** Consecutive keys of a table, from `first` on. */
+export interface KeyRange {
+  readonly table: string
+  /** A decimal number. */
+  readonly first: string
+  /** The number of keys, which are reserved. With 0, `first` is only the lowest key to generate. */
+  readonly count: number
+}
+
+export declare const KeyRange: MessageCodec<KeyRange>
+
+export interface KeyRequest {
+  readonly table: string
+  readonly count: number
+}
+
+export declare const KeyRequest: MessageCodec<KeyRequest>
 
 /** A statement that has run, and can run again. */
 export interface LoggedStatement {
@@ -737,7 +759,7 @@ export interface BeginRequest {
   readonly isDefaultDuration: boolean
   /** The transaction runs in a write thread, and waits for one if all are busy. */
   readonly long?: boolean | undefined
-  /** The transaction releases the write lock between its statements. Ignored with `long`. */
+  /** The transaction runs on a snapshot, and takes the write lock to commit. Ignored with `long`. */
   readonly concurrent?: boolean | undefined
   /** Other databases that the transaction may read. Only with `readOnly`. */
   readonly attach?: readonly Attachment[] | undefined
@@ -752,6 +774,11 @@ export interface BeginRequest {
   readonly cache?: CacheState | undefined
   /** Set by a driver for which the status may suggest a page cache. */
   readonly lacksCache?: boolean | undefined
+  /**
+   * With `concurrent`: reserves keys for a transaction that the client runs itself, instead of
+   * beginning one. Ignored unless the client has the cluster secret, and the cluster version is 7.
+   */
+  readonly reserve?: readonly KeyRequest[] | undefined
 }
 
 export declare const BeginRequest: MessageCodec<BeginRequest>
@@ -767,16 +794,15 @@ export interface PinnedSnapshot {
 export declare const PinnedSnapshot: MessageCodec<PinnedSnapshot>
 
 export interface StepRequest {
+  /**
+   * 0 if a driver of protocol 7 has not waited for the answer to its BEGIN. It sends the statement
+   * again after NOT_EXECUTED.
+   */
   readonly transaction: number
   /** An encoded Statement. */
   readonly statement: Uint8Array
   /** Instead of `statement`: the id of an upload on this stream that contains the statement. */
   readonly upload: number
-  /**
-   * Instead of `transaction`: the request id of the transaction's BeginRequest, which need not be
-   * answered yet.
-   */
-  readonly beginRequest?: number | undefined
 }
 
 export declare const StepRequest: MessageCodec<StepRequest>
@@ -895,6 +921,8 @@ export interface StatusRequest {
   readonly unreachableLeaderId: number
   /** From now on, the node sends this stream a status with the id 0 whenever the members change. */
   readonly followsMembers?: boolean | undefined
+  /** From now on, the node sends this stream `purgeNotice` whenever it takes part in a purge. */
+  readonly followsPurges?: boolean | undefined
 }
 
 export declare const StatusRequest: MessageCodec<StatusRequest>
@@ -1043,6 +1071,8 @@ export interface ClientResponseAlternatives {
   readonly accessExport: AccessExport
   /** Sent unasked, with the id 0, if the BeginRequest had `keepsLog`. */
   readonly transactionEnded: TransactionEnded
+  /** Sent unasked, with the id 0, after `followsPurges`. The driver empties its page cache. */
+  readonly purgeNotice: boolean
 }
 
 export declare const ClientResponse: MessageCodec<ClientResponse>
@@ -1235,6 +1265,8 @@ export interface Begun {
   readonly nodeId: number
   /** Set if the transaction may write. */
   readonly grant?: GrantInfo | undefined
+  /** The answer to `reserve`. It lacks a table whose keys cannot be reserved. */
+  readonly reserved?: readonly KeyRange[] | undefined
 }
 
 export declare const Begun: MessageCodec<Begun>
@@ -1251,6 +1283,10 @@ export interface GrantInfo {
   readonly release: string
   /** Set if the BeginRequest named a cached version. */
   readonly cacheUpdate?: CacheUpdate | undefined
+  /** The lowest key that may be generated, for each table that has reserved keys. */
+  readonly freeKeys?: readonly KeyRange[] | undefined
+  /** Set if the BeginRequest had `lacksCache`, and its client may use a page cache. */
+  readonly allowsCache?: boolean | undefined
 }
 
 export declare const GrantInfo: MessageCodec<GrantInfo>
@@ -1867,10 +1903,12 @@ export declare const SlowStatement: MessageCodec<SlowStatement>
 export interface CacheState {
   /** The cached version; empty if nothing is cached. Absent if the driver wants no CacheUpdate. */
   readonly checksum?: string | undefined
-  /** The remaining fields are counts since the driver's previous BEGIN, for the node's metrics. */
+  /** The next three fields are counts since the driver's previous BEGIN, for the node's metrics. */
   readonly hits: number
   readonly misses: number
   readonly paths: readonly PathCount[]
+  /** Without the role, the node ignores this message instead of refusing the request. */
+  readonly isOptional?: boolean | undefined
 }
 
 export declare const CacheState: MessageCodec<CacheState>
@@ -2861,9 +2899,22 @@ export interface NodeStatus {
   readonly slowPaths?: readonly SlowCalls[] | undefined
   /** A database whose write lock was recently held, most of the time, by clients without a page cache. */
   readonly remotelyLockedDatabase?: string | undefined
+  readonly idleLock?: IdleLock | undefined
 }
 
 export declare const NodeStatus: MessageCodec<NodeStatus>
+
+/**
+ * A database whose write lock was recently held, most of the time, by transactions that were waiting
+ * for something else.
+ */
+export interface IdleLock {
+  readonly database: string
+  /** The statements next to which the transactions waited longest, without literals. */
+  readonly sql: readonly string[]
+}
+
+export declare const IdleLock: MessageCodec<IdleLock>
 
 /** Statistics for one type of call made by the node's application in the last minute. */
 export interface SlowCalls {

@@ -1754,13 +1754,18 @@ export const StatementInputs = {
     if (m.nowMs != null) w.uint32(9).double(m.nowMs)
     if (m.seed != null) w.uint32(18).bytes(m.seed)
     if (m.firstTick != null) w.uint32(26).string(m.firstTick)
+    if (m.keys != null && m.keys.length) {
+      for (var i = 0; i < m.keys.length; ++i)
+        KeyRange.encode(m.keys[i], w.uint32(34).fork(), q + 1).ldelim()
+    }
+    if (m.hidesRowid != null && m.hidesRowid !== false) w.uint32(40).bool(m.hidesRowid)
 
     return w
   },
   decode: function (r, l, z, q, g) {
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m
+    var c, m, v
     if (l === undefined) c = r.len
     else {
       c = r.pos + l
@@ -1790,6 +1795,127 @@ export const StatementInputs = {
           if (u !== 2) break
           m.firstTick = r.stringVerify()
 
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if (!(m.keys && m.keys.length)) m.keys = []
+          m.keys.push(KeyRange.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.hidesRowid = v
+          else delete m.hidesRowid
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const KeyRange = {
+  create: () => ({ table: '', first: '', count: 0 }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.table != null && m.table !== '') w.uint32(10).string(m.table)
+    if (m.first != null && m.first !== '') w.uint32(18).string(m.first)
+    if (m.count != null && m.count !== 0) w.uint32(24).uint32(m.count)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || KeyRange.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.table = v
+          else m.table = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.first = v
+          else m.first = ''
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.count = v
+          else m.count = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const KeyRequest = {
+  create: () => ({ table: '', count: 0 }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.table != null && m.table !== '') w.uint32(10).string(m.table)
+    if (m.count != null && m.count !== 0) w.uint32(16).uint32(m.count)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || KeyRequest.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.table = v
+          else m.table = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.count = v
+          else m.count = 0
           continue
         }
       }
@@ -4063,6 +4189,10 @@ export const BeginRequest = {
     if (m.keepsLog != null && m.keepsLog !== false) w.uint32(80).bool(m.keepsLog)
     if (m.cache != null) CacheState.encode(m.cache, w.uint32(90).fork(), q + 1).ldelim()
     if (m.lacksCache != null && m.lacksCache !== false) w.uint32(96).bool(m.lacksCache)
+    if (m.reserve != null && m.reserve.length) {
+      for (var i = 0; i < m.reserve.length; ++i)
+        KeyRequest.encode(m.reserve[i], w.uint32(106).fork(), q + 1).ldelim()
+    }
     if (m.attach != null && m.attach.length) {
       for (var i = 0; i < m.attach.length; ++i)
         Attachment.encode(m.attach[i], w.uint32(162).fork(), q + 1).ldelim()
@@ -4170,6 +4300,12 @@ export const BeginRequest = {
           else delete m.lacksCache
           continue
         }
+        case 13: {
+          if (u !== 2) break
+          if (!(m.reserve && m.reserve.length)) m.reserve = []
+          m.reserve.push(KeyRequest.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
       }
       r.skipType(u, q, t)
     }
@@ -4248,7 +4384,6 @@ export const StepRequest = {
     if (m.transaction != null && m.transaction !== 0) w.uint32(8).uint64(m.transaction)
     if (m.statement != null && m.statement.length) w.uint32(18).bytes(m.statement)
     if (m.upload != null && m.upload !== 0) w.uint32(24).uint64(m.upload)
-    if (m.beginRequest != null && m.beginRequest !== 0) w.uint32(32).uint64(m.beginRequest)
 
     return w
   },
@@ -4285,12 +4420,6 @@ export const StepRequest = {
           if (u !== 0) break
           if ((v = r.uint64()) !== 0) m.upload = v
           else m.upload = 0
-          continue
-        }
-        case 4: {
-          if (u !== 0) break
-          if ((v = r.uint64()) !== 0) m.beginRequest = v
-          else delete m.beginRequest
           continue
         }
       }
@@ -4818,6 +4947,7 @@ export const StatusRequest = {
     if (m.unreachableLeaderId != null && m.unreachableLeaderId !== 0)
       w.uint32(24).uint64(m.unreachableLeaderId)
     if (m.followsMembers != null && m.followsMembers !== false) w.uint32(32).bool(m.followsMembers)
+    if (m.followsPurges != null && m.followsPurges !== false) w.uint32(40).bool(m.followsPurges)
 
     return w
   },
@@ -4860,6 +4990,12 @@ export const StatusRequest = {
           if (u !== 0) break
           if ((v = r.bool())) m.followsMembers = v
           else delete m.followsMembers
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.followsPurges = v
+          else delete m.followsPurges
           continue
         }
       }
@@ -5547,6 +5683,7 @@ export const ClientResponse = {
       ExportChunk.encode(m.body.value, w.uint32(162).fork(), q + 1).ldelim()
     if (m.body.kind === 'transactionEnded')
       TransactionEnded.encode(m.body.value, w.uint32(170).fork(), q + 1).ldelim()
+    if (m.body.kind === 'purgeNotice') w.uint32(176).bool(m.body.value)
     if (m.body.kind === 'access')
       AccessList.encode(m.body.value, w.uint32(402).fork(), q + 1).ldelim()
     if (m.body.kind === 'metrics')
@@ -5870,6 +6007,12 @@ export const ClientResponse = {
             m.body?.kind === 'transactionEnded' ? m.body.value : undefined,
           )
           m.body = { kind: 'transactionEnded', value }
+          continue
+        }
+        case 22: {
+          if (u !== 0) break
+          const value = r.bool()
+          m.body = { kind: 'purgeNotice', value }
           continue
         }
       }
@@ -6868,6 +7011,10 @@ export const Begun = {
     if (m.position != null) LogPosition.encode(m.position, w.uint32(18).fork(), q + 1).ldelim()
     if (m.nodeId != null && m.nodeId !== 0) w.uint32(24).uint64(m.nodeId)
     if (m.grant != null) GrantInfo.encode(m.grant, w.uint32(34).fork(), q + 1).ldelim()
+    if (m.reserved != null && m.reserved.length) {
+      for (var i = 0; i < m.reserved.length; ++i)
+        KeyRange.encode(m.reserved[i], w.uint32(42).fork(), q + 1).ldelim()
+    }
 
     return w
   },
@@ -6911,6 +7058,12 @@ export const Begun = {
           m.grant = GrantInfo.decode(r, r.size(), undefined, q + 1, m.grant)
           continue
         }
+        case 5: {
+          if (u !== 2) break
+          if (!(m.reserved && m.reserved.length)) m.reserved = []
+          m.reserved.push(KeyRange.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
       }
       r.skipType(u, q, t)
     }
@@ -6935,6 +7088,11 @@ export const GrantInfo = {
     if (m.release != null && m.release !== '') w.uint32(42).string(m.release)
     if (m.cacheUpdate != null)
       CacheUpdate.encode(m.cacheUpdate, w.uint32(50).fork(), q + 1).ldelim()
+    if (m.freeKeys != null && m.freeKeys.length) {
+      for (var i = 0; i < m.freeKeys.length; ++i)
+        KeyRange.encode(m.freeKeys[i], w.uint32(58).fork(), q + 1).ldelim()
+    }
+    if (m.allowsCache != null && m.allowsCache !== false) w.uint32(64).bool(m.allowsCache)
 
     return w
   },
@@ -6988,6 +7146,18 @@ export const GrantInfo = {
         case 6: {
           if (u !== 2) break
           m.cacheUpdate = CacheUpdate.decode(r, r.size(), undefined, q + 1, m.cacheUpdate)
+          continue
+        }
+        case 7: {
+          if (u !== 2) break
+          if (!(m.freeKeys && m.freeKeys.length)) m.freeKeys = []
+          m.freeKeys.push(KeyRange.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 8: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.allowsCache = v
+          else delete m.allowsCache
           continue
         }
       }
@@ -10135,6 +10305,7 @@ export const CacheState = {
       for (var i = 0; i < m.paths.length; ++i)
         PathCount.encode(m.paths[i], w.uint32(34).fork(), q + 1).ldelim()
     }
+    if (m.isOptional != null && m.isOptional !== false) w.uint32(40).bool(m.isOptional)
 
     return w
   },
@@ -10177,6 +10348,12 @@ export const CacheState = {
           if (u !== 2) break
           if (!(m.paths && m.paths.length)) m.paths = []
           m.paths.push(PathCount.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.isOptional = v
+          else delete m.isOptional
           continue
         }
       }
@@ -15242,6 +15419,7 @@ export const NodeStatus = {
     if (m.isRolledBack != null && m.isRolledBack !== false) w.uint32(1040).bool(m.isRolledBack)
     if (m.remotelyLockedDatabase != null && m.remotelyLockedDatabase !== '')
       w.uint32(1202).string(m.remotelyLockedDatabase)
+    if (m.idleLock != null) IdleLock.encode(m.idleLock, w.uint32(1210).fork(), q + 1).ldelim()
     if (m.functions != null && m.functions.length) {
       for (var i = 0; i < m.functions.length; ++i) w.uint32(1362).string(m.functions[i])
     }
@@ -15558,6 +15736,64 @@ export const NodeStatus = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.remotelyLockedDatabase = v
           else delete m.remotelyLockedDatabase
+          continue
+        }
+        case 151: {
+          if (u !== 2) break
+          m.idleLock = IdleLock.decode(r, r.size(), undefined, q + 1, m.idleLock)
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const IdleLock = {
+  create: () => ({ database: '', sql: [] }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.sql != null && m.sql.length) {
+      for (var i = 0; i < m.sql.length; ++i) w.uint32(18).string(m.sql[i])
+    }
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || IdleLock.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if (!(m.sql && m.sql.length)) m.sql = []
+          m.sql.push(r.stringVerify())
           continue
         }
       }

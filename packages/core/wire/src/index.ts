@@ -76,6 +76,7 @@ export {
   encodeStatement,
   encodeWrite,
   peekBatchSql,
+  peekLogsSql,
   peekSql,
   splitWrites,
 } from './codecs/statement-codec.ts'

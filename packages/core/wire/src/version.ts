@@ -33,6 +33,9 @@ const CLUSTER_FORMATS: readonly ClusterFormats[] = [
   { protocol: 8, stateFormat: 9 },
 ]
 
+/** From this cluster version on, every leader skips the keys of concurrent transactions. */
+export const RESERVED_KEYS_VERSION = 7
+
 /** The highest cluster version of this code. */
 export const CLUSTER_VERSION: number = CLUSTER_FORMATS.length - 1
 

@@ -53,23 +53,12 @@ export interface Target {
 const FOREIGN_KEYS_OFF = [{ name: 'foreign_keys', on: false }]
 const BEGIN_READ_ONLY = parseSql('BEGIN READ ONLY')
 
-/**
- * `reportsRollbacks` says that the error of a ROLLBACK reaches the application. Otherwise it would not
- * learn that its function has failed because of rows that were never committed, so its transactions
- * are not pipelined by default.
- *
- * @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database
- */
-export function toTarget(
-  database: Database,
-  options: AdapterOptions,
-  reportsRollbacks: boolean,
-): Target {
+/** @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database */
+export function toTarget(database: Database, options: AdapterOptions): Target {
   checkDatabase(database)
   checkAdapterOptions(options)
   const concurrent = beginsConcurrent(database, options)
-  const defaults = reportsRollbacks ? {} : { pipelined: false }
-  return { database, options: toCallOptions(database, { ...defaults, ...options, concurrent }) }
+  return { database, options: toCallOptions(database, { ...options, concurrent }) }
 }
 
 /**

@@ -30,7 +30,7 @@ export function knexOptions(
   database: Database,
   options: AdapterOptions = {},
 ): KnexOptions {
-  const target = toTarget(database, options, true)
+  const target = toTarget(database, options)
   const sqlite3 = createModule(() => target)
   // Without a connection, Knex loads no driver and opens no pool.
   const { client } = createKnex({ client: 'sqlite3', useNullAsDefault: true }) as { client: object }

@@ -62,7 +62,7 @@ export function sequelizeOptions(
   options: AdapterOptions = {},
 ): SequelizeOptions {
   const target = {
-    ...toTarget(database, options, false),
+    ...toTarget(database, options),
     allowsOverlap: true,
     hasSequelizeRebuilds: true,
   }

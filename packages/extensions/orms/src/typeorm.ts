@@ -40,7 +40,7 @@ export function createDataSource<Source extends object, Options>(
   checkDataSourceOptions(dataSourceOptions ?? {})
   // TypeORM reads a row back after it has committed its insert, when it is too late to fail.
   const { integers = lenientIntegers(database) } = options
-  const target = { ...toTarget(database, { ...options, integers }, true), isReadOnly }
+  const target = { ...toTarget(database, { ...options, integers }), isReadOnly }
   // Any `driver` keeps TypeORM from loading better-sqlite3.
   const fixed = { type: 'better-sqlite3', database: 'quorumlite', driver: {} }
   const dataSource = new DataSource({ ...dataSourceOptions, ...fixed } as Options)
@@ -124,7 +124,7 @@ function replaceConnections(driver: Driver, target: Target): void {
      * Rolls an open transaction back. As with TypeORM's SQLite drivers, the runner stays usable.
      *
      * TypeORM discards the error of a ROLLBACK, and reports that of the transaction's function, which
-     * may stem from rows that were never committed. An error of this method replaces that.
+     * may stem from rows that were outdated. An error of this method replaces that.
      */
     override async release(): Promise<void> {
       const released = this.quorumliteConnection
@@ -152,7 +152,8 @@ function replaceConnections(driver: Driver, target: Target): void {
       const parsed = parseSql(sql)
       const connection = this.quorumliteConnection
       const statement = await finishStatement(connection, parsed, parameters, (cause, error) => {
-        const isLost = cause instanceof QuorumliteError && cause.code === 'TRANSACTION_LOST'
+        const code = cause instanceof QuorumliteError && cause.code
+        const isLost = code === 'TRANSACTION_LOST' || code === 'TRANSACTION_CONFLICT'
         if (isLost && parsed.kind === 'rollback') this.quorumliteLosses.push(error)
       })
       if (connection.isInTransaction) inTransaction.add(connection)

@@ -1,4 +1,4 @@
-// No read may return data that was never committed. This includes stale reads and reads of transactions that were rolled back.
+// No read may return data that was never committed. This includes stale reads and all that a callback saw, even if its transaction failed.
 
 import type { ListStep } from '../../../checkers/list-append.ts'
 import type { Violations } from '../../../checkers/history.ts'

@@ -27,7 +27,7 @@ export async function readFinalState(client: Client): Promise<FinalState> {
   for (const table of TABLES) {
     content.push(formatRows(table, await database.query(dumpOf(table), [], options)))
   }
-  const journal = await database.query('select number from journal order by place', [], options)
+  const journal = await database.query('select number from journal order by rowid', [], options)
   return { journal: journal.map(([number]) => Number(number)), content: content.join('\n') }
 }
 
@@ -39,7 +39,6 @@ export async function checkFinalState(history: History, final: FinalState): Prom
   if (unknown.length > 0) {
     return [...violations, `no client has sent the committed writes ${unknown.join()}`]
   }
-  const committed = new Set(final.journal)
   violations.push(
     ...checkHistory(history, final),
     ...checkJournals(history.journals, final.journal),
@@ -48,7 +47,7 @@ export async function checkFinalState(history: History, final: FinalState): Prom
       final.journal.map((number) => byNumber.get(number)?.index),
     ),
     ...checkTransactionReads(
-      history.writes.flatMap((write) => toLists(write, committed)).map(({ steps }) => steps),
+      history.callbackRuns,
       final.journal.flatMap((number) => byNumber.get(number)?.steps ?? []).map((step) => [step]),
     ),
     ...(await checkContents(history, final, byNumber)),
@@ -118,10 +117,8 @@ function toRegister({ register, call, return: end }: Write): RegisterOperation[]
 
 /** The journal decides the outcome also of transactions whose client got no result. */
 function toLists(write: Write, committed: ReadonlySet<number>): ListTransaction[] {
-  const { call, return: end, number, mayHaveSpeculated } = write
-  if (!write.steps) return []
-  const hasValidReads = committed.has(number) || !mayHaveSpeculated
-  const steps = write.steps.filter(({ kind }) => hasValidReads || kind === 'append')
+  const { call, return: end, number, steps } = write
+  if (!steps) return []
   return [{ steps, call, return: end, outcome: committed.has(number) ? 'committed' : 'aborted' }]
 }
 

@@ -5,7 +5,7 @@ export const READ_MS = 3_000
 /** After the timeout of a write, the client asks for its outcome for at most so long. */
 const OUTCOME_MS = 3_000
 /** Of a transaction: BEGIN, statements, COMMIT. */
-const TRANSACTION_REQUESTS = 7
+const TRANSACTION_REQUESTS = 8
 /** After conflicts. */
 const CONCURRENT_RUNS = 3
 /** Requests that a read makes one after the other. Reads that are not listed have no limit. */

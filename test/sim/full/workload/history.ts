@@ -28,8 +28,6 @@ export interface Write {
   index?: number
   /** Its statements that change data, in order. */
   statements: Sql[]
-  /** It is a concurrent or pipelined transaction that the cluster has ended: its reads count only if it is committed. */
-  mayHaveSpeculated?: boolean
   // At most one of these is set, for the checker of that kind of write.
   register?: { readonly key: number; readonly action: RegisterAction }
   steps?: ListStep[]
@@ -41,12 +39,14 @@ export class History {
   readonly writes: Write[] = []
   readonly registerReads: RegisterOperation[] = []
   readonly listReads: ListTransaction[] = []
+  /** The steps of every run of a callback, even if its transaction failed or ran again. */
+  readonly callbackRuns: ListStep[][] = []
   readonly bankReads: BankRead[] = []
   readonly counterReads: CounterRead[] = []
   readonly journalReads: SetRead[] = []
   /** Journal reads with session consistency, by client. */
   readonly sessionReads: SetRead[][] = []
-  /** Journal rows that any read returned, also stale reads and transactions that were rolled back. */
+  /** Journal rows that any read returned, including stale reads and transactions that failed. */
   readonly journals: JournalPart[] = []
   /** The end of the journal as queries have seen it, with the positions of their results. */
   readonly journalEnds: JournalAtIndex[] = []

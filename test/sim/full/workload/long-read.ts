@@ -13,7 +13,7 @@ export async function readSlowly(
 ): Promise<void> {
   await database.transaction(
     async (tx) => {
-      const [row] = await tx.query('select max(place) as place from journal')
+      const [row] = await tx.query('select max(rowid) as place from journal')
       await pause()
       const read = await readContent(tx)
       const [before, after] = [Number(row?.['place']), read.journal.length]

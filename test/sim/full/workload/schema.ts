@@ -10,10 +10,12 @@ export const KEYS = 4
 export const JOURNAL = 'insert into journal (number) values (?)'
 
 export const SCHEMA: readonly string[] = [
-  'create table journal (place integer primary key, number integer not null)',
+  // Hidden rowids are assigned in commit order. The keys of `ticket` are not, if they are reserved.
+  'create table journal (number integer not null)',
+  'create table ticket (id integer primary key autoincrement, number integer not null)',
   'create table register (key integer primary key, value integer not null)',
-  'create table item (place integer primary key, list integer not null, value integer not null)',
-  'create index item_of_list on item (list, place)',
+  'create table item (list integer not null, value integer not null)',
+  'create index item_of_list on item (list)',
   'create table account (id integer primary key, balance integer not null)',
   'create table counter (n integer not null)',
   'create table bulk (slot integer primary key, content blob)',
@@ -21,8 +23,7 @@ export const SCHEMA: readonly string[] = [
   `create trigger taken before insert on claim when exists (select 1 from claim where slot = new.slot) begin
      select raise(abort, 'held by ' || (select number from claim where slot = new.slot) || '.');
    end`,
-  // Inserts into these report no generated id, so a concurrent transaction still yields after them, and
-  // they have the same outcome when a transaction runs again.
+  // Inserts into these report no rowid, so they have the same outcome when a transaction runs again.
   'create view new_entry as select number from journal',
   'create trigger add_entry instead of insert on new_entry begin insert into journal (number) values (new.number); end',
   'create view new_item as select list, value from item',
@@ -36,6 +37,7 @@ export const SCHEMA: readonly string[] = [
 /** The tables that are compared. */
 export const TABLES = [
   'journal',
+  'ticket',
   'register',
   'item',
   'account',
@@ -45,7 +47,7 @@ export const TABLES = [
 ] as const
 
 export function dumpOf(table: string): string {
-  return `select * from ${table} order by rowid`
+  return `select rowid as place, * from ${table} order by rowid`
 }
 
 export function formatRows(table: string, rows: readonly (readonly SqlValue[])[]): string {

@@ -15,7 +15,8 @@ import { ACCOUNTS, JOURNAL, KEYS } from './schema.ts'
 const TAIL_ROWS = 6
 /** No calling thread runs this query, so its transaction has to continue on a node. */
 const FOR_A_NODE = "select count(*) from pragma_table_info('item')"
-const LIST = 'select value from item where list = ? order by place'
+const LIST = 'select value from item where list = ? order by rowid'
+const TICKET = 'insert into ticket values (?, ?)'
 
 type Execute = (sql: string, params: SqlValue[]) => Promise<void>
 
@@ -46,7 +47,7 @@ export class Transactions {
     // A pause of 300 ms in each run would exceed the time that the checks allow for the workload.
     const pauseMs = concurrent ? 80 : 300
     return this.#run(database, write, options, async (tx, execute) => {
-      const steps: ListStep[] = (write.steps = [])
+      const steps = (write.steps = this.#newRun())
       for (const [i, isAppend] of kinds.entries()) {
         const key = random.below(KEYS)
         if (isAppend) {
@@ -93,13 +94,13 @@ export class Transactions {
     try {
       await database.transaction(
         async (tx) => {
-          steps = []
+          steps = this.#newRun()
           for (const key of keys) steps.push({ kind: 'read', key, values: await readList(tx, key) })
           await this.#mayMove(tx)
           if (throws) throw new GaveUp()
           await tx.rollback()
         },
-        { concurrent: !this.#isInService && random.chance(0.7) },
+        { concurrent: random.chance(this.#isInService ? 0.3 : 0.7) },
       )
     } catch (error) {
       if (!(error instanceof GaveUp)) throw error
@@ -136,7 +137,7 @@ export class Transactions {
 
   async #readTwo(read: (key: number) => Promise<number[]>): Promise<ListStep[]> {
     const random = this.#random
-    const steps: ListStep[] = []
+    const steps = this.#newRun()
     for (const key of [random.below(KEYS), random.below(KEYS)]) {
       steps.push({ kind: 'read', key, values: await read(key) })
       if (random.chance(0.2)) await this.#pause(random.next() * 300)
@@ -148,7 +149,12 @@ export class Transactions {
     if (this.#isInService && this.#random.chance(0.05)) await tx.query(FOR_A_NODE)
   }
 
-  /** What a concurrent or pipelined transaction has read counts only if its function has decided its end. */
+  #newRun(): ListStep[] {
+    const steps: ListStep[] = []
+    this.#history.callbackRuns.push(steps)
+    return steps
+  }
+
   async #run(
     database: Database,
     write: Write,
@@ -156,36 +162,28 @@ export class Transactions {
     work: (tx: Transaction, execute: Execute) => Promise<void>,
   ): Promise<void> {
     const random = this.#random
-    let tail: JournalPart | undefined
     let runs = 0
     const pipelined = this.#isInService && random.chance(0.85)
-    const speculates = options.concurrent === true || pipelined
-    // This stays if the process ends meanwhile.
-    write.mayHaveSpeculated = speculates
-    try {
-      await database.transaction(
-        async (tx) => {
-          if (++runs > 1) this.#coverage.count('conflict')
-          const execute: Execute = async (sql, params) => {
-            write.statements.push({ sql, params })
-            await tx.execute(sql, params)
-          }
-          write.statements = []
-          tail = undefined
-          if (random.chance(0.3)) tail = await readTail((sql) => tx.query(sql))
-          const hidesKey = random.chance(options.concurrent ? 0.8 : 0.5)
-          await execute(hidesKey ? 'insert into new_entry values (?)' : JOURNAL, [write.number])
-          await work(tx, execute)
-        },
-        options.concurrent ? options : { ...options, pipelined },
-      )
-    } catch (error) {
-      write.mayHaveSpeculated = speculates && !(error instanceof GaveUp)
-      if (write.mayHaveSpeculated) tail = undefined
-      throw error
-    } finally {
-      if (tail) this.#history.journals.push(tail)
-    }
+    await database.transaction(
+      async (tx) => {
+        if (++runs > 1) this.#coverage.count('conflict')
+        const execute: Execute = async (sql, params) => {
+          write.statements.push({ sql, params })
+          await tx.execute(sql, params)
+        }
+        write.statements = []
+        if (random.chance(0.3)) this.#history.journals.push(await readTail((sql) => tx.query(sql)))
+        const hidesKey = random.chance(options.concurrent ? 0.8 : 0.5)
+        await execute(hidesKey ? 'insert into new_entry values (?)' : JOURNAL, [write.number])
+        if (random.chance(0.3)) {
+          // Plain SQLite is given the key that the callback has seen.
+          const { lastInsertRowid } = await tx.execute(TICKET, [null, write.number])
+          write.statements.push({ sql: TICKET, params: [lastInsertRowid!, write.number] })
+        }
+        await work(tx, execute)
+      },
+      { ...options, pipelined },
+    )
   }
 }
 
@@ -200,7 +198,7 @@ class GaveUp extends QuorumliteError {
 export async function readTail(
   query: (sql: string) => Promise<readonly Row[]>,
 ): Promise<JournalPart> {
-  const sql = `select place, number from journal order by place desc limit ${TAIL_ROWS}`
+  const sql = `select rowid as place, number from journal order by rowid desc limit ${TAIL_ROWS}`
   const rows = (await query(sql)).toReversed()
   return {
     from: Number(rows[0]?.['place'] ?? 1),

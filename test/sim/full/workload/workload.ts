@@ -212,10 +212,13 @@ export class Workload {
         this.history.listReads.push({ ...times(), steps, outcome: 'committed' })
       })
     const choice = random.next()
+    const concurrent = random.chance(0.3)
     if (choice < 0.35)
-      return write('list transaction', (each) => transactions.changeLists(database, each, false))
+      return write('list transaction', (each) =>
+        transactions.changeLists(database, each, concurrent),
+      )
     if (choice < 0.5)
-      return write('transfer', (each) => transactions.transfer(database, each, false))
+      return write('transfer', (each) => transactions.transfer(database, each, concurrent))
     if (choice < 0.65)
       return write('transfer with a read beside it', (each) =>
         transactions.transfer(database, each, false, database),
@@ -474,7 +477,7 @@ export class Workload {
     database: Database,
     consistency: NonNullable<QueryOptions['consistency']>,
   ): Promise<number[]> {
-    const sql = 'select number from journal order by place'
+    const sql = 'select number from journal order by rowid'
     const rows = await this.#query(database, sql, { ...this.#readOptions(), consistency })
     const journal = (rows ?? []).map((row) => Number(row['number']))
     this.history.journals.push({ from: 1, numbers: journal })

@@ -134,12 +134,10 @@ export class ScriptedLeader {
         return { transaction, text, serve: () => this.#begin(transaction, value, stream, id) }
       }
       case 'step': {
-        const { statement: given, beginRequest } = value
-        const transaction = beginRequest ? this.#lastTransaction : value.transaction
+        const { statement: given, transaction } = value
         const upload = 'upload' in given && Buffer.concat(stream.uploads.get(given.upload)!)
         const statement = decodeStatement(upload || (given as Uint8Array))
-        const how = [upload && '(uploaded)', beginRequest && '(with BEGIN)']
-        const text = words(`#${transaction}`, statementText(statement), ...how)
+        const text = words(`#${transaction}`, statementText(statement), upload && '(uploaded)')
         return {
           transaction,
           text,

@@ -4,6 +4,7 @@ import {
   type LocalConnection,
   type LocalSnapshot,
   type LocalTransactions,
+  type LocalUnlockedWriter,
   type LocalWriter,
   type NowOrSoon,
   type SlowPath,
@@ -15,7 +16,8 @@ import { resultOf, statementText } from './scripted-leader.ts'
 
 /**
  * Stands for the SQLite in the calling thread, and prints what runs there. The words of a statement
- * after the first are its tables. One with the word `slow` exceeds the budget.
+ * after the first are its tables. One with the word `slow` exceeds the budget. One with the word
+ * `dirty` has another outcome on committed data.
  */
 export class ScriptedThread implements LocalTransactions {
   /** Whether the node lacks the state that a transaction needs. */
@@ -50,7 +52,27 @@ export class ScriptedThread implements LocalTransactions {
         return this.canEnd
       },
       avoid: (sql) => this.#print(`avoids ${sql}`),
+      openCommitted: () => {
+        const connection = this.#connect(() => undefined)
+        const run = (statement: Statement) => {
+          const result = resultOf(statement, statement.sql.includes('dirty'))
+          return { statement, result, encoded: encodeStatementResult(result) }
+        }
+        return { index: 0, run, endTransaction: () => true, release: () => connection.release() }
+      },
     }
+  }
+
+  beginUnlocked(): LocalUnlockedWriter | SlowPath {
+    if (this.lags) return 'node_behind'
+    const connection = this.#connect(() => undefined)
+    const writer = {
+      attempt: (statement: Statement) => connection.run(statement),
+      keysToReserve: () => [],
+      addKeys: () => true,
+      release: () => connection.release(),
+    }
+    return { writer, database: 1, index: 100 }
   }
 
   beginReading(): LocalSnapshot | SlowPath {

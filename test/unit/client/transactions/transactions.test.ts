@@ -159,21 +159,6 @@ describe('a transaction', () => {
     expect(cluster.node(1).received('rollback')[0]!.body.value).toEqual({ transaction: 1 })
   })
 
-  it('that is concurrent sends its first statement without waiting for BEGIN, and again if it overtakes that', async () => {
-    const client = await cluster.connect()
-    let stepsBeforeBegin = 0
-    cluster.node(1).script = onFirst('begin', (request, stream) => {
-      cluster.clock.setTimer(100, () => {
-        stepsBeforeBegin = cluster.node(1).received('step').length
-        stream.serve(request)
-      })
-      return true
-    })
-    await cluster.settle(client.transaction((tx) => tx.execute('one'), { concurrent: true }))
-    expect(stepsBeforeBegin).toBe(1)
-    expect(executed()).toEqual(['one'])
-  })
-
   it('can commit while the most writes that a client may have wait for its end', async () => {
     const client = await cluster.connect()
     let open = false

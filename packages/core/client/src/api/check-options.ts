@@ -33,6 +33,8 @@ export const CLIENT_RULES: OptionRules<ClientOptions> = {
     (it) => it === 0 || rule.integer(PAGE_CACHE_BYTES_MIN).accepts(it),
   ),
   createPageCache: rule.internal(rule.callback),
+  loadPageCache: rule.internal(rule.callback),
+  purgeListeners: rule.internal(rule.withMethods('add', 'delete', 'forEach')),
   paramsInErrors: rule.boolean,
   tracing: rule.boolean,
   signal: rule.signal,

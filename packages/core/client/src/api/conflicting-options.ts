@@ -44,16 +44,11 @@ export function checkStatementConflicts(
 }
 
 /** @throws OptionError if the options ask for different kinds of read-write transactions */
-export function checkConcurrencyConflicts({ long, concurrent, pipelined }: BeginOptions): void {
+export function checkConcurrencyConflicts({ long, concurrent }: BeginOptions): void {
   if (concurrent && long)
     throw new OptionError(
       'concurrent',
       'cannot be combined with long, because a long transaction holds the write lock until it ends',
-    )
-  if (concurrent && pipelined === false)
-    throw new OptionError(
-      'concurrent',
-      'cannot be combined with pipelined: false, because a concurrent transaction can see unacknowledged commits',
     )
 }
 

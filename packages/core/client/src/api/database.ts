@@ -169,10 +169,9 @@ export interface Database {
    * meantime. If `work` throws, the transaction is rolled back. A `readOnly` transaction reads from
    * a single snapshot and does not block writers.
    *
-   * If the process embeds a node, short statements run in the calling thread. In that case, `work`
-   * may see earlier transactions from the same client that have not been acknowledged yet
-   * ({@link BeginOptions.pipelined}). A transaction survives a failover if replaying its statements
-   * produces the same results.
+   * If the process embeds a node or has a page cache, short statements run in the calling thread.
+   * `work` sees only committed data and its own changes. A transaction survives a failover if
+   * replaying its statements produces the same results.
    *
    * Always use `tx` inside `work`. A write through the outer database object fails with
    * INVALID_ARGUMENT, and a read through it does not see the transaction's changes.

@@ -57,11 +57,12 @@ export interface ConnectOptions {
    * The size of this client's page cache, in bytes, for all databases together. With a cache,
    * transactions run in the calling thread, instead of holding the write lock for one round trip per
    * statement. The cache requires the cluster secret, or a token with the `admin` role for the
-   * database. With any other token, transactions fail with PERMISSION_DENIED. See
-   * docs/guides/page-cache.md.
+   * database. If you set this option with any other token, transactions fail with PERMISSION_DENIED.
+   * 0 disables the cache. See docs/guides/page-cache.md.
    *
-   * Default for `connect`: 0, which disables the cache. Default for `open`, which needs it only in
-   * a guest process or with a slow disk: 1/64 of the container's memory, up to 256 MiB.
+   * Default: 1/64 of the container's memory for the whole process, up to 256 MiB. `connect` uses it
+   * once the client runs transactions regularly, if its credential allows that. `open` needs it only
+   * in a guest process or with a slow disk.
    *
    * @example
    * const db = await connect({ addresses, secret, pageCacheBytes: 256 * 1024 * 1024 })
@@ -73,6 +74,18 @@ export interface ConnectOptions {
    * @internal
    */
   readonly createPageCache?: (bytesMax: number, clock: Clock, random: Random) => PageCache
+  /**
+   * Loads the cache that the client uses without `pageCacheBytes`.
+   *
+   * @internal
+   */
+  readonly loadPageCache?: (clock: Clock, random: Random) => Promise<PageCache>
+  /**
+   * Shared by the clients of a fleet, because one of them caches the pages of all clusters.
+   *
+   * @internal
+   */
+  readonly purgeListeners?: Set<() => void>
   /**
    * Whether errors include the `params` of their statement in addition to its `sql`. Default:
    * false, because errors are often logged.
@@ -290,14 +303,14 @@ export interface BeginOptions extends ReadOptions, AttachOptions {
    */
   readonly long?: boolean
   /**
-   * Uses optimistic concurrency control, so that other writes and transactions can run between this
-   * transaction's statements. Transactions remain strictly serializable: if another write changes a
+   * Uses optimistic concurrency control: the transaction reads from a snapshot, and takes the write lock
+   * only to commit. Transactions remain strictly serializable: if another write changes a
    * result that this transaction has received, this transaction fails with TRANSACTION_CONFLICT.
    * `transaction()` then retries its callback up to two times, so the callback must have no side
    * effects outside the transaction.
    *
-   * `lastInsertRowid` is reported only for tables with an INTEGER PRIMARY KEY. This option cannot
-   * be combined with `long`, `readOnly` or `pipelined: false`. Default:
+   * `lastInsertRowid` is reported only for tables with an INTEGER PRIMARY KEY. Those keys can have
+   * gaps, and can commit out of order. This option cannot be combined with `long` or `readOnly`. Default:
    * {@link ConnectOptions.concurrent}, except for `long` and `readOnly` transactions.
    *
    * @example
@@ -305,10 +318,9 @@ export interface BeginOptions extends ReadOptions, AttachOptions {
    */
   readonly concurrent?: boolean
   /**
-   * If the process embeds a node, allows the transaction to see earlier transactions from the same
-   * client whose commits have not been acknowledged yet. Its commit, its rollback, or an error from
-   * its callback is reported only after everything it has seen is committed. If false, the
-   * transaction starts from committed data only, so it waits for a round of replication. Default:
+   * Allows a transaction in the calling thread to start while earlier transactions from the same client
+   * are being replicated. It still sees only committed data: a result that depends on those
+   * transactions waits for them. If false, the whole transaction waits for them. Default:
    * {@link ConnectOptions.pipelined}.
    *
    * @example

@@ -109,7 +109,7 @@ export interface Transaction {
    * callback's return value.
    *
    * @throws QuorumliteError TRANSACTION_LOST if the leader was lost. The transaction is still
-   * rolled back, but the rows that it read may be stale or uncommitted.
+   * rolled back, but the rows that it read may be stale.
    * @example
    * await db.transaction(async (tx) => {
    *   const { changes } = await tx.execute('delete from account where balance = 0')

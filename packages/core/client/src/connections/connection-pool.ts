@@ -45,6 +45,8 @@ export interface ConnectionPoolOptions {
   /** Limits concurrent connection attempts. */
   readonly dials: Semaphore
   readonly onClosed?: (() => void) | undefined
+  /** Called when a node takes part in a purge. */
+  readonly onPurge?: () => void
   readonly meter?: NodeConnectionOptions['meter']
 }
 
@@ -372,6 +374,7 @@ export class ConnectionPool {
       positions,
       onSilent,
       onMembers: (status) => topology.learnStatus(status),
+      onPurge: this.#options.onPurge,
       meter,
     })
     connections.set(nodeId, connection)

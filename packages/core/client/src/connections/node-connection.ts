@@ -63,6 +63,8 @@ export interface NodeConnectionOptions {
   readonly onSilent: (connection: NodeConnection) => void
   /** Called with a status that the node sends unasked, because the members have changed. */
   readonly onMembers?: (status: NodeStatus) => void
+  /** Called when the node takes part in a purge. */
+  readonly onPurge?: (() => void) | undefined
   /** Set in a gateway, whose clients read large results in steps. */
   readonly meter?: ResultMeter | undefined
 }
@@ -113,6 +115,7 @@ export class NodeConnection {
   readonly #clock: Clock
   readonly #positions: PositionTracker
   readonly #onMembers: NodeConnectionOptions['onMembers']
+  readonly #onPurge: NodeConnectionOptions['onPurge']
   readonly #pending = new SequentialIdMap<PendingRequest>()
   readonly #closedListeners: (() => void)[] = []
   #nextId = 1
@@ -147,6 +150,7 @@ export class NodeConnection {
     this.#clock = clock
     this.#positions = options.positions
     this.#onMembers = options.onMembers
+    this.#onPurge = options.onPurge
     this.nodeId = nodeId
     this.address = address
     this.protocol = protocol
@@ -421,6 +425,7 @@ export class NodeConnection {
     const pending = this.#pending.get(id)
     if (!pending) {
       if (id === 0 && body.kind === 'status') return this.#onMembers?.(body.value)
+      if (id === 0 && body.kind === 'purgeNotice') return this.#onPurge?.()
       if (id === 0 && body.kind === 'transactionEnded') return this.#onTransactionEnded(body.value)
       // The request was cancelled, or sent without waiting for an answer.
       if (id > 0 && id < this.#nextId) return

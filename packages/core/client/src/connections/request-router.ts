@@ -22,7 +22,11 @@ import { shuffled } from './shuffled.ts'
 import { isPermanent } from './target-errors.ts'
 
 /** The request for a status after which the node announces new members on this connection. */
-export const FOLLOW_MEMBERS: StatusRequest = { withoutDatabases: true, followsMembers: true }
+export const FOLLOW_MEMBERS: StatusRequest = {
+  withoutDatabases: true,
+  followsMembers: true,
+  followsPurges: true,
+}
 
 /** Chooses the node for a request: the leader for writes, any node for reads. */
 export class Router {

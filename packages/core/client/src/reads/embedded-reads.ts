@@ -132,9 +132,9 @@ export class EmbeddedReads {
   }
 
   /** Returns the position of a snapshot, and records that the client has seen it. */
-  observe({ pinned }: LocalSnapshot): LogPosition | undefined {
+  observe(index: number): LogPosition | undefined {
     const { timelineId } = this.#node.reader
-    return timelineId && this.#positions.observe({ timelineId, index: pinned.index })
+    return timelineId && this.#positions.observe({ timelineId, index })
   }
 
   /**

@@ -15,6 +15,8 @@ import type { WriteLockQueue } from './write-lock-queue.ts'
 type BeginRequest = Extract<ClientRequestBody, { kind: 'begin' }>['value']
 export type BeginMode = Omit<BeginRequest, keyof ReadRequirement>
 
+const OPTIONAL_CACHE_PROTOCOL = 8
+
 /** What the transactions of a client need to reach one cluster. */
 export interface ClusterAccess {
   readonly router: Router
@@ -33,8 +35,6 @@ export interface ClusterAccess {
 export interface BeginAttempt {
   readonly mode: BeginMode
   readonly deadline: Deadline
-  /** The encoded statement that follows the BEGIN of a concurrent transaction at once. */
-  readonly first?: Uint8Array | undefined
   /** The queue whose transactions have to run again first, if they have lost the write lock. */
   readonly queue?: WriteLockQueue
   /** Set if the transaction has begun elsewhere. Its caller may not be waiting for this BEGIN. */
@@ -72,26 +72,21 @@ export async function beginOnNode(
 }
 
 /**
- * Neither BEGIN nor the first statement commits anything, so both can be sent again. If the answer
+ * BEGIN commits nothing, so it can be sent again. If the answer
  * arrives after the deadline, the transaction is rolled back.
  */
 async function sendBegin(
   { reads, pool, commits, majority }: ClusterAccess,
   connection: NodeConnection,
-  value: BeginRequest,
-  { deadline, first: statement, isMove }: BeginAttempt,
+  request: BeginRequest,
+  { deadline, isMove }: BeginAttempt,
 ): Promise<NodeTransaction> {
   // The error is thrown only once, so it is left to a call that has a caller.
   if (!isMove) reads.throwIfTimelineChanged()
-  let first: Promise<Uint8Array> | undefined
+  // An older node would refuse the request of a client that may not use a cache.
+  const isRefused = request.cache?.isOptional && connection.protocol < OPTIONAL_CACHE_PROTOCOL
+  const value = isRefused ? { ...request, cache: undefined } : request
   const begun = await connection.request({ kind: 'begin', value }, 'begun', deadline, {
-    onSent: (beginRequest) => {
-      if (!statement) return
-      const step = { transaction: 0, beginRequest, statement }
-      first = connection.request({ kind: 'step', value: step }, 'stepResult', deadline)
-      // The statement fails whenever BEGIN does, and nobody awaits it then.
-      first.catch(() => undefined)
-    },
     onLate: (late) => {
       if (late.kind !== 'begun') return
       const { transaction } = late.value
@@ -107,7 +102,6 @@ async function sendBegin(
     begun,
     position,
     nodeId,
-    first,
     ownSequence,
     pool,
     commits,

@@ -14,6 +14,12 @@ export interface Caller {
   readonly ticket: WriteLockTicket
 }
 
+const deadlocks = new WeakSet<Error>()
+
+export function isDeadlock(error: Error | undefined): boolean {
+  return error !== undefined && deadlocks.has(error)
+}
+
 /** Returns the transactions that count as waiting for the present call, which goes to `queue`. */
 export function callersOf(queue: TicketQueue): readonly Caller[] {
   const callers = TransactionGuard.currentTransactions().flatMap((transaction) => {
@@ -41,6 +47,7 @@ export function refuseDeadlock(callers: readonly Caller[], queue: TicketQueue): 
     const hint =
       'Retry the transaction. To prevent deadlocks, always lock databases in the same order.'
     const error = new WriteError('TRANSACTION_CONFLICT', 'not-executed', message, { hint })
+    deadlocks.add(error)
     transaction.abandon(error)
     throw error
   }

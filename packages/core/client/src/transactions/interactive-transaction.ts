@@ -6,7 +6,6 @@ import {
 } from '@quorumlite/wire'
 import assert from 'node:assert'
 import { callError } from '../api/call-error.ts'
-import { INLINE_BATCH_BYTES } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
 import { type CallSpan, traced } from '../tracing/open-telemetry-tracer.ts'
 import { type Beginning, type MovingContext, MovingTransaction } from './moving-transaction.ts'
@@ -31,8 +30,7 @@ export interface TransactionContext extends LevelContext, MovingContext {
   readonly queues: WriteLockQueues
   /** The ticket of the deferred transaction that this one continues, if any. */
   readonly continuedTicket: WriteLockTicket | undefined
-  /** Begins the transaction. The encoded statement `first` follows without waiting for the answer. */
-  readonly begin: (deadline: Deadline, first?: Uint8Array) => Promise<Beginning>
+  readonly begin: (deadline: Deadline) => Promise<Beginning>
 }
 
 /**
@@ -52,7 +50,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   #isRolledBack = false
   /**
    * Whether the reads of the transaction still have to be confirmed before the caller may rely on
-   * them. Its leader may have been deposed, and it may have seen commits that are not replicated yet.
+   * them. Its leader may have been deposed.
    */
   #isUnconfirmed = false
 
@@ -114,7 +112,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
    * Has the leader confirm the reads of a transaction that ended without a commit.
    *
    * @throws QuorumliteError TRANSACTION_LOST or TRANSACTION_CONFLICT if what it has read may be
-   * outdated or not committed
+   * outdated
    */
   protected async confirm(): Promise<void> {
     const loss = this.#isUnconfirmed ? await this.#confirm() : undefined
@@ -135,11 +133,11 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   }
 
   /** If BEGIN fails, the transaction ends with the same error. */
-  async #begin(until: Deadline, first?: Uint8Array): Promise<MovingTransaction> {
+  async #begin(until: Deadline): Promise<void> {
     assert(!this.#begun, 'a transaction begins once')
     let beginning: Beginning
     try {
-      beginning = await this.#context.begin(until, first)
+      beginning = await this.#context.begin(until)
     } catch (error) {
       if (!this.ended) this.queue.end((this.#beginError = toQuorumliteError(error)))
       throw error
@@ -151,7 +149,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     }
     this.start = beginning.site
     this.#isUnconfirmed = !this.#context.readOnly
-    return (this.#begun = begun)
+    this.#begun = begun
   }
 
   /**
@@ -195,7 +193,8 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   async send(statement: Statement, span?: CallSpan): Promise<StatementResult> {
     if (this.ended) throw this.ended
     const { queues, database, continuedTicket } = this.#context
-    const attempt = this.#begun?.runLocally(statement)
+    if (!this.#begun) await this.begin()
+    const attempt = this.begun.runLocally(statement)
     const local = attempt instanceof Promise ? await attempt : attempt
     const result = local ?? (await this.#sendToNode(statement, span))
     if (result.columns.length > 0) queues.find(database)?.onRows(continuedTicket)
@@ -206,8 +205,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     if (this.ended) throw this.ended
     using deadline = this.#deadline()
     const encoded = encodeStatement(statement)
-    const first = encoded.length <= INLINE_BATCH_BYTES ? encoded : undefined
-    const begun = this.#begun ?? (await this.#begin(deadline, first))
+    const { begun } = this
     span?.setSlowPath(begun.slowPath)
     try {
       return await begun.send(statement, encoded, deadline)

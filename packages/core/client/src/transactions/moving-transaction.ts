@@ -1,14 +1,18 @@
 // Moves a transaction when its statements have to run elsewhere: to the leader if they exceed the
-// calling thread's budget, or to the new leader after a failover. In both cases the statement log
-// is replayed, and each statement must produce the outcome that the caller already saw.
+// calling thread's budget, to the new leader after a failover, or to the write lock when a concurrent
+// transaction commits. In each case the statement log is replayed, and each statement must produce the
+// outcome that the caller already saw.
 
 import { type Clock, type Timer, withResolvers } from '@quorumlite/runtime'
 import {
+  CONCURRENT_LOG_BYTES_MAX,
+  conflictMessage,
   decodeStatementResult,
   encodeStatement,
   failureToError,
   isSlowPath,
   type LocalOutcome,
+  type LoggedStatement,
   type NowOrSoon,
   QuorumliteError,
   type SlowPath,
@@ -24,7 +28,7 @@ import { Deadline } from '../timing/deadline.ts'
 import { endedWrite, isSessionLost } from '../writes/outcome-resolver.ts'
 import { type WriteLockGrant, GrantTransaction } from './write-lock-grant.ts'
 import { sendCommit, sendRollback, sendStatement, sendStep } from './node-requests.ts'
-import { findMismatch, isUnchanged, whyNotRunAgain } from './replay.ts'
+import { findMismatch, isUnchanged, replayInGrant, whyNotRunAgain, whyReplaced } from './replay.ts'
 import { END_CODES, isLoss, lost, toQuorumliteError } from './transaction-errors.ts'
 import {
   type FirstSite,
@@ -32,6 +36,7 @@ import {
   type NodeTransaction,
   rollBack,
 } from './transaction-sites.ts'
+import { UnlockedTransaction } from './unlocked-transaction.ts'
 import type { WriteLockHolder, WriteLockTicket } from './write-lock-ticket.ts'
 
 export interface MovingContext {
@@ -49,10 +54,16 @@ export interface MovingContext {
   /** Counts where the transaction has run, for the metrics. */
   readonly countPath: (path: SlowPath | 'local') => void
   /** Sends BEGIN to the present leader, for a transaction that has this much time left. */
-  readonly beginAgain: (deadline: Deadline, durationMs: number) => Promise<NodeTransaction>
+  readonly beginAgain: (
+    deadline: Deadline,
+    durationMs: number,
+    concurrent: boolean,
+  ) => Promise<NodeTransaction>
+  /** Acquires the write lock for the commit of a concurrent transaction. */
+  readonly beginCommit: (deadline: Deadline) => Promise<Beginning>
 }
 
-/** Where a transaction has begun. It has a ticket unless it is read-only or concurrent. */
+/** Where a transaction has begun. It has a ticket if it holds the write lock. */
 export interface Beginning extends FirstSite {
   readonly ticket?: WriteLockTicket
 }
@@ -62,12 +73,11 @@ type State =
   | { readonly name: 'local'; readonly site: LocalTransaction }
   /** The transaction has ended in its grant, and the leader has yet to verify its log. */
   | { readonly name: 'verifying' }
-  /** It is on its way to a node, and keeps its write lock or its snapshot. */
-  | { readonly name: 'handingOver' }
-  /** It has lost the write lock, and asks the present leader for it. */
-  | { readonly name: 'lost' }
-  /** The statement log is being replayed. */
-  | { readonly name: 'replaying'; readonly node: NodeTransaction; readonly wasLost: boolean }
+  /**
+   * It waits for the place where it goes on, or replays its log on `node`. With `isLost`, it has lost
+   * its earlier place, and with that the write lock.
+   */
+  | { readonly name: 'acquiring'; readonly isLost: boolean; readonly node?: NodeTransaction }
   /** Statements run on a node. */
   | { readonly name: 'onNode'; readonly node: NodeTransaction; readonly hold?: Disposable }
   /** The node has ended it, and can still be asked to confirm what it has read. */
@@ -75,12 +85,10 @@ type State =
   | { readonly name: 'ended'; readonly reason: QuorumliteError }
 
 const TRANSITIONS: Readonly<Record<State['name'], readonly State['name'][]>> = {
-  local: ['verifying', 'handingOver', 'ended'],
-  verifying: ['lost', 'ended'],
-  handingOver: ['replaying', 'onNode', 'lost', 'ended'],
-  lost: ['replaying', 'ended'],
-  replaying: ['onNode', 'lost', 'ended'],
-  onNode: ['lost', 'rolledBack', 'ended'],
+  local: ['verifying', 'acquiring', 'ended'],
+  verifying: ['acquiring', 'ended'],
+  acquiring: ['local', 'acquiring', 'onNode', 'ended'],
+  onNode: ['acquiring', 'rolledBack', 'ended'],
   rolledBack: ['ended'],
   ended: [],
 }
@@ -96,12 +104,14 @@ const ENDED = new QuorumliteError('TRANSACTION_LOST', 'the transaction was rolle
 /** A transaction that has begun, wherever its statements run. Its calls must not overlap. */
 export class MovingTransaction implements WriteLockHolder {
   /** A deferred transaction passes its log on when it gives up the write lock, or takes it again. */
-  log: StatementLog = new StatementLog()
+  log: StatementLog
   /** Why the transaction has not begun in the calling thread, or has to leave it. */
   slowPath: SlowPath | undefined
-  readonly ticket: WriteLockTicket | undefined
+  ticket: WriteLockTicket | undefined
   readonly #context: MovingContext
-  readonly #grant: WriteLockGrant | undefined
+  /** Where a concurrent transaction has begun, if that is the calling thread. */
+  readonly #unlocked: UnlockedTransaction | undefined
+  #grant: WriteLockGrant | undefined
   readonly #durationMs: number
   readonly #endsAtMs: number
   #state: State
@@ -116,6 +126,8 @@ export class MovingTransaction implements WriteLockHolder {
     const { clock, readOnly, concurrent } = context
     assert.equal(ticket === undefined, readOnly || concurrent)
     this.#context = context
+    this.log = new StatementLog(concurrent ? CONCURRENT_LOG_BYTES_MAX : undefined)
+    this.#unlocked = site instanceof UnlockedTransaction ? site : undefined
     this.slowPath = slowPath
     if (slowPath) context.countPath(slowPath)
     this.ticket = ticket
@@ -130,7 +142,10 @@ export class MovingTransaction implements WriteLockHolder {
       this.#limitTicket()
     } else {
       this.#state = { name: 'local', site }
-      this.#timer = clock.setTimer(LOCAL_TRANSACTION_MS, () => void this.#moveInPause())
+      if (!this.#unlocked)
+        this.#timer = clock.setTimer(LOCAL_TRANSACTION_MS, () => void this.#moveInPause())
+      else if (this.#durationMs <= TIMER_MS_MAX)
+        this.#timer = clock.setTimer(this.#durationMs, () => this.#fail(timedOut(this.#durationMs)))
     }
   }
 
@@ -146,7 +161,7 @@ export class MovingTransaction implements WriteLockHolder {
   mayHaveLostWriteLock(leader?: NodeConnection): boolean {
     const state = this.#state
     if (state.name === 'ended') return false
-    if (state.name === 'lost' || (state.name === 'replaying' && state.wasLost)) return true
+    if (state.name === 'acquiring' && state.isLost) return true
     if (this.#grant?.failure && this.origin === this.#grant.node) return true
     const { connection } = this.origin
     return leader !== undefined && (connection.nodeId !== leader.nodeId || !connection.isOpen)
@@ -177,9 +192,9 @@ export class MovingTransaction implements WriteLockHolder {
     const state = this.#state
     if (state.name !== 'local') return undefined
     // The leader has to run all that the transaction has run here.
-    if (this.#grant && !this.log.hasRoomFor(statement, LOCAL_RESULT_BYTES_MAX))
+    if (!this.#context.readOnly && !this.log.hasRoomFor(statement, LOCAL_RESULT_BYTES_MAX))
       return this.#record('large_request')
-    const attempt = state.site.run(statement)
+    const attempt = state.site.run(statement, this.log.statements ?? [])
     if (!(attempt instanceof Promise)) return this.#record(attempt)
     // No move may begin before the log has the statement.
     return this.#exclusively(() => attempt.then((outcome) => this.#record(outcome)))
@@ -211,11 +226,14 @@ export class MovingTransaction implements WriteLockHolder {
    */
   end(how: 'commit' | 'rollback' | 'yield'): Promise<void> {
     return this.#exclusively(async () => {
+      // Such a transaction has read one committed and current version, as a read-only one does.
+      if (how !== 'commit' && this.#isOnLocalSnapshot) return this.abandon()
       using deadline = this.#deadline()
-      if (how === 'commit') deadline.endWith(this.origin.majority.calls)
       const end = (node: NodeTransaction): Promise<void> =>
         how === 'commit' ? sendCommit(node, deadline) : sendRollback(node, true, deadline)
       try {
+        if (this.#isOnLocalSnapshot) await this.#lockForCommit(deadline)
+        if (how === 'commit' && !this.failure) deadline.endWith(this.origin.majority.calls)
         // The next transaction resumes in a later microtask, when this one has left the grant.
         if (how !== 'yield') this.#ownTicket?.become('ending')
         const sent = this.#endInGrant(how !== 'commit', deadline)
@@ -289,6 +307,55 @@ export class MovingTransaction implements WriteLockHolder {
     return outcome.result
   }
 
+  /** Whether this is a concurrent transaction that runs in the calling thread. */
+  get #isOnLocalSnapshot(): boolean {
+    return this.#state.name === 'local' && this.#state.site === this.#unlocked
+  }
+
+  /** Acquires the write lock, and replays the log. Like `#move`, it never rejects. */
+  async #lockForCommit(deadline: Deadline): Promise<void> {
+    this.#become({ name: 'acquiring', isLost: false })
+    this.#unlocked?.abandon()
+    let beginning: Beginning
+    try {
+      beginning = await this.#context.beginCommit(deadline)
+    } catch (cause) {
+      const error = toQuorumliteError(cause)
+      if (deadline.reason)
+        return void this.#fail(endedWrite(deadline.reason, 'not-executed', error))
+      return void this.#fail(isLoss(error) ? lost(error) : error)
+    }
+    const { site, ticket } = beginning
+    assert(ticket && (site instanceof GrantTransaction || 'connection' in site))
+    this.ticket = ticket
+    ticket.holder = this
+    this.#grant = 'connection' in site ? undefined : site.grant
+    this.#origin = 'connection' in site ? site : site.grant.node
+    if ('connection' in site) return this.#move(undefined, deadline, site)
+    if (this.failure) return site.abandon()
+    this.#become({ name: 'local', site })
+    if (this.#failIfReplaced(site.grant.node)) return
+    const replayed = await replayInGrant(site, this.log)
+    if (this.failure) return
+    if (isSlowPath(replayed)) return this.#move(undefined, deadline)
+    if (replayed instanceof StatementLog) return void (this.log = replayed)
+    // The next run has to see the transactions with which this one conflicts.
+    const earlier = site.grant.whenAnswered()
+    this.#fail(this.#conflictAt(replayed))
+    await deadline.race(earlier).catch(() => undefined)
+  }
+
+  #failIfReplaced(node: NodeTransaction): boolean {
+    const why = this.#unlocked && whyReplaced(this.#unlocked, node)
+    if (why) this.#fail(lost(undefined, `the transaction could not be replayed because ${why}`))
+    return Boolean(why)
+  }
+
+  #conflictAt(differing: LoggedStatement): QuorumliteError {
+    const index = this.log.statements?.indexOf(differing) ?? 0
+    return new QuorumliteError('TRANSACTION_CONFLICT', conflictMessage(index))
+  }
+
   /** Moves the transaction to a node while its caller does something else. */
   #moveInPause(): Promise<void> {
     return this.#exclusively(async () => {
@@ -333,6 +400,10 @@ export class MovingTransaction implements WriteLockHolder {
     }
   }
 
+  get #isWithoutLock(): boolean {
+    return this.#context.concurrent && !this.ticket
+  }
+
   get #mayRunAgain(): boolean {
     if (this.#state.name === 'ended' || this.#state.name === 'rolledBack') return false
     // A read-only transaction has no grant.
@@ -340,10 +411,17 @@ export class MovingTransaction implements WriteLockHolder {
   }
 
   /** Leads to the state `onNode`, or to `ended` if the transaction cannot go on. It never rejects. */
-  async #move(firstLoss: QuorumliteError | undefined, deadline: Deadline): Promise<void> {
+  async #move(
+    firstLoss: QuorumliteError | undefined,
+    deadline: Deadline,
+    acquired?: NodeTransaction,
+  ): Promise<void> {
+    if (acquired && this.failure) return rollBack(acquired)
     for (let loss = firstLoss; !this.failure;) {
       try {
-        const node = await (loss ? this.#beginAgain(loss, deadline) : this.#handOver(deadline))
+        const node = await (loss
+          ? this.#beginAgain(loss, deadline)
+          : (acquired ?? this.#handOver(deadline)))
         if (this.failure) return rollBack(node)
         this.#origin = node
         if (!this.#context.readOnly) await this.#replay(node, loss, deadline)
@@ -363,7 +441,7 @@ export class MovingTransaction implements WriteLockHolder {
   #handOver(deadline: Deadline): Promise<NodeTransaction> {
     // Without another reason, the grant has failed, or the end has violated a deferred constraint.
     this.slowPath ??= 'error'
-    const state = this.#become({ name: 'handingOver' })
+    const state = this.#become({ name: 'acquiring', isLost: false })
     assert(state.name === 'local')
     this.#limitTicket()
     return state.site.handOver(deadline)
@@ -373,9 +451,10 @@ export class MovingTransaction implements WriteLockHolder {
   async #beginAgain(loss: QuorumliteError, deadline: Deadline): Promise<NodeTransaction> {
     const { ticket, origin: before } = this
     const { connection, begun } = before
-    const state = this.#become({ name: 'lost' })
-    if ('node' in state) rollBack(state.node)
-    const wasInGrant = !('node' in state)
+    const state = this.#become({ name: 'acquiring', isLost: true })
+    const left = nodeOf(state)
+    if (left) rollBack(left)
+    const wasInGrant = !left
     const ended =
       connection.endOf(begun.transaction) ?? (wasInGrant ? this.#grant?.failure : undefined)
     // A grant's timeout does not count against a transaction that had already finished within the
@@ -386,7 +465,7 @@ export class MovingTransaction implements WriteLockHolder {
     const leftMs = Math.floor(this.#endsAtMs - this.#context.clock.nowMs())
     if (leftMs <= 0) throw this.#fail(timedOut(this.#durationMs))
     const node = await this.#context
-      .beginAgain(deadline, leftMs)
+      .beginAgain(deadline, leftMs, this.#isWithoutLock)
       .catch((error: QuorumliteError) => {
         if (deadline.reason) throw error
         throw this.#fail(error.retryable && error.code !== 'DISK_LOW' ? lost(loss) : error)
@@ -414,10 +493,12 @@ export class MovingTransaction implements WriteLockHolder {
   ): Promise<void> {
     const { statements } = this.log
     assert(statements, 'a transaction that moves has a log')
-    this.#become({ name: 'replaying', node, wasLost: loss !== undefined })
+    this.#become({ name: 'acquiring', isLost: loss !== undefined, node })
+    if (this.#failIfReplaced(node)) return
     using _hold = node.connection.keepAlive(node.begun.transaction)
-    const differing = await findMismatch(node, statements, this.#context.concurrent, deadline)
+    const differing = await findMismatch(node, statements, this.#isWithoutLock, deadline)
     if (!differing) return
+    if (this.#context.concurrent) return void this.#fail(this.#conflictAt(differing))
     if (!loss) this.#grant?.avoid(differing.statement)
     const where = loss ? 'when it was replayed' : 'on the leader than in the calling thread'
     const why = `statement ${statements.indexOf(differing) + 1} produced a different result ${where}`
@@ -428,8 +509,9 @@ export class MovingTransaction implements WriteLockHolder {
   #fail(reason: QuorumliteError, isMismatch = false): QuorumliteError {
     if (this.failure) return this.failure
     const state = this.#become({ name: 'ended', reason })
+    const node = nodeOf(state)
     if (state.name === 'local') state.site.abandon()
-    else if ('node' in state) rollBack(state.node, isMismatch)
+    else if (node) rollBack(node, isMismatch)
     this.#onUnnoticedEnd(reason)
     return reason
   }
@@ -441,7 +523,8 @@ export class MovingTransaction implements WriteLockHolder {
    */
   #onUnnoticedEnd({ code }: QuorumliteError): void {
     if (this.ticket?.state !== 'active') return
-    if (this.ticket.kind === 'function' || code === 'CANCELLED') this.#endTicket()
+    const { kind } = this.ticket
+    if (kind === 'function' || kind === 'commit' || code === 'CANCELLED') this.#endTicket()
   }
 
   /**
@@ -485,7 +568,9 @@ export class MovingTransaction implements WriteLockHolder {
       assert.fail(`a transaction cannot go from ${previous.name} to ${next.name}`)
     if (previous.name === 'local') {
       this.#timer?.cancel()
-      this.#context.countPath(this.slowPath ?? 'local')
+      // A concurrent transaction is counted before its commit.
+      if (!this.#unlocked || previous.site === this.#unlocked)
+        this.#context.countPath(this.slowPath ?? 'local')
     }
     if (previous.name === 'onNode') previous.hold?.[Symbol.dispose]()
     this.#state = next
@@ -509,6 +594,10 @@ export class MovingTransaction implements WriteLockHolder {
       resolve()
     }
   }
+}
+
+function nodeOf(state: State): NodeTransaction | undefined {
+  return 'node' in state ? state.node : undefined
 }
 
 function termOf({ begun }: NodeTransaction): number {

@@ -10,7 +10,7 @@ import { lost, toQuorumliteError } from './transaction-errors.ts'
 import type { NodeTransaction } from './transaction-sites.ts'
 
 /**
- * Sends one statement, or awaits its result if it was sent with BEGIN. The statement is sent again
+ * Sends one statement. It is sent again
  * after TOO_MANY_REQUESTS, which is safe: it has either changed nothing or ended the transaction.
  */
 export async function sendStatement(
@@ -19,16 +19,7 @@ export async function sendStatement(
   readOnly: boolean,
   deadline: Deadline,
 ): Promise<Uint8Array> {
-  const { connection, first } = node
-  node.first = undefined
-  try {
-    if (first) return await first
-  } catch (error) {
-    // NOT_EXECUTED means that the statement arrived before the node had accepted BEGIN, so it is
-    // sent again below.
-    const { code } = toQuorumliteError(error)
-    if (code !== 'NOT_EXECUTED' && code !== 'TOO_MANY_REQUESTS') throw error
-  }
+  const { connection } = node
   // A read-only transaction may not upload, so it sends as much inline as a query can.
   const isInline = statement.length <= (readOnly ? INLINE_PARAMETERS_BYTES_MAX : INLINE_BATCH_BYTES)
   for (;;) {

@@ -26,9 +26,12 @@ import {
   beginOnNode,
   type ClusterAccess,
 } from './begin-requests.ts'
+import { ConcurrentBegins } from './concurrent-begins.ts'
+import { isDeadlock } from './deadlocks.ts'
 import { ExplicitTransaction } from './explicit-transaction.ts'
 import { InteractiveTransaction, type TransactionContext } from './interactive-transaction.ts'
 import { type BeginWriting, writingOnNodeMemory, writingOnPageCache } from './local-writers.ts'
+import type { OptionalPageCache } from './optional-page-cache.ts'
 import type { Beginning } from './moving-transaction.ts'
 import { closed } from './statement-queue.ts'
 import { SnapshotTransaction } from './snapshot-transaction.ts'
@@ -46,6 +49,7 @@ const CONFLICTS_MAX = 2
 
 /** Lets a token replay statements that ran on the page cache, with their timestamps. */
 const NO_CACHE_UPDATE = { checksum: undefined, hits: 0, misses: 0, paths: [] }
+const NO_OPTIONAL_UPDATE = { ...NO_CACHE_UPDATE, isOptional: true }
 
 /** The key of an internal option of `begin()`, which `DeferredTransaction` sets. */
 export const DEFERRED: unique symbol = Symbol('deferred')
@@ -73,6 +77,8 @@ export interface TransactionDefaults {
   /** Set if write transactions run on the page cache rather than on the memory of `embedded`. */
   readonly pageCache: PageCache | undefined
   readonly lacksPageCache: boolean
+  /** Set if the client uses a page cache without having been asked to. */
+  readonly optionalCache: OptionalPageCache | undefined
   readonly paramsInErrors: boolean
   readonly tracer: CallTracer
   /**
@@ -103,10 +109,12 @@ interface Plan {
 export class TransactionRunner {
   readonly queues: WriteLockQueues
   readonly #options: TransactionRunnerOptions
+  readonly #concurrent: ConcurrentBegins
 
   constructor(options: TransactionRunnerOptions) {
     this.#options = options
     this.queues = new WriteLockQueues(options.clock)
+    this.#concurrent = new ConcurrentBegins(options.clock, this.queues)
   }
 
   /** Returns a runner whose read-only transactions use the given `reads`. */
@@ -130,8 +138,10 @@ export class TransactionRunner {
         return await runOnce(tx, work, context)
       } catch (error) {
         if (scope.reason) throw error
-        // A deadlock at BEGIN has rolled back the transaction around this one, which has to run again.
-        const hasConflict = isConflict(error) && tx.start !== undefined
+        // A deadlock while asking for the lock has rolled back the transaction around this one, which
+        // has to run again.
+        const hasDeadlock = !tx.start || (attempt.concurrent && isDeadlock(tx.ended))
+        const hasConflict = isConflict(error) && !hasDeadlock
         if (hasConflict && attempt.concurrent) conflicts++
         else if (losses >= retries || !(hasConflict || canRetry(error))) throw error
         else await this.#options.router.pause(++losses, scope, error)
@@ -192,6 +202,7 @@ export class TransactionRunner {
       defaults
     const { durationMs, isDefaultDuration } = durationOf(options, defaults)
     const isOrdinary = !readOnly && !long && !concurrent
+    const noUpdate = defaults.optionalCache ? NO_OPTIONAL_UPDATE : NO_CACHE_UPDATE
     // With `keepsLog`, the leader reports a cancellation or a timeout at once, which also ends the
     // ticket.
     const mode = {
@@ -202,8 +213,8 @@ export class TransactionRunner {
       long,
       concurrent,
       keepsLog: !readOnly,
-      cache: isOrdinary && defaults.pageCache ? NO_CACHE_UPDATE : undefined,
-      lacksCache: isOrdinary && defaults.lacksPageCache,
+      cache: isOrdinary && defaults.pageCache ? noUpdate : undefined,
+      lacksCache: isOrdinary && defaults.lacksPageCache && !defaults.pageCache,
     }
     const plan = { kind, mode, options, defaults }
     return {
@@ -215,10 +226,12 @@ export class TransactionRunner {
       pragmas,
       concurrent,
       database,
-      begin: (deadline, first) =>
-        traced(tracer.startStatement('BEGIN'), this.#begin(plan, deadline, first)),
-      beginAgain: (deadline, leftMs) =>
-        this.#beginOnNode(plan, { mode: { ...mode, durationMs: leftMs }, deadline, isMove: true }),
+      begin: (deadline) => traced(tracer.startStatement('BEGIN'), this.#begin(plan, deadline)),
+      beginAgain: (deadline, leftMs, isConcurrent) => {
+        const again = { ...mode, durationMs: leftMs, concurrent: isConcurrent }
+        return this.#beginOnNode(plan, { mode: again, deadline, isMove: true })
+      },
+      beginCommit: (deadline) => this.#beginWithWriteLock(toCommitPlan(plan), deadline),
       position: reads.observe(undefined),
       readOnly,
       // A plain BEGIN needs its log to write after it has given up the write lock.
@@ -237,9 +250,9 @@ export class TransactionRunner {
   }
 
   /** A transaction holds the write lock from here to its end, unless it is read-only or concurrent. */
-  #begin(plan: Plan, deadline: Deadline, first: Uint8Array | undefined): Promise<Beginning> {
+  #begin(plan: Plan, deadline: Deadline): Promise<Beginning> {
     if (plan.mode.readOnly) return this.#beginReadOnly(plan, deadline)
-    if (plan.mode.concurrent) return this.#beginConcurrent(plan, deadline, first)
+    if (plan.mode.concurrent) return this.#beginConcurrent(plan, deadline)
     return this.#beginWithWriteLock(plan, deadline)
   }
 
@@ -264,6 +277,7 @@ export class TransactionRunner {
       const { durationMs, isDefaultDuration } = mode
       const terms = { durationMs, isDefaultDuration, pipelined: defaults.pipelined }
       const { site, slowPath } = await queue.grantHolder.begin(terms, local, deadline, onLeader)
+      if ('begun' in site && site.begun.grant?.allowsCache) defaults.optionalCache?.onTransaction()
       return { site, slowPath: local ? slowPath : forcedByOption(defaults), ticket }
     } catch (error) {
       ticket.become('ended')
@@ -278,17 +292,18 @@ export class TransactionRunner {
     return embedded && writingOnNodeMemory(embedded)
   }
 
-  async #beginConcurrent(
-    plan: Plan,
-    deadline: Deadline,
-    first: Uint8Array | undefined,
-  ): Promise<Beginning> {
-    const { mode } = plan
-    const queue = this.queues.of(mode.database)
-    const send = (): Promise<NodeTransaction> =>
-      this.#beginOnNode(plan, { mode, deadline, first, queue })
-    const site = await queue.write(deadline, () => queue.concurrentBegins.run(send, deadline))
-    return { site, slowPath: forcedByOption(plan.defaults) }
+  async #beginConcurrent(plan: Plan, deadline: Deadline): Promise<Beginning> {
+    const { mode, defaults } = plan
+    const { embedded, pageCache } = defaults
+    const send = (attempt: BeginAttempt): Promise<NodeTransaction> =>
+      this.#beginOnNode(plan, attempt)
+    this.#options.reads.throwIfTimelineChanged()
+    const local =
+      embedded && !pageCache
+        ? await this.#concurrent.inCallingThread(embedded, mode, send)
+        : forcedByOption(defaults)
+    if (typeof local === 'object') return { site: local }
+    return { site: await this.#concurrent.onLeader({ mode, deadline }, send), slowPath: local }
   }
 
   async #beginReadOnly(plan: Plan, deadline: Deadline): Promise<Beginning> {
@@ -319,7 +334,7 @@ export class TransactionRunner {
     const thread = embedded.transactions
     const snapshot = await embedded.beginReading(mode.database, options)
     if (isSlowPath(snapshot)) return snapshot
-    const position = embedded.observe(snapshot)
+    const position = embedded.observe(snapshot.pinned.index)
     if (thread && position)
       return new SnapshotTransaction(thread, snapshot, position, embedded.nodeId, onWorker)
     snapshot.release()
@@ -340,7 +355,18 @@ export class TransactionRunner {
 
 function withCacheState(mode: BeginMode, cache: PageCache): BeginMode {
   const { hits, misses, paths } = cache.takeCounts()
-  return { ...mode, cache: { checksum: cache.versionOf(mode.database), hits, misses, paths } }
+  const checksum = cache.versionOf(mode.database)
+  return { ...mode, cache: { checksum, hits, misses, paths, isOptional: mode.cache?.isOptional } }
+}
+
+/** The commit of a concurrent transaction shares a grant with any other transactions. */
+function toCommitPlan({ mode, options, defaults }: Plan): Plan {
+  return {
+    kind: 'commit',
+    mode: { ...mode, concurrent: false },
+    options,
+    defaults: defaults.pipelined ? defaults : { ...defaults, pipelined: true },
+  }
 }
 
 /** A client that never runs transactions locally has no slow paths. */
@@ -382,7 +408,7 @@ async function callGuarded<T>(
   }
 }
 
-/** A concurrent transaction holds nothing before its first statement, and sends BEGIN with that. */
+/** A concurrent transaction takes its snapshot with its first statement. */
 async function beginNow(tx: InteractiveTransaction, context: TransactionContext): Promise<void> {
   try {
     if (!context.concurrent) await tx.begin()

@@ -5,6 +5,7 @@
 import type {
   Begun,
   LocalOutcome,
+  LoggedStatement,
   LogPosition,
   NowOrSoon,
   SlowPath,
@@ -26,8 +27,6 @@ export interface TransactionStart {
 export interface NodeTransaction extends TransactionStart {
   readonly connection: NodeConnection
   readonly begun: Begun
-  /** The pending result of the first statement, if that was sent together with BEGIN. */
-  first: Promise<Uint8Array> | undefined
   /**
    * The number of commits that have changed the database: at BEGIN, and since then by this client
    * alone. The transactions of a grant share it.
@@ -44,10 +43,11 @@ export interface NodeTransaction extends TransactionStart {
 export interface LocalTransaction extends TransactionStart {
   /**
    * Returns the reason if the statement does not fit. `handOver` or `abandon` has to follow then. The
-   * outcome may come later, if a page has to be fetched. Only `abandon` is called meanwhile.
+   * outcome may come later, if it has to wait. Only `abandon` is called meanwhile.
+   * `log` has the earlier statements, unless the transaction is read-only.
    */
-  run(statement: Statement): NowOrSoon<LocalOutcome | SlowPath>
-  /** Ends the transaction in this thread, and resolves with one that has the same state on a node. */
+  run(statement: Statement, log: readonly LoggedStatement[]): NowOrSoon<LocalOutcome | SlowPath>
+  /** Ends the transaction in this thread, and resolves with one that can continue it on a node. */
   handOver(deadline: Deadline): Promise<NodeTransaction>
   abandon(): void
 }

@@ -6,7 +6,11 @@
 import { type Clock, type Timer, withResolvers } from '@quorumlite/runtime'
 import {
   encodeTransactionLogs,
+  firstWord,
+  type GeneratedKeys,
   type GrantWriter,
+  isSlowPath,
+  type KeyRange,
   type LocalOutcome,
   type LogPosition,
   mayReadWritten,
@@ -20,11 +24,14 @@ import {
 } from '@quorumlite/wire'
 import assert from 'node:assert'
 import { WriteError } from '../api/write-error.ts'
-import { GRANT_MS, LOG_DELAY_MS } from '../limits.ts'
+import { GRANT_MS, LOCAL_TRANSACTION_MS, LOG_DELAY_MS } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
 import type { SendWrite, SentOnce } from '../writes/exactly-once-requests.ts'
+import { type Changes, CommittedView, withLowestKeys } from './committed-view.ts'
 import type { LocalWriting } from './local-writers.ts'
 import { type LocalTransaction, type NodeTransaction, rollBack } from './transaction-sites.ts'
+
+type Attempt = LocalOutcome | SlowPath
 
 export interface GrantOptions extends LocalWriting {
   readonly database: string
@@ -38,7 +45,7 @@ export interface GrantOptions extends LocalWriting {
 }
 
 /** Transactions that have ended, and are committed together or not at all. */
-interface Group {
+interface Group extends Changes {
   readonly logs: TransactionLog[]
   bytes: number
   /** Resolves with undefined if the grant has failed before the group was sent. */
@@ -55,6 +62,8 @@ export class WriteLockGrant {
   failure: QuorumliteError | undefined
   readonly #options: GrantOptions
   readonly #endsAtMs: number
+  readonly #freeKeys: readonly KeyRange[]
+  readonly #committed: CommittedView
   /** Undefined once the grant takes no more transactions. */
   #writer: GrantWriter | undefined
   #running: GrantTransaction | undefined
@@ -72,6 +81,8 @@ export class WriteLockGrant {
     this.#options = options
     this.#writer = options.writer
     this.#endsAtMs = options.clock.nowMs() + GRANT_MS
+    this.#freeKeys = options.node.begun.grant?.freeKeys ?? []
+    this.#committed = new CommittedView(() => options.writer.openCommitted(), this.#freeKeys)
   }
 
   /** Whether further transactions can run on top of the earlier ones. */
@@ -94,22 +105,38 @@ export class WriteLockGrant {
     return (this.#running = new GrantTransaction(this))
   }
 
-  run(transaction: GrantTransaction, statement: Statement): NowOrSoon<LocalOutcome | SlowPath> {
+  /** With `isSeen`, the caller has already seen the outcome, which it only compares. */
+  run(transaction: GrantTransaction, statement: Statement, isSeen: boolean): NowOrSoon<Attempt> {
     const { thread } = this.#options
-    const run = (): NowOrSoon<LocalOutcome | SlowPath> => {
+    const conclude = (attempt: Attempt): NowOrSoon<Attempt> => {
+      // The transaction may have been abandoned while it waited for a page.
+      if (isSlowPath(attempt) || this.#running !== transaction)
+        return isSlowPath(attempt) ? attempt : 'error'
+      transaction.mayHaveWritten ||= firstWord(statement.sql) !== 'select'
+      if (attempt.generated) transaction.generated.push(...attempt.generated)
+      if (isSeen || !this.#committed.isBehind) return attempt
+      if (this.isOpen && this.#unanswered.size === 0) this.#committed.refresh()
+      return this.#committed.confirms(attempt) ? attempt : this.#afterEarlier(transaction, attempt)
+    }
+    const run = (): NowOrSoon<Attempt> => {
       // The transaction may have been abandoned while it waited for the thread.
-      if (this.#running !== transaction) return 'error'
+      if (this.#running !== transaction || !this.#writer) return 'error'
       this.#hasRun = true
-      return this.#writer?.run(statement, this.#leaderTimeMs) ?? 'error'
+      const attempt = this.#writer.run(
+        withLowestKeys(statement, this.#freeKeys),
+        this.#leaderTimeMs,
+      )
+      return attempt instanceof Promise ? attempt.then(conclude) : conclude(attempt)
     }
     // A promise that is resolved with another one takes its value.
-    return thread.inTimeSlice(run) as ReturnType<typeof run>
+    return thread.inTimeSlice(run) as NowOrSoon<Attempt>
   }
 
   /** Undoes the running transaction, whose outcomes nobody relies on. */
   abandon(): void {
     assert(this.#running)
     this.#running = undefined
+    this.#committed.endTransaction()
     if (this.#writer?.endTransaction(true) === false) this.giveBack()
   }
 
@@ -125,15 +152,21 @@ export class WriteLockGrant {
     settled: Promise<void>,
     deadline: Deadline,
   ): Promise<void> | undefined {
-    const writer = this.#writer
-    assert(this.#running && statements, 'the log has all statements of the running transaction')
+    const [writer, running] = [this.#writer, this.#running]
+    assert(running && statements, 'the log has all statements of the running transaction')
     if (!writer?.endTransaction(rollsBack)) return undefined
     this.#running = undefined
+    this.#committed.endTransaction()
     this.#unsettled.add(settled)
     void settled.then(() => this.#unsettled.delete(settled))
     const group = (this.#unsent ??= this.#createGroup())
     group.logs.push({ statements, rollsBack })
     group.bytes += bytes
+    if (running.mayHaveWritten && !rollsBack) {
+      this.#committed.add(group)
+      for (const { table, count } of running.generated)
+        group.keyCounts.set(table, (group.keyCounts.get(table) ?? 0) + count)
+    }
     if (group.bytes > STATEMENT_LOG_BYTES_MAX || !writer.mayShareCommit) this.flush()
     return this.#awaitOutcome(group, deadline)
   }
@@ -193,6 +226,19 @@ export class WriteLockGrant {
     return Math.floor(clock.nowMs() + leaderOffsetMs)
   }
 
+  /**
+   * Withholds an outcome until the earlier transactions are committed. If they fail or take long, the
+   * statement runs again on the leader instead, within its timeout.
+   */
+  async #afterEarlier(transaction: GrantTransaction, outcome: LocalOutcome): Promise<Attempt> {
+    const { promise: isOverdue, resolve } = withResolvers<boolean>()
+    const timer = this.#options.clock.setTimer(LOCAL_TRANSACTION_MS, () => resolve(true))
+    void this.whenAnswered().then(() => resolve(false))
+    if (await isOverdue) return 'slow_commit'
+    timer.cancel()
+    return this.#committed.isBehind || this.#running !== transaction ? 'error' : outcome
+  }
+
   #mayHaveWritten(sql: string): boolean {
     const { thread, database } = this.#options
     const writer = this.#writer
@@ -202,7 +248,8 @@ export class WriteLockGrant {
 
   #createGroup(): Group {
     const { promise: sent, resolve: onSent } = withResolvers<SentOnce | undefined>()
-    return { logs: [], bytes: 0, sent, onSent, timer: this.#flushOnPause(), isCounted: false }
+    const timer = this.#flushOnPause()
+    return { logs: [], bytes: 0, keyCounts: new Map(), sent, onSent, timer, isCounted: false }
   }
 
   /** Logs wait for later transactions only while those make progress: one may be waiting for them. */
@@ -221,6 +268,8 @@ export class WriteLockGrant {
     if (!group) return
     this.#unsent = undefined
     group.timer.cancel()
+    if (this.isOpen && this.#committed.isBehind && this.#unanswered.size === 0)
+      this.#committed.refresh()
     const { connection, begun, commits } = this.node
     const { transaction } = begun
     const send: SendWrite = (to, number, until) => {
@@ -241,9 +290,10 @@ export class WriteLockGrant {
     if (!sent) return this.#fail(notCommitted('no sequence number was available for the commit'))
     const answered: Promise<void> = sent.answer
       .then(
-        ({ result }) => {
-          if (result.kind === 'ok') this.#count(group, result.value.hasChanged)
-          else this.#fail(notCommitted('the commit was not executed'))
+        ({ result, position }) => {
+          if (result.kind !== 'ok') return this.#fail(notCommitted('the commit was not executed'))
+          group.index = position.index
+          this.#count(group, result.value.hasChanged)
         },
         (error: QuorumliteError) => this.#onRefused(group, error),
       )
@@ -287,6 +337,7 @@ export class WriteLockGrant {
   }
 
   #close(): void {
+    this.#committed.release('error')
     this.#writer?.release()
     this.#writer = undefined
   }
@@ -295,6 +346,8 @@ export class WriteLockGrant {
 /** One transaction of a grant. */
 export class GrantTransaction implements LocalTransaction {
   readonly grant: WriteLockGrant
+  readonly generated: GeneratedKeys[] = []
+  mayHaveWritten = false
 
   constructor(grant: WriteLockGrant) {
     this.grant = grant
@@ -308,8 +361,13 @@ export class GrantTransaction implements LocalTransaction {
     return this.grant.node.nodeId
   }
 
-  run(statement: Statement): NowOrSoon<LocalOutcome | SlowPath> {
-    return this.grant.run(this, statement)
+  run(statement: Statement): NowOrSoon<Attempt> {
+    return this.grant.run(this, statement, false)
+  }
+
+  /** Runs a statement whose outcome the application has seen elsewhere. */
+  runAgain(statement: Statement): NowOrSoon<Attempt> {
+    return this.grant.run(this, statement, true)
   }
 
   handOver(deadline: Deadline): Promise<NodeTransaction> {

@@ -142,6 +142,7 @@ export class WriteLockQueue implements TicketQueue {
     this.onRows(undefined)
     const ticket = this.#active
     if (!ticket?.holder) return undefined
+    if (ticket.kind === 'commit') return undefined
     ticket.hasReadOutside = true
     return ticket.holder.awaitEarlier(sql)
   }
@@ -204,7 +205,8 @@ export class WriteLockQueue implements TicketQueue {
   /** The open transaction whose code the driver cannot tell from other code, if there is one. */
   get #openExplicit(): WriteLockTicket | undefined {
     const ticket = this.#active
-    return ticket?.holder && ticket.kind !== 'function' ? ticket : undefined
+    const isExplicit = ticket?.kind === 'explicit' || ticket?.kind === 'deferred'
+    return isExplicit && ticket.holder ? ticket : undefined
   }
 
   #wait<Key>(

@@ -29,8 +29,9 @@ export interface TicketQueue {
  * - `function`: a transaction of `transaction()`. The driver knows which calls its function makes.
  * - `explicit`: one of `begin()`. Its code may be waiting for any call that was made during it.
  * - `deferred`: an explicit one that may give up the write lock while it only reads.
+ * - `commit`: a concurrent one. It takes the lock only to commit, when its code has finished.
  */
-export type TicketKind = 'function' | 'explicit' | 'deferred'
+export type TicketKind = 'function' | 'explicit' | 'deferred' | 'commit'
 
 /**
  * - `waiting` for earlier transactions of the client.

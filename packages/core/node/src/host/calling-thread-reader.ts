@@ -6,6 +6,7 @@ import {
   type LocalCall,
   type LocalSnapshot,
   type LocalTransactions,
+  type LocalUnlockedWriter,
   type LocalWriter,
   type NowOrSoon,
   type SlowPath,
@@ -33,6 +34,8 @@ export interface PublishedDatabases {
    */
   addressOf(name: string): DatabaseAddress | undefined
 }
+
+type Store = NonNullable<DatabaseAddress['store']>
 
 /** The size limit of a result, and of each value, of a query in the calling thread. */
 export const CALLING_THREAD_BYTES_MAX: number = 256 * 1024
@@ -108,6 +111,28 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     name: string,
     minimum: number | 'linearizable',
   ): NowOrSoon<LocalSnapshot | SlowPath> {
+    return this.#whenRecent(name, minimum, (address, store, index) => {
+      const snapshot = this.#databases.reader?.beginReading?.(address.database, store, index)
+      if (!snapshot) return 'node_unavailable'
+      if (isSlowPath(snapshot) || this.#isCurrent(address)) return snapshot
+      snapshot.release()
+      return 'node_behind'
+    })
+  }
+
+  beginUnlocked(name: string): NowOrSoon<LocalUnlockedWriter | SlowPath> {
+    return this.#whenRecent(name, 'linearizable', ({ database }, store, index) => {
+      const writer = this.#databases.reader?.beginUnlocked?.(database, store) ?? 'node_unavailable'
+      return isSlowPath(writer) ? writer : { writer, database, index }
+    })
+  }
+
+  /** Calls `begin` when the node has published all that a transaction on this database has to see. */
+  #whenRecent<T>(
+    name: string,
+    minimum: number | 'linearizable',
+    begin: (address: DatabaseAddress, store: Store, index: number) => T | SlowPath,
+  ): NowOrSoon<T | SlowPath> {
     const nowMs = this.#clock.nowMs()
     const isLinearizable = minimum === 'linearizable'
     if (isLinearizable) this.#lease.noteRead(nowMs)
@@ -120,14 +145,9 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     const index = isLinearizable
       ? Math.max(required.common, required.ofDatabase(database))
       : Math.max(minimum, this.#databases.publishedIndex)
-    return this.#whenPublished(index, nowMs, nowMs + (hasLease ? WAIT_MS : 0), () => {
-      if (!this.#isCurrent(address)) return 'node_behind'
-      const snapshot = this.#databases.reader?.beginReading?.(database, store, index)
-      if (!snapshot) return 'node_unavailable'
-      if (isSlowPath(snapshot) || this.#isCurrent(address)) return snapshot
-      snapshot.release()
-      return 'node_behind'
-    })
+    return this.#whenPublished(index, nowMs, nowMs + (hasLease ? WAIT_MS : 0), () =>
+      this.#isCurrent(address) ? begin(address, store, index) : 'node_behind',
+    )
   }
 
   inTimeSlice<T>(work: () => T, nowMs: number = this.#clock.nowMs()): NowOrSoon<T> {

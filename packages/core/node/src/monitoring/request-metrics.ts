@@ -11,6 +11,7 @@ import {
   type SlowPath,
 } from '@quorumlite/wire'
 import type { Counter, Histogram, MetricFamily, MetricRegistry } from './metric-registry.ts'
+import { IdleLockMonitor } from './idle-lock-monitor.ts'
 import { RemoteLockMonitor } from './remote-lock-monitor.ts'
 import { type PathCounts, SlowPathMonitor } from './slow-path-monitor.ts'
 
@@ -53,6 +54,7 @@ interface PendingResponse {
 export class RequestMetrics {
   readonly slowPaths: SlowPathMonitor
   readonly remoteLocks: RemoteLockMonitor
+  readonly idleLocks: IdleLockMonitor
   readonly #cacheReads: MetricFamily<Counter>
   readonly #clock: Clock
   readonly #durations = new Map<string, Histogram>()
@@ -65,6 +67,7 @@ export class RequestMetrics {
     this.#clock = clock
     this.slowPaths = new SlowPathMonitor(metrics, clock)
     this.remoteLocks = new RemoteLockMonitor(clock)
+    this.idleLocks = new IdleLockMonitor(clock)
     this.#cacheReads = metrics.counter(
       'page_cache_reads_total',
       'Number of page reads in the page caches of clients, as they reported them to this node.',

@@ -1,7 +1,8 @@
 // Extracts the SQL text that `activity` shows. Requests keep their statements encoded and may be
 // large, so only the beginning is decoded.
 
-import { peekBatchSql, peekSql, redactSql } from '@quorumlite/wire'
+import { peekBatchSql, peekLogsSql, peekSql, redactSql } from '@quorumlite/wire'
+import type { Responder } from './responder.ts'
 
 /**
  * This many bytes of a statement are decoded. That is more than `redactSql` shows, so that it marks
@@ -18,6 +19,16 @@ const SHORT_UNITS = 100
 
 export function peekStatement(statement: Uint8Array): string[] {
   return [peekSql(statement, TEXT_BYTES_MAX)]
+}
+
+export function sqlOfStep({ request, uploadedSql }: Responder): readonly string[] {
+  if (request.kind !== 'step' || 'upload' in request.value.statement) return uploadedSql ?? []
+  return peekStatement(request.value.statement)
+}
+
+/** Returns the SQL of the first statement in the logs of a grant. */
+export function peekLogs(logs: Uint8Array): string[] {
+  return [peekLogsSql(logs, TEXT_BYTES_MAX)]
 }
 
 /** Returns the SQL of the first statements of a batch. An ellipsis stands for the others. */

@@ -7,7 +7,7 @@ import {
 } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
 import type { DraftProgress } from '../replica/writes/pending-writes.ts'
-import { peekBatch, peekCoalesced, peekStatement } from './activity-sql.ts'
+import { peekBatch, peekCoalesced, peekStatement, sqlOfStep } from './activity-sql.ts'
 import type { ReadHandler } from './read-handler.ts'
 import type { Responder, ResponseStream } from './responder.ts'
 import type { OpenTransaction, TransactionHandler } from './transaction-handler.ts'
@@ -88,14 +88,14 @@ export class ClientActivity {
   }
 
   #ofTransaction(transaction: number, open: Readonly<OpenTransaction>): ClientTask {
-    const { name, readOnly, yields, startedMs, beginning, steps, lastStep } = open
+    const { name, readOnly, isUnlocked, startedMs, beginning, steps, lastStep } = open
     return {
       id: `t${transaction}`,
       kind: 'transaction',
       database: name,
       startedMs,
       progress: beginning || (steps.size > 0 ? undefined : 'client'),
-      needsWriteLock: !readOnly && !yields,
+      needsWriteLock: !readOnly && !isUnlocked,
       readSql: () => (lastStep ? sqlOfStep(lastStep) : ['BEGIN']),
       cancel: () => this.#cancelTransaction(transaction),
     }
@@ -180,11 +180,6 @@ export class ClientActivity {
   #cancelTransaction(transaction: number): void {
     this.#transactions.interrupt(transaction, cancelled('transaction'))
   }
-}
-
-function sqlOfStep({ request, uploadedSql }: Responder): readonly string[] {
-  if (request.kind !== 'step' || 'upload' in request.value.statement) return uploadedSql ?? []
-  return peekStatement(request.value.statement)
 }
 
 /**

@@ -98,6 +98,7 @@ export class ClientConnection implements ActiveClient {
   #refusesWrites = false
   #refusesReads = false
   #followsMembers = false
+  #followsPurges = false
 
   constructor({
     id,
@@ -167,6 +168,7 @@ export class ClientConnection implements ActiveClient {
       this.#uploads,
       quotas,
       this.#responses,
+      this.#login,
       metrics,
       (database, statement) => cascades.markStatement(login, database, statement),
     )
@@ -220,6 +222,11 @@ export class ClientConnection implements ActiveClient {
       this.#responses.sendUnasked({ kind: 'status', value: status() })
   }
 
+  /** Tells the client to empty its page cache, if it has asked for that. */
+  announcePurge(): void {
+    if (this.#followsPurges) this.#responses.sendUnasked({ kind: 'purgeNotice', value: true })
+  }
+
   refuseNewWork(): void {
     this.#refusesWrites = true
     this.#refusesReads = true
@@ -265,6 +272,7 @@ export class ClientConnection implements ActiveClient {
     if (request.body.kind === 'status') {
       this.#transactions.keepAlive()
       this.#followsMembers ||= request.body.value.followsMembers === true
+      this.#followsPurges ||= request.body.value.followsPurges === true
     }
     this.#metrics?.onRequest(request.body, responder)
     try {
@@ -464,6 +472,7 @@ export class ClientConnection implements ActiveClient {
             ...this.#archive.status,
             ...(!isBrief && this.#metrics?.slowPaths.status),
             ...(!isBrief && this.#metrics?.remoteLocks.status),
+            ...(!isBrief && this.#metrics?.idleLocks.status),
           }),
           this.#login,
           body,

@@ -130,6 +130,9 @@ export class StreamListener {
     replica.stalls.onBlocked((error) => {
       for (const connection of this.#connections) connection.onBlocked(error)
     })
+    replica.nodePurge.onPurge(() => {
+      for (const connection of this.#connections) connection.announcePurge()
+    })
     sql.on('transactionEnded', ({ transaction, failure }) =>
       this.transactions.end(transaction, failureToError(failure)),
     )

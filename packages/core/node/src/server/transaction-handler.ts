@@ -16,14 +16,16 @@ import {
   type RollbackRequest,
   type StepRequest,
   PRODUCT_VERSION,
+  RESERVED_KEYS_VERSION,
 } from '@quorumlite/wire'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
-import { assertFormed } from '../replica/reads/read-consistency.ts'
+import { assertFormed, LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { WriteOperation } from '../replica/writes/write-operation-types.ts'
 import { unconfirmed } from '../replica/writes/write-errors.ts'
 import type { ReadBasis } from '../replica/writes/writer-epochs.ts'
-import { peekStatement } from './activity-sql.ts'
+import { hasRole, type Login } from './access/login-identity.ts'
+import { peekLogs, peekStatement, sqlOfStep } from './activity-sql.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey, requireAttached, requireDatabase } from './request-validation.ts'
@@ -43,18 +45,12 @@ export interface OpenTransaction {
   readonly readOnly: boolean
   readonly concurrent: boolean
   /**
-   * The term, and for a concurrent transaction the epoch, in which the transaction began. A
-   * rollback uses it to confirm that what the transaction has read was committed. Undefined if the
-   * transaction is read-only.
+   * The term in which the transaction began. A rollback uses it to confirm that what the transaction
+   * has read was current. Undefined if the transaction is read-only.
    */
   readonly basis: ReadBasis | undefined
-  /**
-   * Whether the transaction gives up the write lock between its statements, so that other requests can
-   * run.
-   */
-  yields: boolean
-  /** The request id of its BEGIN on the client stream. */
-  readonly beginRequest: number
+  /** Whether the transaction is concurrent, and has not taken the write lock. */
+  isUnlocked: boolean
   /** Fails the BEGIN and rolls the transaction back. Set only until BEGIN is answered. */
   refuseBegin?: ((error: QuorumliteError) => void) | undefined
   readonly startedMs: number
@@ -71,6 +67,9 @@ export interface OpenTransaction {
   readonly mayCommitLogs: boolean
   /** When it acquired the write lock. Set only if a page cache would shorten the transaction. */
   uncachedSinceMs: number | undefined
+  readonly isLong: boolean
+  /** Since when it has held the write lock without a request. Unset if it is long. */
+  idleSinceMs: number | undefined
 }
 
 /**
@@ -101,6 +100,7 @@ export class TransactionHandler {
   readonly #uploads: Uploads
   readonly #quotas: ClientQuotas
   readonly #stream: ResponseStream
+  readonly #login: Login
   readonly #metrics: RequestMetrics | undefined
   readonly #mark: MarkStatement
   readonly #open = new Map<number, OpenTransaction>()
@@ -118,6 +118,7 @@ export class TransactionHandler {
     uploads: Uploads,
     quotas: ClientQuotas,
     stream: ResponseStream,
+    login: Login,
     metrics: RequestMetrics | undefined,
     mark: MarkStatement,
   ) {
@@ -128,6 +129,7 @@ export class TransactionHandler {
     this.#uploads = uploads
     this.#quotas = quotas
     this.#stream = stream
+    this.#login = login
   }
 
   handle(body: Body, timeoutMs: number, responder: Responder): void {
@@ -179,13 +181,13 @@ export class TransactionHandler {
   /** Whether a statement of this transaction has to get the write lock first. */
   waitsForWriteLock(transaction: number): boolean {
     const open = this.#open.get(transaction)
-    return open !== undefined && !open.readOnly && (open.yields || open.beginning > 0)
+    return open !== undefined && !open.readOnly && (open.isUnlocked || open.beginning > 0)
   }
 
   /** Whether this transaction keeps the write lock, and no statement runs in it. */
   isIdleWriter(transaction: number): boolean {
     const open = this.#open.get(transaction)
-    return open !== undefined && !open.readOnly && !open.yields && open.steps.size === 0
+    return open !== undefined && !open.readOnly && !open.isUnlocked && open.steps.size === 0
   }
 
   /**
@@ -219,46 +221,58 @@ export class TransactionHandler {
   }
 
   #begin(request: BeginRequest, timeoutMs: number, responder: Responder): void {
-    const time = grantTime(request, responder.stream, this.#replica.limits)
-    const start = (): void => this.#start(request, time, timeoutMs, responder)
-    if (!request.readOnly) {
-      if (request.attach?.length) throw writeWithAttachments()
-      this.#replica.writes.assertCanBegin(request.database)
-      assertFormed(this.#replica.state)
-      if (this.#replica.stalls.blockage) throw this.#replica.stalls.blockage
-      return start()
+    const { reads, limits } = this.#replica
+    const time = grantTime(request, responder.stream, limits)
+    const { readOnly, concurrent, long } = request
+    const start = (): void => {
+      if (!readOnly) this.#assertCanWrite(request)
+      this.#start(request, time, timeoutMs, responder)
     }
+    const readsSnapshot = readOnly || (concurrent && !long && !this.#keysToReserve(request))
+    if (!readsSnapshot) return start()
+    if (!readOnly) this.#assertCanWrite(request)
     const fail = (error: unknown): void => responder.fail(error)
-    this.#replica.reads.wait(request, timeoutMs, start, fail, responder.stream.tasks.schedule)
+    const requirement = readOnly ? request : LINEARIZABLE
+    reads.wait(requirement, timeoutMs, start, fail, responder.stream.tasks.schedule)
+  }
+
+  #assertCanWrite({ attach, database }: BeginRequest): void {
+    if (attach?.length) throw writeWithAttachments()
+    this.#replica.writes.assertCanBegin(database)
+    assertFormed(this.#replica.state)
+    if (this.#replica.stalls.blockage) throw this.#replica.stalls.blockage
+  }
+
+  /** A leader of an earlier release would not skip the keys after a failover. */
+  get #mayReserveKeys(): boolean {
+    return this.#replica.state.clusterVersion >= RESERVED_KEYS_VERSION
+  }
+
+  #keysToReserve({ reserve, concurrent, readOnly }: BeginRequest): BeginRequest['reserve'] {
+    const isAllowed = concurrent && !readOnly && this.#mayReserveKeys && !this.#stream.principal
+    return isAllowed && reserve?.length ? reserve : undefined
   }
 
   #start(
-    {
-      database: name,
-      readOnly,
-      long,
-      concurrent: mayYield,
-      attach: names,
-      snapshot,
-      keepsLog = false,
-      cache,
-      lacksCache,
-    }: BeginRequest,
+    request: BeginRequest,
     time: TransactionTime,
     timeoutMs: number,
     responder: Responder,
   ): void {
-    // The stream may have closed while a read-only transaction waited for its consistency level.
+    const { database: name, readOnly, long, snapshot, keepsLog = false, lacksCache } = request
+    // The stream may have closed while the transaction waited for its consistency level.
     if (this.#closed) throw new QuorumliteError('CLOSED', 'the stream was closed')
     const { state, sql, reads, writes, nodeId, clock, limits } = this.#replica
     const database = requireDatabase(state, name)
-    const attach = requireAttached(state, names)
+    const attach = requireAttached(state, request.attach)
     const { id: stream, principal } = this.#stream
-    const concurrent = Boolean(mayYield) && !readOnly && !long
+    const concurrent = Boolean(request.concurrent) && !readOnly && !long
+    const reserve = this.#keysToReserve(request)
+    const allowsCache = hasRole(this.#login.principal, 'admin', name)
+    const cache = allowsCache ? request.cache : undefined
     if (readOnly) this.#quotas.openReads.acquire(this.#stream, 1, database)
     else this.#admitWriter(database, concurrent)
-    const now = readOnly ? undefined : writes.epochOf(database)
-    const basis = now && { ...now, epoch: concurrent ? now.epoch : undefined }
+    const basis = readOnly ? undefined : { term: writes.term, database }
     const transaction = this.#registry.open((error) => this.#onEnded(transaction, error, basis))
     const { startedMs } = responder
     const steps = new Set<Responder>()
@@ -268,8 +282,7 @@ export class TransactionHandler {
       readOnly,
       concurrent,
       basis,
-      yields: concurrent,
-      beginRequest: responder.id,
+      isUnlocked: concurrent,
       startedMs,
       beginning: 0,
       steps,
@@ -278,6 +291,8 @@ export class TransactionHandler {
       grantCommits: 0,
       mayCommitLogs: !principal || cache !== undefined,
       uncachedSinceMs: undefined,
+      isLong: Boolean(long),
+      idleSinceMs: undefined,
     }
     if (cache) this.#metrics?.onCacheCounts(cache, !principal)
     this.#open.set(transaction, open)
@@ -298,6 +313,8 @@ export class TransactionHandler {
         time,
         long,
         concurrent,
+        mayReserve: this.#mayReserveKeys,
+        reserve,
         attach,
         cache: cache && { checksum: cache.checksum },
         // The index of the snapshot is not checked, so only the node's own process may name one.
@@ -312,6 +329,15 @@ export class TransactionHandler {
         open.beginning = 0
         if (report.kind === 'begun') {
           const position = reads.positionAt(report.index ?? state.appliedIndex)
+          if (reserve) {
+            this.#forget(transaction)
+            const { reserved } = report
+            return responder.send({
+              kind: 'begun',
+              value: { transaction: 0, position, nodeId, reserved },
+            })
+          }
+          this.#becomeIdle(open)
           if (lacksCache && !readOnly && !concurrent) open.uncachedSinceMs = clock.nowMs()
           // A client that does not read its responses gets no update, and runs its statements here.
           const isUnread = report.cacheUpdate && this.#quotas.unreadBytes.refusal(this.#stream)
@@ -324,6 +350,8 @@ export class TransactionHandler {
                 timeMs: clock.wallMs(),
                 release: PRODUCT_VERSION,
                 cacheUpdate: isUnread ? undefined : report.cacheUpdate,
+                freeKeys: report.freeKeys,
+                allowsCache: Boolean(lacksCache) && allowsCache,
               }
           return responder.send({ kind: 'begun', value: { transaction, position, nodeId, grant } })
         }
@@ -358,21 +386,11 @@ export class TransactionHandler {
     throw limitExceeded('TOO_MANY_REQUESTS', limit, message)
   }
 
-  /**
-   * Returns the transaction that the BEGIN with this request id has opened. If that BEGIN was
-   * refused or is held back, it throws NOT_EXECUTED, and the driver sends the statement again.
-   */
-  #begunBy(beginRequest: number): number {
-    for (const [transaction, open] of this.#open)
-      if (open.beginRequest === beginRequest) return transaction
-    throw new QuorumliteError(
-      'NOT_EXECUTED',
-      'the statement was not executed because its transaction has not begun',
-    )
-  }
-
-  #step({ transaction: given, beginRequest, statement }: StepRequest, responder: Responder): void {
-    const transaction = beginRequest ? this.#begunBy(beginRequest) : given
+  #step({ transaction, statement }: StepRequest, responder: Responder): void {
+    if (transaction === 0) {
+      const message = 'the statement was not executed because its transaction has not begun'
+      throw new QuorumliteError('NOT_EXECUTED', message)
+    }
     const open = this.#requireOpen(transaction)
     if (open.steps.size >= STEPS_PER_TRANSACTION_MAX) {
       const message = `the transaction already has ${open.steps.size} statements in flight`
@@ -380,10 +398,7 @@ export class TransactionHandler {
     }
     const sent = 'upload' in statement ? this.#uploads.take(statement.upload, responder) : statement
     const encoded = open.readOnly ? sent : this.#mark(open.name, sent)
-    const begin = open.beginning > 0 && {
-      begin: { database: open.database, requestId: open.beginning },
-    }
-    const command = { kind: 'step' as const, transaction, statement: encoded, ...begin }
+    const command = { kind: 'step' as const, transaction, statement: encoded }
     const isUpload = 'upload' in statement
     const transfer = isUpload && encoded === sent ? [sent.buffer as ArrayBuffer] : undefined
     if (isUpload) responder.uploadedSql = peekStatement(encoded)
@@ -393,6 +408,7 @@ export class TransactionHandler {
       open.readOnly ? 'reads' : 'writes',
       encoded.length,
     )
+    this.#endIdleTime(open, () => peekStatement(encoded))
     open.lastStep = responder
     open.steps.add(responder)
     responder.transaction = transaction
@@ -401,8 +417,9 @@ export class TransactionHandler {
       (report) => {
         open.steps.delete(responder)
         if (report.kind === 'refused') responder.fail(this.#reasonOf(transaction, report.failure))
+        if (report.kind === 'stepped') open.isUnlocked = report.isUnlocked ?? false
+        this.#becomeIdle(open)
         if (report.kind !== 'stepped') return
-        open.yields = report.yields ?? false
         this.#sendStepResult(transaction, open.readOnly, report.result, responder)
       },
       transfer,
@@ -473,8 +490,11 @@ export class TransactionHandler {
       : { kind: 'outcome' }
     if (open)
       this.#stream.attribute(responder, open.name, grant && 'writes', grant?.logs.length ?? 0)
-    if (open && grant?.keepsWriteLock) open.grantCommits++
-    else this.#forget(transaction)
+    if (open && grant) this.#endIdleTime(open, () => peekLogs(grant.logs))
+    if (open && grant?.keepsWriteLock) {
+      open.grantCommits++
+      this.#becomeIdle(open)
+    } else this.#forget(transaction)
     const willRun = writes.submit(request, operation, respondWith(this.#replica, responder))
     // If the commit will not run, the transaction is rolled back. Otherwise it would keep holding
     // the write lock.
@@ -522,6 +542,20 @@ export class TransactionHandler {
     this.#stream.sendUnasked({ kind: 'transactionEnded', value })
   }
 
+  #becomeIdle(open: OpenTransaction): void {
+    if (open.readOnly || open.isUnlocked || open.isLong || open.steps.size > 0) return
+    open.idleSinceMs = this.#replica.clock.nowMs()
+  }
+
+  /** `next` returns the SQL that has just arrived. It is shown if none has come before it. */
+  #endIdleTime(open: OpenTransaction, next: () => readonly string[]): void {
+    const { idleSinceMs, lastStep, name } = open
+    if (idleSinceMs === undefined) return
+    open.idleSinceMs = undefined
+    const idleMs = this.#replica.clock.nowMs() - idleSinceMs
+    this.#metrics?.idleLocks.add(name, idleMs, () => (lastStep ? sqlOfStep(lastStep) : next())[0])
+  }
+
   #requireOpen(transaction: number): OpenTransaction {
     const open = this.#open.get(transaction)
     if (open) return open
@@ -533,6 +567,7 @@ export class TransactionHandler {
     const open = this.#open.get(transaction)
     if (open?.readOnly) this.#quotas.openReads.release(this.#stream, 1, open.database)
     else if (open) this.#quotas.transactions.release(this.#stream)
+    if (open) this.#endIdleTime(open, () => [])
     if (open?.uncachedSinceMs !== undefined)
       this.#metrics?.remoteLocks.add(open.name, this.#replica.clock.nowMs() - open.uncachedSinceMs)
     this.#open.delete(transaction)

@@ -51,6 +51,16 @@ export class Deficits {
     return endsAtMs !== undefined && endsAtMs >= this.#clock.nowMs()
   }
 
+  /** For how much longer the requests of this sender have to wait. */
+  leftMsOf({ stream = 0, principal = 0 }: FromStream): number {
+    if (this.#endsAtMs.size === 0) return 0
+    const accounts = [`stream ${stream}`, `principal ${principal}`] as const
+    const endsAtMs = Math.max(
+      ...accounts.map((account) => this.#endsAtMs.get(account) ?? -Infinity),
+    )
+    return endsAtMs - this.#clock.nowMs()
+  }
+
   /**
    * Visits the accounts that have a deficit, and forgets those that have earned their whole burst
    * again.

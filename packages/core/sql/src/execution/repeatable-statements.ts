@@ -1,18 +1,13 @@
-// Helpers that make a statement produce the same outcome when it is replayed, in this thread or on
-// another node.
+// Tells which statements can be replayed.
 
-import type { Connection, StatementInputs } from '@quorumlite/sqlite'
-import {
-  firstWord,
-  malformed,
-  type Statement,
-  STATEMENT_LOG_BYTES_MAX,
-  tokenize,
-} from '@quorumlite/wire'
+import type { Connection, Statement as Prepared } from '@quorumlite/sqlite'
+import { firstWord, type Statement, STATEMENT_LOG_BYTES_MAX, tokenize } from '@quorumlite/wire'
+import { isOrdinarySqlError } from './errors.ts'
 import { prepareOrNot } from './prepare-and-run.ts'
 
 const DATA_VERBS = new Set(['select', 'values', 'with', 'insert', 'replace', 'update', 'delete'])
 const CONTROL_VERBS = new Set(['savepoint', 'release', 'rollback', 'pragma'])
+const ALL_VERBS = new Set([...DATA_VERBS, ...CONTROL_VERBS])
 /**
  * SQLite numbers equal names among the columns of a view or subquery. After `id:4`, it draws the
  * numbers at random in each compilation.
@@ -26,35 +21,39 @@ const RANDOM_NAME = /:\d\d+$/
 export function isRepeatable(connection: Connection, { sql, describe }: Statement): boolean {
   const verb = firstWord(sql)
   if (describe) return true
-  if (CONTROL_VERBS.has(verb)) return sql.length <= STATEMENT_LOG_BYTES_MAX && isOnlyControl(sql)
+  if (CONTROL_VERBS.has(verb)) return hasOnlyVerbs(sql, CONTROL_VERBS)
   const prepared = DATA_VERBS.has(verb) ? prepareOrNot(connection, sql) : undefined
-  if (!prepared || prepared.mayCallFunction) return false
-  return !prepared.columns.some((name) => RANDOM_NAME.test(name))
+  return prepared !== undefined && repeats(prepared)
 }
 
-/** Returns the statement with the time and the random values that it has used, if there are any. */
-export function withUsedInputs(
-  statement: Statement,
-  { nowMs, seed, firstTick }: StatementInputs,
-): Statement {
-  if (nowMs === undefined && !seed && firstTick === undefined) return statement
-  return { ...statement, inputs: { nowMs, seed, firstTick: firstTick?.toString() } }
+/**
+ * As `isRepeatable`, but also true for a script of such statements, and for one that fails to compile.
+ *
+ * @throws errors that `toStatementFailure` converts
+ */
+export function isRepeatableScript(connection: Connection, statement: Statement): boolean {
+  if (isRepeatable(connection, statement)) return true
+  if (!hasOnlyVerbs(statement.sql, ALL_VERBS)) return false
+  try {
+    for (const prepared of connection.statements(statement.sql, { hostControl: true }))
+      if (!repeats(prepared)) return false
+  } catch (error) {
+    // The script ends with the same error when it runs.
+    if (!isOrdinarySqlError(error)) throw error
+  }
+  return true
 }
 
-/** The reverse of `withUsedInputs`. Throws MALFORMED. */
-export function inputsOf({ inputs }: Statement): StatementInputs {
-  const { nowMs, seed, firstTick } = inputs ?? {}
-  if (firstTick === undefined) return { nowMs, seed }
-  if (!/^\d{1,18}$/.test(firstTick))
-    throw malformed('invalid uuid7() timestamp: expected a non-negative integer')
-  return { nowMs, seed, firstTick: BigInt(firstTick) }
+function repeats({ mayCallFunction, columns }: Prepared): boolean {
+  return !mayCallFunction && !columns.some((name) => RANDOM_NAME.test(name))
 }
 
-function isOnlyControl(sql: string): boolean {
+function hasOnlyVerbs(sql: string, verbs: ReadonlySet<string>): boolean {
+  if (sql.length > STATEMENT_LOG_BYTES_MAX) return false
   let isAtStart = true
   for (const { kind, text } of tokenize(sql)) {
     if (kind === 'blank') continue
-    if (isAtStart && text !== ';' && !CONTROL_VERBS.has(text.toLowerCase())) return false
+    if (isAtStart && text !== ';' && !verbs.has(text.toLowerCase())) return false
     isAtStart = text === ';'
   }
   return true

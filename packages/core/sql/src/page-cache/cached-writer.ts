@@ -3,6 +3,7 @@
 
 import type { Clock } from '@quorumlite/runtime'
 import {
+  type CommittedWriter,
   firstWord,
   type GrantWriter,
   isSlowPath,
@@ -38,6 +39,7 @@ export class CachedWriter implements GrantWriter {
   readonly #options: CachedWriterOptions
   /** Undefined before the first statement, and after a miss has aborted SQLite's transaction. */
   #connection: LocalWriter | undefined
+  #committed: CommittedWriter | undefined
   /** The writes of the grant, from which the changes that a miss has undone are restored. */
   readonly #history: (Statement | 'commit')[] = []
   /** The length of the part of `#history` whose changes the connection has. */
@@ -88,9 +90,35 @@ export class CachedWriter implements GrantWriter {
     this.#options.policy.onMismatch(sql)
   }
 
+  /** The other writer fetches no pages: it needs the ones that this writer has just used. */
+  openCommitted(): CommittedWriter | SlowPath {
+    const { database } = this.#options
+    const writer = this.#connection?.openCommitted() ?? 'cache_miss'
+    database.takeMiss()
+    if (isSlowPath(writer)) return writer
+    this.#committed = writer
+    const ignoringMiss = <T>(result: T): T => {
+      database.takeMiss()
+      return result
+    }
+    return {
+      index: 0,
+      run: (statement) => (this.#isReleased ? 'error' : ignoringMiss(writer.run(statement))),
+      endTransaction: (rollsBack) =>
+        !this.#isReleased && ignoringMiss(writer.endTransaction(rollsBack)),
+      release: () => this.#releaseCommitted(),
+    }
+  }
+
   release(): void {
     this.#isReleased = true
+    this.#releaseCommitted()
     this.#disconnect()
+  }
+
+  #releaseCommitted(): void {
+    this.#committed?.release()
+    this.#committed = undefined
   }
 
   async #runAfterFetch(statement: Statement, time: () => number, pgno: number): Promise<Attempt> {
@@ -126,7 +154,9 @@ export class CachedWriter implements GrantWriter {
       return missed
     }
     if (outcome === 'mismatch') this.avoid(statement.sql)
-    if (!isSlowPath(outcome) && !isQuery) this.#applied = this.#history.push(outcome.statement)
+    if (isSlowPath(outcome)) return outcome
+    this.#options.policy.onRanLocally()
+    if (!isQuery) this.#applied = this.#history.push(outcome.statement)
     return outcome
   }
 

@@ -3,7 +3,7 @@ import type { SlowPath } from '@quorumlite/wire'
 import { LRUCache } from 'lru-cache'
 import { TEXTS_MAX } from '../reader/thread-budget.ts'
 
-/** The credit with which a database starts, and the most that it can save up. */
+/** The most credit that a database can save up. */
 const CREDIT_MAX = 64
 /** A fetch from the node on this machine is cheaper than a round trip to the leader. */
 const LOCAL_FETCH_COST = 0.25
@@ -22,12 +22,14 @@ export class DatabasePolicy {
   /** Both are set for each grant. */
   overriddenFunctions: readonly string[] = []
   hasLocalNode = false
-  #credit = CREDIT_MAX
+  #credit: number
   /** The number of mismatches of each SQL text, and the time of the last one. */
   #mismatches: LRUCache<string, { readonly count: number; readonly atMs: number }> | undefined
   readonly #clock: Clock
 
-  constructor(clock: Clock) {
+  /** A cache that the application has asked for starts with full credit, to warm up sooner. */
+  constructor(clock: Clock, isOptional: boolean) {
+    this.#credit = isOptional ? 0 : CREDIT_MAX
     this.#clock = clock
   }
 
@@ -39,8 +41,11 @@ export class DatabasePolicy {
       return 'mismatch'
     if (this.overriddenFunctions.some((name) => sql.toLowerCase().includes(name)))
       return 'unsuitable_sql'
-    this.#credit = Math.min(CREDIT_MAX, this.#credit + 1)
     return undefined
+  }
+
+  onRanLocally(): void {
+    this.#credit = Math.min(CREDIT_MAX, this.#credit + 1)
   }
 
   /** Spends the credit for one fetch and the writes that must be repeated, if there is enough. */

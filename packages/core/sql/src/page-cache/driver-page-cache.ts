@@ -33,6 +33,10 @@ const RESTART_MS = 10_000
 export interface DriverPageCacheOptions {
   /** The size limit for the pages of all databases together. */
   readonly bytesMax: number
+  /** The memory for the pages, if other caches share it. */
+  readonly pool?: PagePool
+  /** Set if the application has not asked for the cache, which must then never slow it down. */
+  readonly isOptional?: boolean
   /** The size limit of a result, and of each value that a statement computes. */
   readonly resultBytesMax: number
   /** The release of this code. Under a leader of another release, results could differ. */
@@ -63,7 +67,7 @@ export class DriverPageCache implements PageCache {
   #lastId = 0
 
   constructor(options: DriverPageCacheOptions) {
-    const pool = new PagePool(options.bytesMax)
+    const pool = options.pool ?? new PagePool(options.bytesMax)
     this.#options = options
     this.#resources = { pool, recentCommits: new RecentCommits(), reads: { hits: 0, misses: 0 } }
     this.#loader = new PageLoader(pool, options.clock)
@@ -134,7 +138,8 @@ export class DriverPageCache implements PageCache {
 
   clear(): void {
     this.#byName.clear()
-    this.#resources.pool.clear()
+    this.#resources.pool.eraseReleased()
+    if (this.#sqlite) this.#nextStartMs = -Infinity
     this.#sqlite?.engine[Symbol.dispose]()
     this.#sqlite = undefined
   }
@@ -150,7 +155,8 @@ export class DriverPageCache implements PageCache {
     entry?.writer?.release()
     if (!entry || entry.database.isInvalid || entry.database.checksum !== update.from) {
       const database = new CachedDatabase(this.#resources, name, ++this.#lastId, update)
-      entry = { database, policy: entry?.policy ?? new DatabasePolicy(this.#options.clock) }
+      const { clock, isOptional = false } = this.#options
+      entry = { database, policy: entry?.policy ?? new DatabasePolicy(clock, isOptional) }
       this.#byName.set(name, entry)
       this.#byId.set(database.address.id, database)
     }
@@ -188,6 +194,7 @@ export class DriverPageCache implements PageCache {
       })
       this.#sqlite = { engine, reader }
     } catch (error) {
+      if (this.#options.isOptional) return
       process.emitWarning(
         `quorumlite could not start SQLite for the page cache, so transactions run on the leader: ${String(error)}`,
       )

@@ -52,9 +52,9 @@ export class PagePool {
     if (page) this.#used.delete(page)
   }
 
-  /** Releases all pages, and frees their memory. */
-  clear(): void {
-    this.#used.clear()
-    this.#free.length = 0
+  /** Erases the pages that were released. Frees their memory if no other page shares it. */
+  eraseReleased(): void {
+    for (const page of this.#free) page.fill(0)
+    if (this.#used.size === 0) this.#free.length = 0
   }
 }

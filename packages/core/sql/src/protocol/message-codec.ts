@@ -67,7 +67,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         writer.number(command.index)
         return true
       case 'step':
-        if (command.statement.length > PACKED_BYTES_MAX || command.begin) return false
+        if (command.statement.length > PACKED_BYTES_MAX) return false
         writer.u8(Tag.step)
         writer.number(command.requestId)
         writer.number(command.transaction)
@@ -188,7 +188,7 @@ export const SQL_REPORT_PACKING: MessageCodec<SqlReport> = {
         writer.u8(Tag.stepped)
         writer.number(report.requestId)
         writer.bytes(report.result)
-        writer.flag(report.yields ?? false)
+        writer.flag(report.isUnlocked ?? false)
         return true
       case 'rows':
         if (report.cells.length > PACKED_BYTES_MAX || !areShort(report.columns)) return false
@@ -232,7 +232,7 @@ export const SQL_REPORT_PACKING: MessageCodec<SqlReport> = {
           kind: 'stepped',
           requestId: reader.number(),
           result: reader.bytes(),
-          yields: reader.flag(),
+          isUnlocked: reader.flag(),
         }
       default:
         assert(tag === Tag.rows, 'unknown report tag')

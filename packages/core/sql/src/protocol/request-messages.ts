@@ -6,6 +6,8 @@ import type {
   FetchedPages,
   FetchPagesRequest,
   GrantCommit,
+  KeyRange,
+  KeyRequest,
   PinnedSnapshot,
   TableList,
 } from '@quorumlite/wire'
@@ -196,10 +198,14 @@ export interface BeginCommand extends FromStream {
   /** Whether the transaction runs in a write thread. Default: false. */
   readonly long?: boolean | undefined
   /**
-   * If true, the transaction gives up the write lock between its statements, and never runs in a write
-   * thread. Default: false.
+   * If true, the transaction takes the write lock only to commit, and never runs in a write thread.
+   * Default: false.
    */
   readonly concurrent?: boolean | undefined
+  /** Whether a concurrent transaction may reserve keys. Otherwise it takes the lock to generate one. */
+  readonly mayReserve?: boolean | undefined
+  /** If set, no transaction begins. `Begun` has these keys, which are reserved for `time`. */
+  readonly reserve?: readonly KeyRequest[] | undefined
   /** The snapshot of a read-only transaction that has begun in the thread of the application. */
   readonly snapshot?: PinnedSnapshot | undefined
   /** Further databases to read. Only a read-only transaction may have them. */
@@ -228,11 +234,6 @@ export interface StepCommand {
   readonly transaction: number
   /** An encoded Statement. */
   readonly statement: Uint8Array
-  /**
-   * Set if the BEGIN of the transaction has no answer yet. The statement then waits for the write lock
-   * together with that BEGIN.
-   */
-  readonly begin?: Pick<BeginCommand, 'database' | 'requestId'> | undefined
 }
 /**
  * Commits a transaction. Answer: `executed`; `rolledBack` for a read-only transaction; `refused` if
@@ -346,6 +347,9 @@ export interface Refused {
 export interface Begun {
   readonly kind: 'begun'
   readonly cacheUpdate?: CacheUpdate
+  /** For the holder of the write lock: see `GrantInfo`. */
+  readonly freeKeys?: readonly KeyRange[]
+  readonly reserved?: readonly KeyRange[]
   readonly requestId: number
   readonly transaction: number
   /** For a read-only transaction: the log index of its snapshot. */
@@ -356,8 +360,8 @@ export interface Stepped {
   readonly requestId: number
   /** An encoded StatementResult. */
   readonly result: Uint8Array
-  /** True if the transaction is concurrent, and can still give up the write lock for other requests. */
-  readonly yields?: boolean
+  /** True if the transaction is concurrent, and has not taken the write lock. */
+  readonly isUnlocked?: boolean
 }
 export interface RolledBack {
   readonly kind: 'rolledBack'

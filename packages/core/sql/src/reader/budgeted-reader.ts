@@ -5,11 +5,16 @@ import {
   type LocalWriter,
   type SlowPath,
   type Statement,
+  type UnlockedWriter,
 } from '@quorumlite/wire'
 import type { ConnectionBudget, ConnectionOwner } from '../execution/connection-budget.ts'
+import { PrivateConnections } from '../execution/private-connections.ts'
 import { BudgetedConnection, type BudgetedRows } from './budgeted-connection.ts'
 import { BudgetedTransactions } from './budgeted-transactions.ts'
 import { ThreadBudget, type ThreadBudgetOptions } from './thread-budget.ts'
+
+/** The memory for the connections of concurrent transactions. */
+const PRIVATE_BYTES_MAX = 64 * 1024 * 1024
 
 export interface BudgetedReaderOptions extends ThreadBudgetOptions {
   readonly connections: ConnectionBudget
@@ -32,11 +37,13 @@ interface Connected extends ConnectionOwner {
 export class BudgetedReader {
   readonly #options: BudgetedReaderOptions
   readonly #budget: ThreadBudget
+  readonly #private: PrivateConnections
   readonly #connected = new Map<number, Connected>()
 
   constructor(options: BudgetedReaderOptions) {
     this.#options = options
     this.#budget = new ThreadBudget(options)
+    this.#private = new PrivateConnections(options.engine, PRIVATE_BYTES_MAX)
   }
 
   get isDiskSlow(): boolean {
@@ -74,6 +81,11 @@ export class BudgetedReader {
     return this.#use(database, address, (known) => this.#transactionsOf(known).beginWriting())
   }
 
+  /** Begins a concurrent transaction. */
+  beginUnlocked(database: number, address: StoreAddress): UnlockedWriter | SlowPath {
+    return this.#use(database, address, (known) => this.#transactionsOf(known).beginUnlocked())
+  }
+
   /** Begins to read a version with at least the log index `minimum`, which has to be published. */
   beginReading(database: number, address: StoreAddress, minimum: number): LocalSnapshot | SlowPath {
     return this.#use(database, address, (known) =>
@@ -87,6 +99,7 @@ export class BudgetedReader {
     if (!known) return
     this.#connected.delete(database)
     this.#options.connections.forget(known)
+    if (known.transactions) this.#private.closeAll(known.transactions)
     if (!this.#budget.engine.closed) known.connection.close()
   }
 
@@ -104,7 +117,12 @@ export class BudgetedReader {
 
   #transactionsOf(known: Connected): BudgetedTransactions {
     const { store, storeId } = known.connection
-    return (known.transactions ??= new BudgetedTransactions(this.#budget, store, storeId))
+    return (known.transactions ??= new BudgetedTransactions(
+      this.#budget,
+      store,
+      storeId,
+      this.#private,
+    ))
   }
 
   #connect(database: number, address: StoreAddress): Connected {

@@ -4,14 +4,9 @@
 // path.
 
 import assert from 'node:assert'
+import { type Connection, type ReaderStore, SETTINGS, SqliteError } from '@quorumlite/sqlite'
 import {
-  type Connection,
-  type ReaderStore,
-  SETTINGS,
-  SqliteError,
-  type StatementInputs,
-} from '@quorumlite/sqlite'
-import {
+  type CommittedWriter,
   describesSchema,
   encodeStatementResult,
   firstWord,
@@ -24,10 +19,14 @@ import {
   type PinnedSnapshot,
   type SlowPath,
   type Statement,
+  type UnlockedWriter,
 } from '@quorumlite/wire'
 import { LRUCache } from 'lru-cache'
 import { RowError, toStatementFailure } from '../execution/errors.ts'
-import { inputsOf, isRepeatable, withUsedInputs } from '../execution/repeatable-statements.ts'
+import { SpareKeys } from '../execution/key-ranges.ts'
+import type { PrivateConnections } from '../execution/private-connections.ts'
+import { type FirstRun, RecordedInputs } from '../execution/recorded-inputs.ts'
+import { isRepeatable } from '../execution/repeatable-statements.ts'
 import { EMPTY_RESULT, encodeStepped, ResultBudget } from '../execution/result-encoding.ts'
 import {
   beginInner,
@@ -36,6 +35,7 @@ import {
   schemaMayShare,
 } from '../execution/shared-transactions.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
+import { type UnlockedHost, UnlockedTransaction } from '../execution/unlocked-transaction.ts'
 import { INTEGRITY_CHECK } from './query-runner.ts'
 import { Failures, READ_BUDGET, TEXTS_MAX, type ThreadBudget } from './thread-budget.ts'
 
@@ -84,30 +84,70 @@ export class BudgetedTransactions {
   /** The connections are kept between transactions, because a new one has to read the schema. */
   readonly #idleWriters: Connection[] = []
   readonly #idleReaders: Connection[] = []
-  /** The writer that has begun, and is not released. */
-  #writer: LocalWriter | undefined
+  /** Whether the writer of a grant has begun, and is not released. */
+  #hasWriter = false
+  readonly #unlocked: UnlockedHost
+  /** The number of other writers that are not released. */
+  #otherWriters = 0
   /** The newest is last. */
   readonly #open: OpenVersion[] = []
 
-  constructor(budget: ThreadBudget, store: ReaderStore, storeId: number) {
+  constructor(
+    budget: ThreadBudget,
+    store: ReaderStore,
+    storeId: number,
+    connections: PrivateConnections,
+  ) {
     this.#budget = budget
     this.#store = store
     this.#storeId = storeId
+    const spareKeys = new SpareKeys(budget.clock)
+    this.#unlocked = { owner: this, connections, spareKeys, begin: (it) => this.#beginPrivate(it) }
   }
 
   get isIdle(): boolean {
-    return !this.#writer && this.#open.length === 0
+    return !this.#hasWriter && this.#otherWriters === 0 && this.#open.length === 0
   }
 
   /** Begins to write on top of the committed version. */
   beginWriting(): LocalWriter | SlowPath {
-    if (this.#writer) return 'node_unavailable'
+    if (this.#hasWriter) return 'node_unavailable'
+    const writer = this.#openWriter(() => (this.#hasWriter = false))
+    this.#hasWriter = !isSlowPath(writer)
+    return writer
+  }
+
+  /** Begins a concurrent transaction. Its first statement pins the committed version. */
+  beginUnlocked(): UnlockedWriter {
+    const transaction = new UnlockedTransaction(this.#unlocked)
+    this.#otherWriters++
+    return {
+      attempt: (statement, log) => transaction.attempt(statement, log),
+      keysToReserve: () => transaction.keysToReserve(),
+      addKeys: (reserved) => transaction.addKeys(reserved),
+      release: () => {
+        this.#otherWriters--
+        transaction.release()
+      },
+    }
+  }
+
+  #openCommitted(): CommittedWriter | SlowPath {
+    const writer = this.#openWriter(() => this.#otherWriters--)
+    if (!isSlowPath(writer)) this.#otherWriters++
+    return writer
+  }
+
+  #openWriter(onRelease: () => void): (LocalWriter & CommittedWriter) | SlowPath {
+    const { versions } = this.#budget
+    const mark = versions.mark()
     let mayShareCommit = false
     const connection = this.#begin(true, (begun) => {
       mayShareCommit = schemaMayShare(begun, READ_BUDGET.schemaBytes)
       beginInner(begun)
     })
     if (isSlowPath(connection)) return connection
+    const seen = { id: this.#storeId, version: this.#store.committedVersion }
     let runner = new StatementRunner(connection, 'interactive')
     const endTransaction = (rollsBack: boolean): boolean => {
       endInner(connection, rollsBack)
@@ -118,10 +158,11 @@ export class BudgetedTransactions {
       // take effect only in a new connection.
       return connection.isResettable
     }
+    let isHeld = true
     // After its release, the connection may have the transaction of the next writer.
-    const assertHeld = (): void =>
-      assert(this.#writer === writer, 'the local writer was used after it was released')
-    const writer: LocalWriter = {
+    const assertHeld = (): void => assert(isHeld, 'the local writer was used after it was released')
+    return {
+      index: versions.indexOf(mark, [seen]) ?? 0,
       mayShareCommit,
       hasVirtualTables: mayHaveVirtualTables(connection),
       get writtenTables() {
@@ -129,7 +170,7 @@ export class BudgetedTransactions {
       },
       run: (statement, clock) => {
         assertHeld()
-        return this.#run(connection, runner, statement, clock)
+        return this.#run(connection, runner, statement, { clock })
       },
       endTransaction: (rollsBack) => {
         assertHeld()
@@ -140,14 +181,24 @@ export class BudgetedTransactions {
         // The mismatch may have been caused by state cached in the connection.
         connection[Symbol.dispose]()
       },
+      openCommitted: () => this.#openCommitted(),
       release: () => {
         assertHeld()
-        this.#writer = undefined
+        isHeld = false
+        onRelease()
         this.#putBack(connection)
       },
     }
-    this.#writer = writer
-    return writer
+  }
+
+  #beginPrivate(slot: { connection: Connection | undefined }): ReturnType<UnlockedHost['begin']> {
+    const connection = this.#beginOn(slot, true)
+    if (isSlowPath(connection)) return connection
+    const runner = new StatementRunner(connection, 'interactive')
+    return {
+      run: (statement, takeKey) => this.#run(connection, runner, statement, { takeKey }),
+      reset: () => void this.#reset(connection),
+    }
   }
 
   /** Begins to read a version with at least this log index, which has to be published. */
@@ -209,15 +260,27 @@ export class BudgetedTransactions {
 
   /** Returns a connection whose transaction has pinned the committed version, and read its schema. */
   #begin(writable: boolean, prepare?: (connection: Connection) => void): Connection | SlowPath {
-    const idle = this.#idle(writable).pop()
-    let connection = idle?.closed ? undefined : idle
+    const slot = { connection: this.#idle(writable).pop() }
+    const begun = this.#beginOn(slot, writable, prepare)
+    if (isSlowPath(begun) && slot.connection?.closed === false)
+      this.#idle(writable).push(slot.connection)
+    return begun
+  }
+
+  /** Opens the connection of `slot` if necessary. After a failure, it is reset or closed. */
+  #beginOn(
+    slot: { connection: Connection | undefined },
+    writable: boolean,
+    prepare?: (connection: Connection) => void,
+  ): Connection | SlowPath {
+    if (slot.connection?.closed) slot.connection = undefined
     const begun = this.#budget.attempt(() => {
-      connection ??= this.#store.connect({
+      const connection = (slot.connection ??= this.#store.connect({
         profile: writable ? 'writer' : 'reader',
         writable,
         valueBytesMax: this.#budget.bytesMax,
         cachedStatements: TEXTS_MAX,
-      })
+      }))
       const unread = this.#budget.readSchema(connection, this.#slowSchemas)
       if (unread) return unread
       connection.begin(writable ? 'immediate' : 'deferred')
@@ -225,18 +288,22 @@ export class BudgetedTransactions {
       prepare?.(connection)
       return connection
     })
-    if (isSlowPath(begun) && connection) this.#putBack(connection)
+    if (isSlowPath(begun) && slot.connection) this.#reset(slot.connection)
     return begun
   }
 
-  /** Rolls back, and keeps the connection if it can be used again. */
   #putBack(connection: Connection): void {
+    if (this.#reset(connection)) this.#idle(connection.writable).push(connection)
+  }
+
+  /** Rolls back. Closes the connection and returns false unless it can be used again. */
+  #reset(connection: Connection): boolean {
     const isReset = this.#budget.attempt(() => {
       connection.resetRequestState()
       return connection.isResettable
     })
-    if (isReset === true) this.#idle(connection.writable).push(connection)
-    else connection[Symbol.dispose]()
+    if (isReset !== true) connection[Symbol.dispose]()
+    return isReset === true
   }
 
   #idle(writable: boolean): Connection[] {
@@ -247,7 +314,7 @@ export class BudgetedTransactions {
     connection: Connection,
     runner: StatementRunner,
     statement: Statement,
-    clock?: () => number,
+    firstRun?: FirstRun,
   ): LocalOutcome | SlowPath {
     const known = this.#lookUp(statement.sql)
     if (!known || statement.parameters.cells.length > this.#budget.bytesMax) return 'large_request'
@@ -256,8 +323,7 @@ export class BudgetedTransactions {
     if (skipped) return skipped
     const outcome = this.#budget.attempt((): LocalOutcome | SlowPath => {
       if (!isRepeatable(connection, statement)) return 'unsuitable_sql'
-      const inputs: StatementInputs = inputsOf(statement)
-      if (clock) inputs.clock = clock
+      const inputs = new RecordedInputs(statement, firstRun)
       const stepped = this.#step(connection, runner, statement, inputs)
       if (connection.autocommit) return 'error'
       return inputs.usesTimeZone ? 'unsuitable_sql' : stepped
@@ -269,24 +335,24 @@ export class BudgetedTransactions {
 
   /** @throws the error of the statement, unless it has violated a constraint */
   #step(
-    { writable }: Connection,
+    connection: Connection,
     runner: StatementRunner,
     statement: Statement,
-    inputs: StatementInputs,
+    inputs: RecordedInputs,
   ): LocalOutcome {
     const { engine, bytesMax } = this.#budget
-    engine.setTimeLimit(writable ? READ_BUDGET.runWithWriteLockMs : READ_BUDGET.runMs)
+    engine.setTimeLimit(connection.writable ? READ_BUDGET.runWithWriteLockMs : READ_BUDGET.runMs)
     const room = new ResultBudget(bytesMax, statement.rowsBytesMax)
     try {
-      const result = engine.withInputs(inputs, () => runner.step(statement, room, NO_TIMER))
+      const result = inputs.apply(engine, connection, () => runner.step(statement, room, NO_TIMER))
       const encoded = encodeStepped(result, room)
       // The caller may change the array of names, and the compiled statement keeps its own.
       const copy = { ...result, columns: [...result.columns] }
-      return { statement: withUsedInputs(statement, inputs), result: copy, encoded }
+      return { statement: inputs.statement, generated: inputs.generated, result: copy, encoded }
     } catch (error) {
       if (!violatesConstraint(error)) throw error
       const failure = toStatementFailure(error, { sql: statement.sql })
-      return { statement: withUsedInputs(statement, inputs), failure }
+      return { statement: inputs.statement, generated: inputs.generated, failure }
     }
   }
 

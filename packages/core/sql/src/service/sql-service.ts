@@ -21,6 +21,7 @@ import {
 } from '../execution/errors.ts'
 import { heapCapacity, measureMemory } from '../execution/heap-usage.ts'
 import { OpenTransactions } from '../execution/open-transactions.ts'
+import { PrivateConnections } from '../execution/private-connections.ts'
 import { RecentCommits } from '../execution/recent-commits.ts'
 import { RunningRequest } from '../execution/running-request.ts'
 import { Scheduler } from '../execution/scheduler.ts'
@@ -160,6 +161,8 @@ export class SqlService {
       running,
       memory,
       transactions,
+      privateConnections: new PrivateConnections(engine, limits.connectionMemoryBytes / 2),
+      snapshots,
       limits,
       sizeLimits,
       leadership: this.#leadership,
@@ -307,7 +310,6 @@ export class SqlService {
         })
       case 'step':
         if (this.#threads?.forward(command)) return
-        if (command.begin && databases.find(command.begin.database)?.writer.attach(command)) return
         return this.#transactions.step(command)
       case 'commit':
         if (this.#threads?.forward(command)) return

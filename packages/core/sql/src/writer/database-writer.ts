@@ -5,6 +5,7 @@ import {
   errorToFailure,
   KEPT_RESULT_BYTES_MAX,
   type Failure,
+  type KeyRequest,
   type StatementBatch,
 } from '@quorumlite/wire'
 import {
@@ -14,25 +15,22 @@ import {
   isTrap,
   toStatementFailure,
 } from '../execution/errors.ts'
+import { SpareKeys } from '../execution/key-ranges.ts'
 import { RequestTimer } from '../execution/request-timer.ts'
 import { transferable } from '../execution/result-encoding.ts'
 import type { EncodeFragmentCommand } from '../protocol/replication-messages.ts'
-import type {
-  BeginCommand,
-  ExecuteCommand,
-  ExecutedAnswer,
-  StepCommand,
-} from '../protocol/request-messages.ts'
+import type { BeginCommand, ExecuteCommand, ExecutedAnswer } from '../protocol/request-messages.ts'
 import { executeBatch, failedOutcome, type WriteOutcome } from './batch-execution.ts'
 import { CacheUpdates, REPLICATED } from './cache-updates.ts'
-import { type ConcurrentHost, ConcurrentExecutor } from './transactions/concurrent-executor.ts'
 import { GrowthLimits } from './growth-limits.ts'
 import { putCommit } from './put-commit.ts'
 import { SharedWrites } from './shared-writes.ts'
 import { SpeculativeCommits } from './speculative-commits.ts'
 import { ImportChecks } from './long-writes/import-checks.ts'
 import { LongWrite, startsInThread, type LongWriteHost } from './long-writes/long-write.ts'
+import { ReservedKeys } from './transactions/reserved-keys.ts'
 import { ShortExecutor } from './transactions/short-executor.ts'
+import { UnlockedExecutor, type UnlockedExecutorHost } from './transactions/unlocked-executor.ts'
 import {
   WriteTransaction,
   type TransactionExecutor,
@@ -43,13 +41,15 @@ import { WriterQueue, type BeginTask, type WriterTask, type WriteTask } from './
 import type { WriterServices } from './writer-services.ts'
 
 /** Changes one database: runs queued writes, and applies the commits of other nodes. */
-export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
+export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
   readonly services: WriterServices
   readonly database: number
   readonly name: string
   readonly store: PageStore
   readonly growth: GrowthLimits
   readonly cacheUpdates: CacheUpdates
+  readonly reservedKeys: ReservedKeys = new ReservedKeys()
+  readonly spareKeys: SpareKeys
   readonly importChecks: ImportChecks = new ImportChecks(this, (task) => this.enqueue(task))
   readonly #queue: WriterQueue
   readonly #writer: WriterConnection
@@ -57,7 +57,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   readonly #speculation: SpeculativeCommits
   #epoch = 0
   holder: WriteTransaction | undefined
-  readonly #concurrent = new Map<WriteTransaction, ConcurrentExecutor>()
+  readonly #concurrent = new Set<WriteTransaction>()
   /**
    * The current long write, if any. It holds the write lock from its start until its pages are in the
    * store, or its draft has ended.
@@ -88,7 +88,8 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     this.database = database.id
     this.name = database.name
     this.store = store
-    this.#writer = new WriterConnection(store)
+    this.spareKeys = new SpareKeys(services.scheduler.clock)
+    this.#writer = new WriterConnection(store, this.reservedKeys)
     this.#queue = new WriterQueue(services.scheduler, services.deficits, database.id, () =>
       this.run(),
     )
@@ -145,22 +146,11 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   }
 
   begin(command: BeginCommand): void {
+    if (command.reserve) return this.#reserve(command, command.reserve)
     if (!command.concurrent) return this.enqueue(command)
-    const executor = new ConcurrentExecutor(this, command)
-    this.#concurrent.set(executor.transaction, executor)
+    this.#concurrent.add(new UnlockedExecutor(this, command).transaction)
     const { requestId, transaction } = command
     this.services.report({ kind: 'begun', requestId, transaction })
-  }
-
-  /**
-   * Lets a first statement run right after its BEGIN. Returns false if that BEGIN does not wait in
-   * this writer's queue, or cannot take a statement.
-   */
-  attach(step: StepCommand): boolean {
-    const task = step.begin && this.#queue.find(step.begin.requestId)
-    if (task?.kind !== 'begin' || task.first || task.long) return false
-    task.first = step
-    return true
   }
 
   resumeStream(stream: number): void {
@@ -170,7 +160,8 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
 
   /** Closes the connection if the database is idle. Returns whether it did. */
   disconnect(): boolean {
-    if (!this.isIdle) return false
+    if (!this.isIdle || this.#concurrent.size > 0) return false
+    this.services.privateConnections.closeAll(this)
     this.#writer.close()
     return true
   }
@@ -205,7 +196,6 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     while (!this.#held && !this.#closed) {
       const isFull = this.#speculation.bytes >= this.services.limits.speculativeBytesMax
       if (!this.isSpeculative) this.long?.start()
-      if (this.holder && this.#queue.first) this.#yield()
       if (isFull || this.holder || this.long) return this.#queue.endQuantum()
       this.#queue.startQuantum()
       const task = this.#queue.first
@@ -213,6 +203,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
       if (this.services.scheduler.isSliceOver) return this.#runNextSlice()
       // The write has to wait for a checkpoint. The queue runs again after that.
       if (!this.growth.apply(task.kind === 'execute')) return
+      if (this.reservedKeys.source) this.reservedKeys.expire(this.services.scheduler.clock.nowMs())
       const { traps } = this.services.engine
       this.#isRunning = true
       if (task.kind === 'putCommit') this.#runFirst()
@@ -282,10 +273,8 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     this.#epoch = epoch
     this.#queue.resumeAll()
     const why = failure('TRANSACTION_LOST', 'an earlier commit was aborted')
-    // While the node stays leader, a concurrent transaction only gives up the write lock. Its next run
-    // shows whether it depended on the aborted commits.
+    // A concurrent transaction has seen only committed data, so it goes on while the node leads.
     if (this.services.leadership.term === 0) this.#endConcurrent(why)
-    else this.#yield()
     if (this.long?.isStarted) this.long.withdraw(() => true, failure('UNAVAILABLE', why.message))
     // A long write that has not started is kept: it has no base version yet, and runs in the new
     // epoch.
@@ -317,6 +306,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     this.interrupt(why)
     this.failQueue(why)
     this.#endConcurrent(why)
+    this.services.privateConnections.closeAll(this)
     this.#writer.close()
   }
 
@@ -329,10 +319,15 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     const { requestId, transaction } = task
     this.holder = new WriteTransaction(this, task, executor)
     const cached = task.cache?.checksum
-    if (cached === undefined) return this.services.report({ kind: 'begun', requestId, transaction })
+    const begun = {
+      kind: 'begun',
+      requestId,
+      transaction,
+      freeKeys: this.reservedKeys.free,
+    } as const
+    if (cached === undefined) return this.services.report(begun)
     const cacheUpdate = this.cacheUpdates.since(cached)
-    const transfer = transferable(cacheUpdate.commits)
-    this.services.report({ kind: 'begun', requestId, transaction, cacheUpdate }, transfer)
+    this.services.report({ ...begun, cacheUpdate }, transferable(cacheUpdate.commits))
   }
 
   onLongWriteEnd(): void {
@@ -340,7 +335,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     this.#runAtSliceEnd()
   }
 
-  onResumed(transaction: WriteTransaction): void {
+  onLocked(transaction: WriteTransaction): void {
     this.holder = transaction
   }
 
@@ -410,22 +405,31 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
 
   #mayRun(task: WriterTask): boolean {
     if (this.services.leadership.term === 0) return false
-    // Only plain writes and concurrent transactions may run on top of speculative commits. Any
-    // other transaction would show its client rows that can still be aborted.
-    const speculates = task.kind === 'execute' || task.kind === 'resume'
+    // Only work whose results wait for its commit may run on top of speculative commits. A
+    // transaction would show its client rows that can still be aborted.
+    const speculates = task.kind === 'execute' || (task.kind === 'turn' && task.speculates)
     return (speculates && this.services.pipeline) || this.#speculation.isEmpty
   }
 
-  /** Takes the write lock from a concurrent transaction, unless that has to keep it. */
-  #yield(): void {
-    if (!this.holder || !this.#concurrent.get(this.holder)?.yield()) return
-    this.holder = undefined
-    this.#writer.endRequest()
+  /** Reserves keys for a concurrent transaction that runs in the thread of an application. */
+  #reserve(command: BeginCommand, wanted: readonly KeyRequest[]): void {
+    const { requestId, transaction, stream, principal, time } = command
+    const { report, scheduler, limits } = this.services
+    const refuse = (why: Failure): void => this.#refuse({ requestId }, why)
+    const run = (writer: Connection): void => {
+      const endsAtMs = scheduler.clock.nowMs() + (time?.durationMs ?? limits.transactionTotalMs)
+      try {
+        const reserved = this.reservedKeys.reserve(writer, wanted, endsAtMs)
+        report({ kind: 'begun', requestId, transaction, reserved })
+      } catch (error) {
+        refuse(toStatementFailure(error, {}))
+      }
+    }
+    this.enqueue({ kind: 'turn', requestId, stream, principal, speculates: false, run, refuse })
   }
 
   #endConcurrent(why: Failure): void {
-    for (const transaction of this.#concurrent.keys())
-      this.services.transactions.end(transaction, why)
+    for (const transaction of this.#concurrent) this.services.transactions.end(transaction, why)
   }
 
   #connect(): Connection {
@@ -453,7 +457,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     // way.
     if (running.signals.isCancelled(task.requestId))
       return this.#refuse(task, errorToFailure(cancelled()))
-    if (task.kind === 'resume') return task.run(this.#writer.connection)
+    if (task.kind === 'turn') return task.run(this.#writer.connection)
     if (task.kind === 'putCommit')
       return this.reportExecuted(task.requestId, putCommit(this.store, this.services.memory, task))
     if (startsInThread(this, task)) return this.#move(task)
@@ -463,7 +467,6 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     this.#runTask(task, startedMs)
     running.end()
     this.services.deficits.chargeWrite(task, startedMs)
-    if (task.kind === 'begin' && task.first) this.services.transactions.step(task.first)
   }
 
   #runTask(task: WriteTask, startedMs: number): void {
@@ -535,9 +538,8 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   }
 
   #refuse(task: WriterTask | { kind?: undefined; requestId: number }, why: Failure): void {
-    if (task.kind === 'resume') return task.refuse(why)
+    if (task.kind === 'turn') return task.refuse(why)
     this.services.report({ kind: 'refused', requestId: task.requestId, failure: why })
-    if (task.kind === 'begin' && task.first) this.#refuse({ requestId: task.first.requestId }, why)
   }
 }
 

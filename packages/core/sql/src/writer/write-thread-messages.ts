@@ -1,5 +1,5 @@
 import type { OverlayChanges, StoreAddress } from '@quorumlite/sqlite'
-import type { Failure, Statement, StatementBatch } from '@quorumlite/wire'
+import type { Failure, Statement, StatementBatch, KeyRange } from '@quorumlite/wire'
 import type { TimeLimit } from '../execution/request-timer.ts'
 import type {
   RequestOwner,
@@ -22,6 +22,8 @@ export interface LongWriteSetup {
    * The present size of the database in pages. It may exceed `pagesMax` if the limit was lowered.
    */
   readonly pageCount: number
+  /** The lowest key that may be generated, for each table that has reserved keys. */
+  readonly freeKeys: readonly KeyRange[]
   readonly timeLimit: TimeLimit
 }
 

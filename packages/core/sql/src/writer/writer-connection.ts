@@ -1,5 +1,5 @@
 import assert from 'node:assert'
-import type { Connection, PageStore } from '@quorumlite/sqlite'
+import type { Connection, KeySource, PageStore } from '@quorumlite/sqlite'
 import { TABLE_LIST_UNITS_MAX, type TableList } from '@quorumlite/wire'
 import type { WriteOutcome } from './batch-execution.ts'
 
@@ -7,7 +7,15 @@ import type { WriteOutcome } from './batch-execution.ts'
  * The number of compiled statements that are kept. An application has a few hundred, of a few
  * kilobytes each.
  */
-const CACHED_STATEMENTS = 256
+export const WRITER_STATEMENTS = 256
+
+/** Resets a connection. Closes it if that is not enough, as after temporary objects. */
+export function resetForNextRequest(connection: Connection): void {
+  if (connection.closed) return
+  connection.resetRequestState()
+  if (connection.closed || !connection.isResettable) return connection[Symbol.dispose]()
+  assert(connection.autocommit, 'no transaction outlives its request')
+}
 
 /**
  * The connection that runs all writes of a database. It is opened when it is needed, and again
@@ -15,10 +23,12 @@ const CACHED_STATEMENTS = 256
  */
 export class WriterConnection {
   readonly #store: PageStore
+  readonly #keys: { readonly source: KeySource | undefined }
   #connection: Connection | undefined
 
-  constructor(store: PageStore) {
+  constructor(store: PageStore, keys: { readonly source: KeySource | undefined }) {
     this.#store = store
+    this.#keys = keys
   }
 
   /**
@@ -26,23 +36,23 @@ export class WriterConnection {
    * requests.
    */
   get connection(): Connection {
-    if (this.#connection && !this.#connection.closed) return this.#connection
-    this.#connection = this.#store.connect({
-      view: 'speculative',
-      writable: true,
-      profile: 'writer',
-      cachedStatements: CACHED_STATEMENTS,
-    })
+    if (this.#connection?.closed !== false) {
+      this.#connection = this.#store.connect({
+        view: 'speculative',
+        writable: true,
+        profile: 'writer',
+        cachedStatements: WRITER_STATEMENTS,
+      })
+    }
+    this.#connection.keySource = this.#keys.source
     return this.#connection
   }
 
-  /** Resets the connection. Closes it if that is not enough, as after temporary objects. */
   endRequest(): void {
     const connection = this.#connection
     if (!connection || connection.closed) return
-    connection.resetRequestState()
-    if (connection.closed || !connection.isResettable) return this.close()
-    assert(connection.autocommit, 'no transaction outlives its request')
+    resetForNextRequest(connection)
+    if (connection.closed) this.close()
   }
 
   /**

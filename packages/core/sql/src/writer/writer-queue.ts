@@ -7,7 +7,6 @@ import type {
   BeginCommand,
   FromStream,
   PutCommitCommand,
-  StepCommand,
   UploadedFile,
 } from '../protocol/request-messages.ts'
 
@@ -33,14 +32,13 @@ export type WriterTask = (
       readonly failure?: Failure | undefined
     }
   | PutCommitCommand
-  | (Pick<BeginCommand, 'kind' | 'requestId' | 'transaction' | 'time' | 'long' | 'cache'> & {
-      /** The first statement of the transaction, if it has already arrived. */
-      first?: StepCommand
-    })
+  | Pick<BeginCommand, 'kind' | 'requestId' | 'transaction' | 'time' | 'long' | 'cache'>
   | {
-      /** A statement or the COMMIT of a concurrent transaction that does not hold the write lock. */
-      readonly kind: 'resume'
+      /** Work for a concurrent transaction: it reserves keys, or takes the write lock. */
+      readonly kind: 'turn'
       readonly requestId: number
+      /** Whether it may run on top of speculative commits. */
+      readonly speculates: boolean
       run(writer: Connection): void
       refuse(why: Failure): void
     }
@@ -55,11 +53,9 @@ export type WriterTask = (
 
 export type ExecuteTask = Extract<WriterTask, { kind: 'execute' }>
 export type ImportTask = Extract<WriterTask, { kind: 'import' }>
-export type ResumeTask = Extract<WriterTask, { kind: 'resume' }>
-/**
- * A task that starts a new write or transaction, as opposed to resuming a concurrent transaction.
- */
-export type WriteTask = Exclude<WriterTask, ResumeTask | PutCommitCommand>
+export type TurnTask = Extract<WriterTask, { kind: 'turn' }>
+/** A task that starts a new write or transaction. */
+export type WriteTask = Exclude<WriterTask, TurnTask | PutCommitCommand>
 export type BeginTask = Extract<WriterTask, { kind: 'begin' }>
 
 const COMPACT_AT = 1024

@@ -3,11 +3,13 @@ import type { NodeLimits } from '@quorumlite/wire'
 import type { Deficits } from '../execution/deficit-round-robin.ts'
 import type { MemoryReclaimer } from '../execution/heap-usage.ts'
 import type { OpenTransactions } from '../execution/open-transactions.ts'
+import type { PrivateConnections } from '../execution/private-connections.ts'
 import type { RecentCommits } from '../execution/recent-commits.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { SizeLimits } from '../execution/size-limit-settings.ts'
 import type { SendReport } from '../protocol/messages.ts'
+import type { SnapshotRegistry } from '../reader/snapshot-registry.ts'
 import type { ShortWriteTime } from './short-write-time.ts'
 import type { WriteThreads } from './write-threads.ts'
 import type { UnsentResults } from './unsent-results.ts'
@@ -19,6 +21,8 @@ export interface WriterServices {
   readonly running: RunningRequest
   readonly memory: MemoryReclaimer
   readonly transactions: OpenTransactions
+  readonly privateConnections: PrivateConnections
+  readonly snapshots: SnapshotRegistry
   readonly deficits: Deficits
   readonly unsentResults: UnsentResults
   readonly shortWrites: ShortWriteTime

@@ -56,11 +56,11 @@ function writeBody(body: ClientRequestBody): Body {
       return { kind: body.kind, value: { ...body.value, consistency } } as Body
     }
     case 'step': {
-      const { transaction, statement, beginRequest = 0 } = body.value
+      const { transaction, statement } = body.value
       const value =
         'upload' in statement
-          ? { transaction, beginRequest, statement: EMPTY_BYTES, upload: statement.upload }
-          : { transaction, beginRequest, statement, upload: 0 }
+          ? { transaction, statement: EMPTY_BYTES, upload: statement.upload }
+          : { transaction, statement, upload: 0 }
       return { kind: 'step', value }
     }
     case 'changeRole':
@@ -93,9 +93,11 @@ function readBody(body: Body): ClientRequestBody {
       return { kind: body.kind, value: { ...body.value, consistency } } as ClientRequestBody
     }
     case 'step': {
-      const { transaction, statement, upload, beginRequest } = body.value
-      const value = { transaction, statement: upload > 0 ? { upload } : statement }
-      return { kind: 'step', value: beginRequest ? { ...value, beginRequest } : value }
+      const { transaction, statement, upload } = body.value
+      return {
+        kind: 'step',
+        value: { transaction, statement: upload > 0 ? { upload } : statement },
+      }
     }
     case 'changeRole':
       return {

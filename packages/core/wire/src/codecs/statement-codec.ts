@@ -114,6 +114,14 @@ export function peekBatchSql(statements: Uint8Array, countMax: number, bytesMax:
   return peekFields(statements, STATEMENTS_TAG, countMax).map((each) => peekSql(each, bytesMax))
 }
 
+/** `peekSql` for the first statement of encoded TransactionLogs. */
+export function peekLogsSql(logs: Uint8Array, bytesMax: number): string {
+  let message: Uint8Array | undefined = logs
+  // The first field of each message is the next one: a log, a logged statement, and its statement.
+  for (let depth = 0; depth < 3 && message; depth++) [message] = peekFields(message, SQL_TAG, 1)
+  return message ? peekSql(message, bytesMax) : ''
+}
+
 /**
  * Returns up to `countMax` leading fields with this tag. Encoders write the wanted fields first, so
  * the search ends at any other field.

@@ -1,19 +1,28 @@
 // A transaction can run again: on the leader after it has run in the thread of the application, on
-// the next leader after a failover, or on a newer version after it has given up the write lock. If each
+// the next leader after a failover, or on a newer version after it has run without the write lock. If each
 // statement then has the same outcome, its application cannot tell this run from the first one. This
 // file has the one log and the one comparison that all these cases use.
 
 import { createHash } from 'node:crypto'
 import * as pb from '../../generated/messages.js'
 import { malformed } from '../errors.ts'
-import { decodeMessage, encodeMessage } from './protobuf.ts'
-import type { LoggedStatement, Statement, TransactionLog } from '../messages/statement.ts'
+import type { Failure } from '../failure.ts'
+import { decodeMessage, EMPTY_BYTES, encodeMessage } from './protobuf.ts'
+import { decodeStatementResult, encodeStatementResult } from './result-codec.ts'
+import type {
+  LoggedStatement,
+  Statement,
+  StatementResult,
+  TransactionLog,
+} from '../messages/statement.ts'
 
 /** What the application has seen of a statement: its encoded StatementResult, or its error. */
 export type StatementOutcome = Uint8Array | { readonly code: string; readonly message: string }
 
 /** The limit on the size of a log: of its SQL texts, parameters and digests. */
 export const STATEMENT_LOG_BYTES_MAX: number = 128 * 1024
+/** The limit for a concurrent transaction, which has to take the write lock when its log is full. */
+export const CONCURRENT_LOG_BYTES_MAX: number = 1024 * 1024
 /** A driver sends at most two full logs together, and UTF-8 can triple the size of their SQL. */
 const ENCODED_LOGS_BYTES_MAX = 8 * STATEMENT_LOG_BYTES_MAX
 /** The limit on the size of all results. Hashing more would take more than a few milliseconds. */
@@ -22,12 +31,19 @@ const RESULT_BYTES_MAX = 4 * 1024 * 1024
 const UNHASHED_BYTES_MAX = 256
 /** Counted for each statement, so that the limit also bounds their number. */
 const ENTRY_BYTES = 64
+/** Counted for each range of generated keys, in addition to the name of its table. */
+const KEY_RANGE_BYTES = 24
 
 /** The statements of a transaction with their outcomes. A transaction that is too large has none. */
 export class StatementLog {
+  readonly #bytesMax: number
   #statements: LoggedStatement[] | undefined = []
   #bytes = 0
   #resultBytes = 0
+
+  constructor(bytesMax: number = STATEMENT_LOG_BYTES_MAX) {
+    this.#bytesMax = bytesMax
+  }
 
   /** Undefined if the transaction cannot run again. */
   get statements(): readonly LoggedStatement[] | undefined {
@@ -38,14 +54,10 @@ export class StatementLog {
     return this.#bytes
   }
 
-  get resultBytes(): number {
-    return this.#resultBytes
-  }
-
   /** Whether the log has room for this statement, with a result of up to `resultBytes`. */
   hasRoomFor(statement: Statement, resultBytes: number = 0): boolean {
     if (this.#resultBytes + resultBytes > RESULT_BYTES_MAX) return false
-    return this.#bytes + sizeOf(statement) + UNHASHED_BYTES_MAX <= STATEMENT_LOG_BYTES_MAX
+    return this.#bytes + sizeOf(statement) + UNHASHED_BYTES_MAX <= this.#bytesMax
   }
 
   /** The log keeps `statement`, but not the buffer of `outcome`. */
@@ -55,6 +67,8 @@ export class StatementLog {
     if (!this.hasRoomFor(statement)) return this.discard()
     const digest = digestOf(outcome)
     this.#bytes += sizeOf(statement) + digest.length
+    for (const { table } of statement.inputs?.keys ?? [])
+      this.#bytes += KEY_RANGE_BYTES + table.length
     this.#statements.push({ statement, outcome: digest })
   }
 
@@ -65,7 +79,25 @@ export class StatementLog {
 }
 
 export function hasSameOutcome(logged: LoggedStatement, again: StatementOutcome): boolean {
-  return Buffer.compare(logged.outcome, digestOf(again)) === 0
+  // A node that ignores the inputs reports the rowid.
+  const isHidden = logged.statement.inputs?.hidesRowid && !('code' in again)
+  const seen = isHidden ? encodeStatementResult(withoutRowid(decodeStatementResult(again))) : again
+  return Buffer.compare(logged.outcome, digestOf(seen)) === 0
+}
+
+/** Describes the conflict of a concurrent transaction, at the statement with this index. */
+export function conflictMessage(index: number): string {
+  return `the transaction was rolled back because another transaction changed the outcome of statement ${index + 1}`
+}
+
+export function outcomeOf(
+  outcome: { readonly encoded: Uint8Array } | { readonly failure: Failure },
+): StatementOutcome {
+  return 'failure' in outcome ? outcome.failure : outcome.encoded
+}
+
+export function withoutRowid(result: StatementResult): StatementResult {
+  return { ...result, lastInsertRowid: EMPTY_BYTES }
 }
 
 export function encodeTransactionLogs(logs: readonly TransactionLog[]): Uint8Array {

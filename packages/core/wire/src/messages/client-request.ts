@@ -83,12 +83,8 @@ export type ExportRequest = WithConsistency<pb.ExportRequest>
 export type PagesRequest = WithConsistency<pb.PagesRequest>
 
 export interface StepRequest {
+  /** 0 if a driver of protocol 7 has not waited for the answer to its BEGIN. */
   readonly transaction: number
-  /**
-   * Instead of `transaction`: the request id of the transaction's BEGIN, which need not be answered
-   * yet.
-   */
-  readonly beginRequest?: number | undefined
   /** The encoded statement, or the id under which it was uploaded on this stream before. */
   readonly statement: Uint8Array | { readonly upload: number }
 }

@@ -5,6 +5,8 @@ import type * as pb from '../../generated/messages.js'
 export type {
   BatchResult,
   ExecuteBatch,
+  KeyRange,
+  KeyRequest,
   LoggedStatement,
   Statement,
   StatementDescription,

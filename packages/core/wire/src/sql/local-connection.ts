@@ -3,18 +3,35 @@
 
 import type { Failure } from '../failure.ts'
 import type { PinnedSnapshot } from '../messages/client-request.ts'
-import type { Statement, StatementResult } from '../messages/statement.ts'
+import type {
+  KeyRange,
+  KeyRequest,
+  LoggedStatement,
+  Statement,
+  StatementResult,
+} from '../messages/statement.ts'
 import type { SlowPath } from './slow-path.ts'
 import type { TableList } from './table-list.ts'
 
 export type LocalOutcome = {
-  /** The statement, with the time and the random values that it has used. */
+  /** The statement, with the time, the random values and the keys that it has used. */
   readonly statement: Statement
+  /** Absent unless the statement has generated keys that are not reserved. */
+  readonly generated?: readonly GeneratedKeys[] | undefined
 } & (
   | { readonly result: StatementResult; readonly encoded: Uint8Array }
   /** The statement has violated a constraint, and its transaction goes on. */
   | { readonly failure: Failure }
 )
+
+/** The keys that a statement has generated for one table. */
+export interface GeneratedKeys {
+  readonly table: string
+  readonly first: bigint
+  /** What `first` would have been without the inputs of the statement. */
+  readonly natural: bigint
+  count: number
+}
 
 export interface LocalConnection {
   /**
@@ -54,6 +71,41 @@ export interface LocalWriter extends LocalConnection {
   endTransaction(rollsBack: boolean): boolean
   /** Leaves this SQL text to the leader from now on, because it had another outcome there. */
   avoid(sql: string): void
+  /** Opens another writer on a committed version, without the changes of this one. */
+  openCommitted(): CommittedWriter | SlowPath
+}
+
+export interface CommittedWriter extends Pick<LocalWriter, 'run' | 'endTransaction' | 'release'> {
+  /** Its version has the commits up to this log index. With 0, it is the version of the grant. */
+  readonly index: number
+}
+
+/**
+ * Runs a concurrent transaction on a committed version and its own changes, without the write lock.
+ * The caller adds each outcome to the log, and commits by replaying that log with the lock.
+ */
+export interface UnlockedWriter {
+  /**
+   * Does a bounded amount of work for a statement. After `again`, the caller repeats the call. After
+   * `needs_keys`, it first reserves the keys. A reason means that the statement has to run elsewhere.
+   */
+  attempt(
+    statement: Statement,
+    log: readonly LoggedStatement[],
+  ): LocalOutcome | 'again' | 'needs_keys' | SlowPath
+  /** The keys to reserve. Empty if another transaction has reserved enough of them meanwhile. */
+  keysToReserve(): readonly KeyRequest[]
+  /** Takes the answer to `keysToReserve`. Returns false if it lacks a table. */
+  addKeys(reserved: readonly KeyRange[]): boolean
+  release(): void
+}
+
+/** An `UnlockedWriter` in the calling thread, with the ID of its database. */
+export interface LocalUnlockedWriter {
+  readonly writer: UnlockedWriter
+  readonly database: number
+  /** It sees at least the commits up to this log index. */
+  readonly index: number
 }
 
 /** A `LocalWriter` whose statements may have to wait for pages. */
@@ -77,6 +129,8 @@ export interface LocalTransactions {
     database: string,
     minimum: number | 'linearizable',
   ): NowOrSoon<LocalSnapshot | SlowPath>
+  /** Begins a concurrent transaction, on a state that a linearizable read could see. */
+  beginUnlocked(database: string): NowOrSoon<LocalUnlockedWriter | SlowPath>
   /** Calls `work` now, or in a later event loop turn if SQL has used up this turn's time budget. */
   inTimeSlice<T>(work: () => T): NowOrSoon<T>
   /** The tables on which the result of a query depends. Undefined if they are not known. */

@@ -35,6 +35,6 @@ export interface PageCache extends Pick<LocalTransactions, 'inTimeSlice' | 'tabl
   countTransaction(path: SlowPath | 'local'): void
   /** Returns the counts since the previous call. */
   takeCounts(): Omit<CacheState, 'checksum'>
-  /** Frees the memory. A fleet client that shares the cache can go on using it. */
+  /** Erases all pages, and frees the memory. The cache can still be used afterward. */
   clear(): void
 }

@@ -16,6 +16,8 @@ export const SLOW_PATHS = {
   error: 'a statement failed; check the errors that the application receives',
   open_too_long:
     'they stay open for more than 250 ms; avoid waiting for other services inside a transaction',
+  slow_commit:
+    'they wait for earlier transactions that are slow to commit; check the disks and the network',
   many_snapshots:
     'read-only transactions are keeping too many snapshots open; close those transactions sooner',
   schema_unread:

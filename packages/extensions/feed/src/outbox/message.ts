@@ -4,7 +4,7 @@ import type { Database } from '@quorumlite/client'
 import { checkOption, QuorumliteError, rule } from '@quorumlite/wire'
 
 // Migrations record a checksum of this text, so it must never change. Neither table has an INTEGER
-// PRIMARY KEY, whose `lastInsertRowid` would make concurrent transactions conflict.
+// PRIMARY KEY, because only hidden rowids are assigned in commit order.
 /**
  * An idempotent SQL script that creates the `quorumlite_outbox` and `quorumlite_inbox` tables. Run
  * it, directly or as a migration, in every database that sends or receives messages.

@@ -190,10 +190,10 @@ export class QuorumliteConnection implements DatabaseConnection {
     // after the rollback, and each would be committed by itself.
     await setImmediate()
     this.#transaction = undefined
-    // An error thrown here replaces the error that caused the rollback. That is right only for a
-    // lost transaction, where the original error may stem from rows that were outdated or never
-    // committed.
-    if (error instanceof QuorumliteError && error.code === 'TRANSACTION_LOST') throw error
+    // An error thrown here replaces the error that caused the rollback. That is right only if the
+    // reads were not confirmed, because the original error may stem from outdated rows.
+    const code = error instanceof QuorumliteError && error.code
+    if (code === 'TRANSACTION_LOST' || code === 'TRANSACTION_CONFLICT') throw error
   }
 
   #optionsWith(signal: AbortSignal | undefined): AdapterOptions {

@@ -75,10 +75,7 @@ export class PrismaQuorumlite implements SqlDriverAdapterFactory {
         "timestampFormat must be 'iso8601' or 'unixepoch-ms'",
       )
     }
-    // Prisma discards the error of a rollback. So it could not report that a callback has failed
-    // because of rows that were never committed.
     const callOptions = toCallOptions(database, {
-      pipelined: false,
       ...options,
       integers: 'bigint',
     })

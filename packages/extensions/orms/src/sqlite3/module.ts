@@ -46,7 +46,7 @@ const IN_MEMORY = /^(file:)?(:memory:|$)|^file:.*[?&]mode=memory/
  */
 export function createSqlite3(database: Database, given: Sqlite3Options = {}): Sqlite3Module {
   const { file, ...options } = given
-  const target: Target = { ...toTarget(database, options, false), emulatesSqlite3: true }
+  const target: Target = { ...toTarget(database, options), emulatesSqlite3: true }
   let path = file && resolve(file)
   return createModule((filename) => {
     if (!IN_MEMORY.test(filename) && resolve(filename) === (path ??= resolve(filename)))

@@ -55,12 +55,18 @@ const USERS_OF_OLD_PAGES = {
  */
 export class NodePurge {
   readonly #options: NodePurgeOptions
+  readonly #listeners: (() => void)[] = []
   #job: Job | undefined
   #askedAtMs = 0
   #isRunning = false
 
   constructor(options: NodePurgeOptions) {
     this.#options = options
+  }
+
+  /** Calls `listener` in each purge, once the node has applied the deletions that it erases. */
+  onPurge(listener: () => void): void {
+    this.#listeners.push(listener)
   }
 
   /**
@@ -105,6 +111,7 @@ export class NodePurge {
     const { storage, retention, clock } = this.#options
     yield* this.#checkpoint(index)
     this.#options.sql.send({ kind: 'purgeRecentCommits' })
+    for (const listener of this.#listeners) listener()
     const purge = storage.beginPurge()
     while (!(await purge.renewJournal()))
       yield 'waiting for a log entry in order to start a new journal file'

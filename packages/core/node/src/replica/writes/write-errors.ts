@@ -30,12 +30,6 @@ export function unconfirmed(): QuorumliteError {
   return new QuorumliteError('TRANSACTION_LOST', message)
 }
 
-export function readsOutdated(): QuorumliteError {
-  const message =
-    'the transaction was rolled back, and another write may have changed the data it read'
-  return new QuorumliteError('TRANSACTION_CONFLICT', message)
-}
-
 /**
  * This error is retryable: the driver uploads the content again, under the same sequence number.
  */

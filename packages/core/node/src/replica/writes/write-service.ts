@@ -22,7 +22,6 @@ import { ProvisionalDatabases } from './provisional-databases.ts'
 import type { WriteAdmission } from './write-admission.ts'
 import {
   cancelledWrite,
-  readsOutdated,
   revocationRefusal,
   transactionLost,
   unconfirmed,
@@ -30,7 +29,7 @@ import {
 } from './write-errors.ts'
 import type { WriteOperation } from './write-operation-types.ts'
 import { WriteRunner, type WriteRunnerOptions } from './write-runner.ts'
-import type { Epoch, ReadBasis, WriterEpochs } from './writer-epochs.ts'
+import type { ReadBasis, WriterEpochs } from './writer-epochs.ts'
 
 export interface WriteServiceOptions extends WriteRunnerOptions {
   readonly raft: RawNode
@@ -304,30 +303,23 @@ export class WriteService {
     })
   }
 
-  epochOf(database: number): Epoch {
-    return this.#options.epochs.current(database)
-  }
-
   /**
-   * Confirms what a transaction has read. Resolves with a log index when all commits that have run
-   * so far in the term or epoch of `basis` are committed. To find that out, it appends an entry
-   * that changes nothing, which also shows that this node still leads.
+   * Confirms what a transaction has read. It appends an entry that changes nothing, which shows
+   * that this node still leads, and resolves with its log index.
    *
-   * @throws QuorumliteError TRANSACTION_LOST if that term has ended; TRANSACTION_CONFLICT if only
-   * the epoch has, which also happens without a fault, when a very large write commits
+   * @throws QuorumliteError TRANSACTION_LOST if the term of `basis` has ended
    */
   confirm(basis: ReadBasis): Promise<number> {
     const { commits, epochs } = this.#options
     return new Promise((resolve, reject) => {
-      const onLost = (): void =>
-        reject(basis.term === epochs.term && !epochs.holds(basis) ? readsOutdated() : unconfirmed())
-      if (!epochs.holds(basis)) return onLost()
+      const onLost = (): void => reject(unconfirmed())
+      if (basis.term !== epochs.term) return onLost()
       const value = { sessions: [], lowWatermarks: [] }
       commits.proposeInternal(
         { kind: 'keepSessions', value },
         {
           orderingKey: basis.database,
-          onApplied: ({ index }) => (epochs.holds(basis) ? resolve(index) : onLost()),
+          onApplied: ({ index }) => (basis.term === epochs.term ? resolve(index) : onLost()),
           onLost,
         },
       )

@@ -3,11 +3,8 @@ import type { Execution } from '@quorumlite/sql'
 
 export type Epoch = Omit<Execution, 'speculation'>
 
-/**
- * The state that a transaction has read: the commits of a term and, if `epoch` is set, the
- * speculative commits of that epoch.
- */
-export type ReadBasis = Omit<Epoch, 'epoch'> & { readonly epoch: number | undefined }
+/** The state that a transaction has read: the commits of a database in a term. */
+export type ReadBasis = Omit<Epoch, 'epoch'>
 
 /** A database as this leader's writer has it: ahead of the log by the speculative commits. */
 interface Writer {
@@ -39,10 +36,6 @@ export class WriterEpochs {
 
   isCurrent({ term, database, epoch }: Epoch): boolean {
     return term === this.#term && epoch === this.#writers.get(database)?.epoch
-  }
-
-  holds({ term, database, epoch }: ReadBasis): boolean {
-    return epoch === undefined ? term === this.#term : this.isCurrent({ term, database, epoch })
   }
 
   /** Returns whether the database exists. */

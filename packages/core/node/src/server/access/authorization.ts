@@ -49,7 +49,9 @@ export function authorize(
     case 'begin':
       return (
         needsRole(principal, value.readOnly ? 'read' : 'write', value.database) ??
-        (value.cache && needsCacheRole(principal, value.database)) ??
+        (value.cache && !value.cache.isOptional
+          ? needsCacheRole(principal, value.database)
+          : undefined) ??
         needsAttached(principal, value.attach)
       )
     case 'write':

@@ -149,6 +149,7 @@ export const redactStatus: Redaction<NodeStatus> = allowing<NodeStatus>({
   setAside: 'hidden',
   slowPaths: 'hidden',
   remotelyLockedDatabase: 'hidden',
+  idleLock: 'hidden',
   archive: 'hidden',
   archiveCheck: 'hidden',
 })

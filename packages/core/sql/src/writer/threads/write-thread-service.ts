@@ -20,6 +20,7 @@ import {
 } from '@quorumlite/wire'
 import { adoptCaptureState, readCaptureState } from '../../capture/capture-state.ts'
 import { failure, toStatementFailure, type CapacityErrors } from '../../execution/errors.ts'
+import { skippingTo } from '../../execution/key-ranges.ts'
 import { RequestTimer } from '../../execution/request-timer.ts'
 import { encodeDone, ResultBudget, transferable } from '../../execution/result-encoding.ts'
 import { RunningRequest } from '../../execution/running-request.ts'
@@ -194,7 +195,9 @@ export class WriteThreadService implements CapacityErrors {
     this.#store ??= engine.open(store)
     const profile = file?.use === 'query' ? 'reader' : 'writer'
     const options = { pagesMax, hasJournal, file, profile } as const
-    return (this.#overlay = this.#store.beginOverlay(options))
+    this.#overlay = this.#store.beginOverlay(options)
+    this.#overlay.connection.keySource = skippingTo(setup.freeKeys)
+    return this.#overlay
   }
 
   #openFile(setup: LongWriteSetup, file: UploadedFile, use: OverlayFile['use']): Overlay {

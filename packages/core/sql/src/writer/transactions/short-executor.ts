@@ -1,22 +1,39 @@
 import type { Connection } from '@quorumlite/sqlite'
-import type { Failure, Statement } from '@quorumlite/wire'
-import { inputsOf } from '../../execution/repeatable-statements.ts'
+import {
+  conflictMessage,
+  type Failure,
+  type LocalOutcome,
+  type LoggedStatement,
+  type Statement,
+  type StatementResult,
+} from '@quorumlite/wire'
+import { failure as toFailure, wasStopped } from '../../execution/errors.ts'
+import { type FirstRun, RecordedInputs } from '../../execution/recorded-inputs.ts'
+import { isRepeatableScript } from '../../execution/repeatable-statements.ts'
 import { RequestTimer } from '../../execution/request-timer.ts'
+import { EMPTY_RESULT } from '../../execution/result-encoding.ts'
 import { needsThread, type WriteOutcome } from '../batch-execution.ts'
 import type { StepOutcome } from '../step-outcome.ts'
-import { runLogs } from './run-logs.ts'
-import { type AroundStatement, TransactionStatements } from './transaction-statements.ts'
+import { isOfData, replayLog, replayLogs, type ReplayTarget, withInputsOf } from './replay-logs.ts'
+import { TransactionStatements } from './transaction-statements.ts'
 import type { TransactionHost, TransactionExecutor, TransactionOwner } from './write-transaction.ts'
 
 const LONG_HINT =
   'To run the statement in a write thread, begin the transaction with `long: true`, or send the statement outside a transaction. Over HTTP, send the whole transaction in one request. In the shell, use BEGIN without CONCURRENT.'
 
-/** A transaction that is open on the writer connection of the SQL worker. */
+/**
+ * The holder of a token must not choose the time, with which it could backdate a trigger. A page cache
+ * requires the role `admin`, which could replace the whole database anyway.
+ */
+export function mayChooseInputs({ principal, cache }: TransactionOwner): boolean {
+  return !principal || cache !== undefined
+}
+
+/** A transaction that is open on a connection of the SQL worker. */
 export class ShortExecutor implements TransactionExecutor {
-  readonly statements: TransactionStatements
+  readonly #target: ReplayTarget
   readonly #host: TransactionHost
   readonly #owner: TransactionOwner
-  readonly #writer: Connection
 
   /** Begins the transaction. */
   constructor(host: TransactionHost, owner: TransactionOwner, writer: Connection) {
@@ -25,27 +42,64 @@ export class ShortExecutor implements TransactionExecutor {
       temporaryBytesMax: limits.temporaryBytesMax,
       capacity: host.growth,
     }
-    this.statements = new TransactionStatements(writer, running, rules)
+    const statements = new TransactionStatements(writer, running, rules)
+    this.#target = { services: host.services, writer, statements }
     this.#host = host
     this.#owner = owner
-    this.#writer = writer
   }
 
   step(requestId: number, statement: Statement, done: (outcome: StepOutcome) => void): void {
-    const { unsentResults, engine } = this.#host.services
-    const budget = unsentResults.budgetFor(this.#owner, statement)
-    // The holder of a token must not choose the time, with which it could backdate a trigger.
-    // A page cache requires the role `admin`, which could replace the whole database anyway.
-    const around: AroundStatement | undefined =
-      statement.inputs && (!this.#owner.principal || this.#owner.cache)
-        ? (run) => engine.withInputs(inputsOf(statement), run)
-        : undefined
-    done(this.run(requestId, (timer) => this.statements.step(statement, budget, timer, around)))
+    const target = this.#target
+    const budget = target.services.unsentResults.budgetFor(this.#owner, statement)
+    const around = mayChooseInputs(this.#owner) ? withInputsOf(statement, target) : undefined
+    done(this.#run(requestId, (timer) => target.statements.step(statement, budget, timer, around)))
+  }
+
+  /**
+   * Runs a statement on a private connection, and returns its outcome for the log, or the failure that
+   * ends the transaction. Returns undefined if it has to run with the write lock.
+   */
+  runUnlocked(
+    requestId: number,
+    statement: Statement,
+    takeKey: FirstRun['takeKey'],
+  ): LocalOutcome | Extract<StepOutcome, { failure: Failure }> | undefined {
+    const { services, writer, statements } = this.#target
+    const budget = services.unsentResults.budgetFor(this.#owner, statement)
+    let inputs: RecordedInputs | undefined
+    let result: StatementResult = EMPTY_RESULT
+    const outcome = this.#run(requestId, (timer) =>
+      statements.step(statement, budget, timer, (run) => {
+        if (!isRepeatableScript(writer, statement)) return result
+        inputs = new RecordedInputs(statement, { takeKey })
+        return (result = inputs.apply(services.engine, writer, run))
+      }),
+    )
+    if ('result' in outcome)
+      return inputs && { statement: inputs.statement, result, encoded: outcome.result }
+    const { failure, endsTransaction } = outcome
+    if (wasStopped(failure) || (endsTransaction && isOfData(failure)))
+      return { failure, endsTransaction: true }
+    return inputs && isOfData(failure) ? { statement: inputs.statement, failure } : undefined
+  }
+
+  /** Replays the log of a concurrent transaction. Returns a failure if that cannot go on. */
+  replay(requestId: number, log: readonly LoggedStatement[]): Failure | undefined {
+    const toConflict = (index: number): Failure =>
+      toFailure('TRANSACTION_CONFLICT', conflictMessage(index))
+    return this.#replay(requestId, (timer) => replayLog(log, this.#target, timer, toConflict))
   }
 
   runLogs(requestId: number, logs: Uint8Array): Failure | undefined {
-    return this.run(requestId, (timer) => {
-      const failure = runLogs(logs, this.#host.services, this.#writer, this.statements, timer)
+    return this.#replay(requestId, (timer) => replayLogs(logs, this.#target, timer))
+  }
+
+  #replay(
+    requestId: number,
+    work: (timer: RequestTimer) => Failure | undefined,
+  ): Failure | undefined {
+    return this.#run(requestId, (timer) => {
+      const failure = work(timer)
       return failure && { failure, endsTransaction: true }
     })?.failure
   }
@@ -54,7 +108,7 @@ export class ShortExecutor implements TransactionExecutor {
    * Runs statements on behalf of a request: within its time limit, cancellable, and charged to its
    * owner.
    */
-  run<T extends StepOutcome | undefined>(requestId: number, work: (timer: RequestTimer) => T): T {
+  #run<T extends StepOutcome | undefined>(requestId: number, work: (timer: RequestTimer) => T): T {
     const { services, database, growth } = this.#host
     const { scheduler, running, limits, deficits } = services
     const startedMs = scheduler.clock.nowMs()
@@ -76,11 +130,11 @@ export class ShortExecutor implements TransactionExecutor {
     const { services, database } = this.#host
     services.running.begin(requestId, database, this.#owner.principal)
     services.running.protect()
-    done(this.statements.commit())
+    done(this.#target.statements.commit())
     services.running.end()
   }
 
   rollback(): void {
-    this.#writer.rollback()
+    this.#target.writer.rollback()
   }
 }

@@ -42,10 +42,10 @@ export interface TransactionHost {
  * it no longer calls `done`.
  */
 export interface TransactionExecutor {
-  /** True if the executor gives up the write lock for other requests. Default: false. */
-  readonly canYield?: boolean
+  /** True while the transaction runs without the write lock. Default: false. */
+  readonly isUnlocked?: boolean
   step(requestId: number, statement: Statement, done: (outcome: StepOutcome) => void): void
-  /** See run-logs.ts. Only an executor that keeps the write lock in the SQL worker has this. */
+  /** See replay-logs.ts. Only an executor that keeps the write lock in the SQL worker has this. */
   runLogs?(requestId: number, logs: Uint8Array): Failure | undefined
   commit(requestId: number, done: (outcome: WriteOutcome) => void): void
   rollback(): void
@@ -58,7 +58,7 @@ const NOT_GRANTABLE = failure(
 )
 
 /**
- * An interactive transaction. Unless it is concurrent, it holds the write lock of its database until it
+ * An interactive transaction. Once it has the write lock of its database, it holds that until it
  * ends. A client that has acquired the write lock commits several times with one such object.
  */
 export class WriteTransaction implements OpenTransaction {
@@ -97,8 +97,8 @@ export class WriteTransaction implements OpenTransaction {
       if ('result' in outcome) {
         const { result } = outcome
         unsentResults.add(requestId, this.#owner, result)
-        const yields = this.#executor.canYield && { yields: true }
-        return report({ kind: 'stepped', requestId, result, ...yields }, transferable(result))
+        const unlocked = this.#executor.isUnlocked && { isUnlocked: true }
+        return report({ kind: 'stepped', requestId, result, ...unlocked }, transferable(result))
       }
       if (outcome.endsTransaction) this.#endRolledBack(outcome.failure)
       // The refusal is reported after the end of the transaction, so that the node knows why it

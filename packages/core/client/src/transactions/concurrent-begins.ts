@@ -1,0 +1,96 @@
+// Begins concurrent transactions: in the calling thread if the process has the pages, and otherwise on
+// the leader.
+
+import type { Clock } from '@quorumlite/runtime'
+import {
+  isSlowPath,
+  type KeyRange,
+  type KeyRequest,
+  QuorumliteError,
+  type SlowPath,
+} from '@quorumlite/wire'
+import { LOCAL_TRANSACTION_MS } from '../limits.ts'
+import type { EmbeddedReads } from '../reads/embedded-reads.ts'
+import { Deadline } from '../timing/deadline.ts'
+import { Semaphore } from '../timing/semaphore.ts'
+import type { BeginAttempt, BeginMode } from './begin-requests.ts'
+import { type NodeTransaction, rollBack } from './transaction-sites.ts'
+import { UnlockedTransaction } from './unlocked-transaction.ts'
+import type { WriteLockQueues } from './write-lock-queue.ts'
+
+/** Sends BEGIN to the leader of the cluster that has the database. */
+type SendBegin = (attempt: BeginAttempt) => Promise<NodeTransaction>
+
+export class ConcurrentBegins {
+  readonly #clock: Clock
+  readonly #queues: WriteLockQueues
+  /** Each database has one reservation in flight, because its spare keys often serve the next one. */
+  readonly #reservations = new Map<string, Semaphore>()
+
+  constructor(clock: Clock, queues: WriteLockQueues) {
+    this.#clock = clock
+    this.#queues = queues
+  }
+
+  /** Returns the reason if the transaction cannot begin in the calling thread. */
+  async inCallingThread(
+    embedded: EmbeddedReads,
+    mode: BeginMode,
+    send: SendBegin,
+  ): Promise<UnlockedTransaction | SlowPath> {
+    const thread = embedded.transactions
+    const begun = (await thread?.beginUnlocked(mode.database)) ?? 'node_unavailable'
+    if (isSlowPath(begun)) return begun
+    const position = embedded.observe(begun.index)
+    if (!thread || !position) {
+      begun.writer.release()
+      return 'node_unavailable'
+    }
+    const beganMs = this.#clock.nowMs()
+    const begin = (deadline: Deadline): Promise<NodeTransaction> => {
+      const openMs = Math.floor(this.#clock.nowMs() - beganMs)
+      const durationMs = Math.max(1, (mode.durationMs ?? 0) - openMs)
+      return this.onLeader({ mode: { ...mode, durationMs }, deadline, isMove: true }, send)
+    }
+    const start = { position, nodeId: embedded.nodeId }
+    return new UnlockedTransaction(thread, begun, start, {
+      reserve: (wanted) => this.#reserve(mode, wanted, send),
+      begin,
+    })
+  }
+
+  onLeader(attempt: BeginAttempt, send: SendBegin): Promise<NodeTransaction> {
+    const { mode, deadline } = attempt
+    const queue = this.#queues.of(mode.database)
+    const begin = (): Promise<NodeTransaction> => send({ ...attempt, queue })
+    return queue.write(deadline, () => queue.concurrentBegins.run(begin, deadline))
+  }
+
+  /** A reservation waits for the write lock. If that takes long, the statement waits on the leader. */
+  async #reserve(
+    mode: BeginMode,
+    wanted: () => readonly KeyRequest[],
+    send: SendBegin,
+  ): Promise<readonly KeyRange[] | SlowPath> {
+    using deadline = new Deadline({ clock: this.#clock, timeoutMs: LOCAL_TRANSACTION_MS })
+    const request = async (): Promise<readonly KeyRange[] | SlowPath> => {
+      const reserve = wanted()
+      if (reserve.length === 0) return []
+      const node = await send({ mode: { ...mode, reserve }, deadline, isMove: true })
+      if (node.begun.transaction === 0) return node.begun.reserved ?? []
+      // Until the cluster is upgraded, the leader begins a transaction instead.
+      rollBack(node)
+      return 'other_release'
+    }
+    const turns = this.#reservations.get(mode.database) ?? new Semaphore(1)
+    this.#reservations.set(mode.database, turns)
+    try {
+      return await turns.run(request, deadline)
+    } catch (error) {
+      if (!(error instanceof QuorumliteError)) throw error
+      return deadline.reason ? 'slow_commit' : 'error'
+    } finally {
+      if (turns.isIdle) this.#reservations.delete(mode.database)
+    }
+  }
+}

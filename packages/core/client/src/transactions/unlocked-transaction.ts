@@ -1,0 +1,83 @@
+import {
+  type KeyRange,
+  type KeyRequest,
+  type LocalOutcome,
+  type LocalTransactions,
+  type LocalUnlockedWriter,
+  type LoggedStatement,
+  type LogPosition,
+  type NowOrSoon,
+  type SlowPath,
+  type Statement,
+  type UnlockedWriter,
+} from '@quorumlite/wire'
+import type { Deadline } from '../timing/deadline.ts'
+import type { LocalTransaction, NodeTransaction, TransactionStart } from './transaction-sites.ts'
+
+/** What a concurrent transaction in the calling thread needs from the leader. */
+export interface UnlockedLeader {
+  /** Reserves the keys that `wanted` returns when it is this call's turn. It never rejects. */
+  reserve(wanted: () => readonly KeyRequest[]): Promise<readonly KeyRange[] | SlowPath>
+  begin(deadline: Deadline): Promise<NodeTransaction>
+}
+
+type Step = ReturnType<UnlockedWriter['attempt']>
+
+/**
+ * A concurrent transaction in the calling thread. It holds nothing on the leader, and sends no message
+ * before its commit, except to reserve keys.
+ */
+export class UnlockedTransaction implements LocalTransaction {
+  readonly position: LogPosition
+  readonly nodeId: number
+  /** The ID of the database. */
+  readonly database: number
+  readonly #thread: LocalTransactions
+  readonly #leader: UnlockedLeader
+  #writer: UnlockedWriter | undefined
+
+  constructor(
+    thread: LocalTransactions,
+    { writer, database }: LocalUnlockedWriter,
+    { position, nodeId }: TransactionStart,
+    leader: UnlockedLeader,
+  ) {
+    this.#thread = thread
+    this.#writer = writer
+    this.database = database
+    this.position = position
+    this.nodeId = nodeId
+    this.#leader = leader
+  }
+
+  run(statement: Statement, log: readonly LoggedStatement[]): NowOrSoon<LocalOutcome | SlowPath> {
+    const step = (): NowOrSoon<Step> =>
+      this.#thread.inTimeSlice(() => this.#writer?.attempt(statement, log) ?? 'error')
+    const first = step()
+    const isDone = !(first instanceof Promise) && first !== 'again' && first !== 'needs_keys'
+    return isDone ? first : this.#continue(first, step)
+  }
+
+  handOver(deadline: Deadline): Promise<NodeTransaction> {
+    this.abandon()
+    return this.#leader.begin(deadline)
+  }
+
+  abandon(): void {
+    this.#writer?.release()
+    this.#writer = undefined
+  }
+
+  async #continue(
+    first: NowOrSoon<Step>,
+    step: () => NowOrSoon<Step>,
+  ): Promise<LocalOutcome | SlowPath> {
+    for (let attempt = await first; ; attempt = await step()) {
+      if (attempt === 'again') continue
+      if (attempt !== 'needs_keys') return attempt
+      const reserved = await this.#leader.reserve(() => this.#writer?.keysToReserve() ?? [])
+      if (typeof reserved === 'string') return reserved
+      if (this.#writer?.addKeys(reserved) === false) return 'unsuitable_sql'
+    }
+  }
+}

@@ -1,0 +1,100 @@
+// Replays statement logs on the leader: those of a client that was granted the write lock, and that of
+// a concurrent transaction. A commit is safe because the outcomes are compared.
+
+import type { Connection } from '@quorumlite/sqlite'
+import {
+  decodeTransactionLogs,
+  type Failure,
+  hasSameOutcome,
+  type LoggedStatement,
+  type Statement,
+} from '@quorumlite/wire'
+import { failure, toStatementFailure } from '../../execution/errors.ts'
+import { RecordedInputs } from '../../execution/recorded-inputs.ts'
+import type { RequestTimer } from '../../execution/request-timer.ts'
+import { ResultBudget } from '../../execution/result-encoding.ts'
+import { beginInner, endInner } from '../../execution/shared-transactions.ts'
+import type { WriterServices } from '../writer-services.ts'
+import type { AroundStatement, TransactionStatements } from './transaction-statements.ts'
+
+/** The open transaction in which logs run. */
+export interface ReplayTarget {
+  readonly services: WriterServices
+  readonly writer: Connection
+  readonly statements: TransactionStatements
+}
+
+/**
+ * Runs encoded TransactionLogs. Returns a failure if they must not be committed. Its `statementIndex`
+ * counts the statements of all logs.
+ */
+export function replayLogs(
+  encoded: Uint8Array,
+  target: ReplayTarget,
+  timer: RequestTimer,
+): Failure | undefined {
+  const { writer, statements } = target
+  let firstIndex = 0
+  try {
+    for (const [position, log] of decodeTransactionLogs(encoded).entries()) {
+      // The deferred constraints of the last transaction are checked by COMMIT.
+      if (position > 0) writer.nextRequest()
+      statements.beginNext()
+      beginInner(writer)
+      const why = replayLog(log.statements, target, timer, (index) => ({
+        ...failure('TRANSACTION_CONFLICT', MISMATCH),
+        statementIndex: firstIndex + index,
+      }))
+      if (why) return why
+      firstIndex += log.statements.length
+      endInner(writer, log.rollsBack)
+      timer.check()
+    }
+    return undefined
+  } catch (error) {
+    return toStatementFailure(error, {})
+  }
+}
+
+/**
+ * Runs statements until one has another outcome than in the log, and returns `toConflict` of its
+ * index. A failure that does not follow from the rows is returned as it is.
+ */
+export function replayLog(
+  log: readonly LoggedStatement[],
+  target: ReplayTarget,
+  timer: RequestTimer,
+  toConflict: (index: number) => Failure,
+): Failure | undefined {
+  const { services, statements } = target
+  for (const [index, logged] of log.entries()) {
+    const { statement } = logged
+    const budget = new ResultBudget(services.limits.resultBytesMax, statement.rowsBytesMax)
+    const again = statements.step(statement, budget, timer, (run) => {
+      timer.check()
+      return withInputsOf(statement, target)(run)
+    })
+    if ('result' in again) {
+      if (!hasSameOutcome(logged, again.result)) return toConflict(index)
+    } else if (again.endsTransaction || !hasSameOutcome(logged, again.failure)) {
+      return isOfData(again.failure) ? toConflict(index) : again.failure
+    }
+  }
+  return undefined
+}
+
+/** Gives a statement the inputs of its earlier run. */
+export function withInputsOf(
+  statement: Statement,
+  { services, writer }: ReplayTarget,
+): AroundStatement {
+  return (run) =>
+    statement.inputs ? new RecordedInputs(statement).apply(services.engine, writer, run) : run()
+}
+
+const MISMATCH = 'a statement had a different outcome on the leader than in the calling thread'
+
+/** Whether an error follows from the rows, and not from a limit or the state of this node. */
+export function isOfData({ code }: Failure): boolean {
+  return code === 'SQL_ERROR' || code.startsWith('CONSTRAINT')
+}
