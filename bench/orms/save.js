@@ -45,12 +45,12 @@ export async function TypeORM(target) {
   return { save, close: () => source.destroy() }
 }
 
-export async function Prisma(target, options) {
+export async function Prisma(target) {
   const provider = isPostgres(target) ? 'postgresql' : 'sqlite'
   const { PrismaClient } = await import(`./prisma-${provider}/index.js`)
   const adapter = isPostgres(target)
     ? new (await import('@prisma/adapter-pg')).PrismaPg({ connectionString: target })
-    : new (await import('@quorumlite/orms/prisma')).PrismaQuorumlite(target, options)
+    : new (await import('@quorumlite/orms/prisma')).PrismaQuorumlite(target)
   // A slow call is a result, not an error.
   const transactionOptions = { maxWait: 60_000, timeout: 60_000 }
   const prisma = new PrismaClient({ adapter, transactionOptions })

@@ -120,7 +120,8 @@ async function startCallers(
   const embedding = role ? await servers.processesOf?.(role, client) : undefined
   const services =
     embedding ?? Array.from({ length: processes }, (_, i) => service(startsCold ? undefined : i))
-  const target = embedding ? ({ kind: 'embedded' } as const) : await servers.target()
+  const credential = rateLoad.usesWriteToken && 'write token'
+  const target = embedding ? ({ kind: 'embedded' } as const) : await servers.target(credential)
   for (const [index, each] of services.entries())
     await each.call('start', {
       ...context,

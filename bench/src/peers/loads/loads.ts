@@ -4,7 +4,7 @@ import type { Embedding } from '../servers/servers.ts'
 import { queriesWith, transactionsWith } from './habits.ts'
 import { bulkInserts, inserts, insertsInSequence, largeResults, pointReads } from './key-value.ts'
 import { ORMS, saveThrough } from './orms.ts'
-import { hotRow, save, wrappedReads } from './save.ts'
+import { hotRow, save, saveBesidePayments, wrappedReads } from './save.ts'
 import { tpcc } from './tpcc.ts'
 import { insertsDuringTransactions, transactions } from './transactions.ts'
 import { webRequests } from './web-requests.ts'
@@ -40,6 +40,8 @@ export interface RateLoad {
   readonly processes?: number
   /** The size of the page cache of each remote client or guest. */
   readonly pageCacheMib?: number
+  /** Remote clients connect with a `write` token, which allows no page cache. */
+  readonly usesWriteToken?: true
   /** Each round starts new remote clients or guests, and measures their first seconds. */
   readonly startsCold?: true
   /** The bars are for `--round-trip` with this value. Default: 0. */
@@ -91,20 +93,20 @@ const DISTANT_LOADS: readonly RateLoad[] = [
   },
   {
     name: 'save, 15 callers',
-    bars: { PostgreSQL: 0.8, base: 0.95 },
+    bars: { PostgreSQL: 0.9, base: 0.95 },
     workload: save({ callers: 15 }),
     embedded: 'all',
   },
   {
     name: 'save, 48 callers',
-    bars: { PostgreSQL: 1.4, base: 0.95 },
+    bars: { PostgreSQL: 1.5, base: 0.95 },
     workload: save({ callers: 48 }),
     takesCircumstances: true,
     embedded: 'all',
   },
   ...ORMS.map((orm): RateLoad => ({
     name: `save through ${orm}, 48 callers`,
-    bars: { PostgreSQL: 0.7, base: 0.95 },
+    bars: { PostgreSQL: orm === 'Prisma' ? 0.8 : 0.7, base: 0.95 },
     workload: saveThrough(orm, 48),
     embedded: 'all',
     usesOrm: true,
@@ -114,6 +116,20 @@ const DISTANT_LOADS: readonly RateLoad[] = [
     bars: { PostgreSQL: null, base: 0.95 },
     workload: save({ callers: 15, pauseMs: PAUSE_MS }),
     embedded: 'all',
+  },
+  {
+    name: 'concurrent save with pauses, 48 callers',
+    bars: { PostgreSQL: 1.5, base: false },
+    workload: save({ callers: 48, pauseMs: PAUSE_MS }),
+    concurrent: true,
+    embedded: 'all',
+  },
+  {
+    name: 'save beside concurrent payments',
+    bars: { control: 1 / 1.5, base: false },
+    workload: saveBesidePayments,
+    concurrent: true,
+    embedded: 'follower',
   },
   {
     name: 'save with rare long waits, 48 callers',
@@ -153,11 +169,11 @@ const DISTANT_LOADS: readonly RateLoad[] = [
   {
     ...TPCC,
     name: 'TPC-C, 30 callers',
-    bars: { PostgreSQL: 2 },
+    bars: { PostgreSQL: 2.2 },
     workload: tpcc(30),
     takesCircumstances: true,
   },
-  { ...TPCC, name: 'TPC-C, 3 callers', bars: { PostgreSQL: 1.5 }, workload: tpcc(3) },
+  { ...TPCC, name: 'TPC-C, 3 callers', bars: { PostgreSQL: 2 }, workload: tpcc(3) },
   ...(['a caught constraint error', 'executeMany', '5,000 SQL texts', '200 tenants'] as const).map(
     (habit): RateLoad => ({
       name: `habit: ${habit} in transactions`,
@@ -182,6 +198,21 @@ const GUESTS = { processes: 6, embedded: 'pairs', isOptIn: true } as const
  * caches, so run each TPC-C load separately, with two warehouses.
  */
 const PAGE_CACHE_LOADS: readonly RateLoad[] = [
+  ...[
+    { name: 'save', workload: save({ callers: 15 }), bar: 1 },
+    { name: 'TPC-C', workload: tpcc(15), bar: 2, remark: TPCC.remark },
+  ].flatMap(({ name, bar, ...load }): RateLoad[] => {
+    const common = { ...load, processes: 3, isOptIn: true } as const
+    return [
+      { ...common, name: `connect(): ${name}, secret`, bars: { PostgreSQL: bar } },
+      {
+        ...common,
+        name: `connect(): ${name}, write token`,
+        bars: { PostgreSQL: null },
+        usesWriteToken: true,
+      },
+    ]
+  }),
   {
     ...CLIENTS,
     name: 'page cache: save, 3 clients',

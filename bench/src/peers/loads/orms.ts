@@ -22,14 +22,11 @@ import { QuorumliteClient } from '../clients/quorumlite-client.ts'
 import { createOrderTables, CUSTOMERS, SavedOrders } from './save.ts'
 import { connectSql, ownCallers, type StartWorkload } from './workload.ts'
 
-export const ORMS = ['Knex', 'TypeORM', 'Prisma', 'Prisma, pipelined', 'Drizzle'] as const
+export const ORMS = ['Knex', 'TypeORM', 'Prisma', 'Drizzle'] as const
 type Orm = (typeof ORMS)[number]
 
 /** What bench/orms/save.js exports for each ORM. */
-type Connect = (
-  target: Database | string,
-  adapterOptions: object,
-) => Promise<{
+type Connect = (target: Database | string) => Promise<{
   save: (customer: number, process: number) => Promise<number>
   close: () => Promise<void>
 }>
@@ -57,11 +54,9 @@ export function saveThrough(orm: Orm, callers: number): StartWorkload {
     }
     const project = context.contestant === 'base' ? BASE_PROJECT : PROJECT
     const url = pathToFileURL(join(project, 'save.js')).href
-    const [name, option] = orm.split(', ') as [string, string?]
-    const connect = ((await import(url)) as Record<string, Connect>)[name]!
+    const connect = ((await import(url)) as Record<string, Connect>)[orm]!
     const { save, close } = await connect(
       client instanceof QuorumliteClient ? client.database : (client as PostgresClient).url,
-      option ? { [option]: true } : {},
     )
     const orders = new SavedOrders(client, PREFIX, index)
     const call = async (): Promise<void> => orders.add(await save(randomInt(CUSTOMERS), index))

@@ -63,8 +63,49 @@ export function save({ callers, pauseMs, hasSlowQuery, rareWait }: SaveOptions):
     }
     const orders = new SavedOrders(client, table, process)
     const call = async (): Promise<void> =>
-      orders.add(await client.transaction((execute) => run(withPauses(execute, pauseMs)), false))
+      orders.add(
+        await client.transaction(
+          (execute) => run(withPauses(execute, pauseMs)),
+          context.concurrent,
+        ),
+      )
     return { callers: ownCallers(context, callers, call), verify: () => orders.verify() }
+  }
+}
+
+/** Each payment waits this long for another service, and as many run at once as make five a second. */
+const PAYMENTS = { waitMs: 300, everyMs: 400, callers: 2 }
+
+/**
+ * *Save* in one caller, beside payments that insert an invoice, wait, and update it. The control has no
+ * payments. With one caller, the inverse of the rate is the mean latency.
+ */
+export const saveBesidePayments: StartWorkload = async (context) => {
+  const counted = await save({ callers: 1 })({ ...context, concurrent: false })
+  if (context.contestant === 'control') return counted
+  const client = await connectSql(context)
+  const invoices = `${context.table}_invoice`
+  await client.execute(`CREATE TABLE ${invoices}(id ${client.generatedKey}, paid INTEGER)`)
+  let count = 0
+  const pay = async (): Promise<void> => {
+    const spacing = pause(PAYMENTS.everyMs)
+    await client.transaction(async (execute) => {
+      const [row] = await execute<{ id: number }>(
+        `INSERT INTO ${invoices}(paid) VALUES(0) RETURNING id`,
+      )
+      await pause(PAYMENTS.waitMs)
+      await execute(`UPDATE ${invoices} SET paid=1 WHERE id=?`, [row!.id])
+    }, context.concurrent)
+    count++
+    await spacing
+  }
+  return {
+    callers: counted.callers,
+    background: Array.from({ length: PAYMENTS.callers }, () => pay),
+    async verify() {
+      await counted.verify?.()
+      expectEqual('the number of payments', await client.count(`${invoices} WHERE paid=1`), count)
+    },
   }
 }
 

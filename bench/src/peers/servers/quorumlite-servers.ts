@@ -2,6 +2,7 @@
 
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { clusterOf } from '@quorumlite/cluster'
 import { NODE_FLAGS, preloading } from '@quorumlite/harness/node-subprocess'
 import type { Metrics } from '@quorumlite/wire'
 import { freeAddresses, type Client, type ClientOptions, generateSecret } from 'quorumlite'
@@ -95,8 +96,14 @@ class QuorumliteServers implements Servers {
     return this.#services.map(({ pid }) => pid)
   }
 
-  async target(): Promise<Target> {
-    return { kind: 'remote', checkout: this.#checkout, options: this.#access }
+  async target(credential?: 'write token'): Promise<Target> {
+    const remote = { kind: 'remote', checkout: this.#checkout } as const
+    if (!credential) return { ...remote, options: this.#access }
+    await using client = await this.#connect()
+    const { access } = clusterOf(client)
+    await access.grant('bench', 'write', 'main')
+    const { token } = await access.createToken('bench')
+    return { ...remote, options: { addresses: this.#access.addresses, token } }
   }
 
   readonly metrics = (): Promise<Metrics[]> =>

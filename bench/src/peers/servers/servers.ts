@@ -13,8 +13,8 @@ export interface Servers {
   readonly isJavaScript: boolean
   /** All of their processes. */
   pids(): number[]
-  /** Where clients connect now. */
-  target(): Promise<Target>
+  /** Where clients connect now. Only quorumlite has tokens. */
+  target(credential?: 'write token'): Promise<Target>
   /** Only in quorumlite: the process of a node with this role, or those of all nodes. */
   processesOf?(role: Embedding, client: ClientOptions): Promise<Service[] | undefined>
   /** Only in systems that replace a leader: freezes it, and returns the time until a write succeeds. */
