@@ -56,7 +56,6 @@ test.each([
 
 test.each([
   '/db/backup?vacuum',
-  '/status?key=store',
   '/readyz?sync',
   '/dump?preserve_row_ids=yes',
   '/dump?tables=t',
@@ -98,4 +97,8 @@ test('raft_index reports a position that includes the write', async () => {
   const response = await request('/db/execute?raft_index', ['insert into t values (2)'])
   const body = (await response.json()) as { raft_index: number }
   expect(body.raft_index).toBeGreaterThan(position.index)
+})
+
+test('/status accepts the options that rqlite-js sends', async () => {
+  expect((await request('/status?q%5BuseLeader%5D=true')).status).toBe(200)
 })

@@ -20,7 +20,6 @@ const SUPPORTED = {
   statementInUrl: ['q', ...OF_STATEMENTS],
   backup: ['fmt', 'compress', 'tables', 'timeout'],
   load: ['replace', 'timeout'],
-  status: ['pretty', 'timeout'],
   nodes: ['pretty', 'timeout', 'ver', 'nonvoters'],
   ready: ['timeout'],
 }
