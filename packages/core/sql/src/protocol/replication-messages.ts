@@ -259,6 +259,8 @@ export interface SetHiddenCommand {
 export interface MeasureMemoryCommand {
   readonly kind: 'measureMemory'
   readonly requestId: number
+  /** Reports 0 as `pinnedBytes`, the only figure that takes a visit to every database. */
+  readonly skipsDatabases?: boolean
 }
 
 /** The first report of the SQL worker, sent when it is ready. */

@@ -413,7 +413,8 @@ export class SqlService {
       case 'measureMemory': {
         const { requestId } = command
         databases.trimConnections()
-        const figures = measureMemory(this.#engine, databases.stores(), this.#memory.bytes)
+        const stores = command.skipsDatabases ? [] : databases.stores()
+        const figures = measureMemory(this.#engine, stores, this.#memory.bytes)
         this.#running.reportTimes()
         return this.#report({ kind: 'memory', requestId, ...figures })
       }

@@ -175,7 +175,7 @@ export class WriteRunner {
     }
     const bytes = memoryNeeded(operation, state.databases)
     if (bytes === 0) return propose()
-    sql.ask({ kind: 'measureMemory' }, (report) => {
+    sql.ask({ kind: 'measureMemory', skipsDatabases: true }, (report) => {
       if (!pending.has(write) || report.kind !== 'memory') return
       if (bytes <= report.growthBytes) return propose()
       const pagesLeft = Math.floor(report.growthBytes / PAGE_BYTES)
