@@ -150,7 +150,7 @@ function* readForeignKeys(): Queries<Map<string, ForeignKey[]>> {
       SELECT 1 FROM temp.pragma_index_list(t.name, 'main') i WHERE i.origin = 'pk'
         AND NOT EXISTS (SELECT 1 FROM temp.pragma_index_xinfo(i.name, 'main') WHERE cid = -1))
     FROM sqlite_schema t, temp.pragma_foreign_key_list(t.name, 'main') f
-    WHERE t.type = 'table' ORDER BY t.name, f.id, f.seq`
+    WHERE t.type = 'table' AND t.sql LIKE '%references%' ORDER BY t.name, f.id, f.seq`
   const byTable = new Map<string, ForeignKey[]>()
   for (const row of rows) {
     const [table, id, parent, from, to] = row as [string, unknown, string, string, string | null]
