@@ -1,7 +1,7 @@
 // Describes the tables of a database for the change feed. SQLite has no hook for changes of the
 // schema, so the feed finds them by comparing the descriptions before and after a statement.
 
-import type { CapturedColumn } from '@quorumlite/sqlite'
+import type { CapturedColumn, SqlValue } from '@quorumlite/sqlite'
 import {
   capturedBy,
   type CaptureSettings,
@@ -44,21 +44,29 @@ interface OrdinaryTable {
   readonly captured: CapturedTable | undefined
 }
 
-/**
- * The main schema at one moment: its ordinary tables, and the descriptions of those that are
- * captured.
- */
+/** A table, view or virtual table, with its indexes and triggers. */
+interface SchemaObject {
+  readonly rootPage: unknown
+  readonly texts: readonly string[]
+}
+
+/** How one statement has changed the ordinary tables. */
+export interface SchemaDifference {
+  readonly pairs: readonly Pair[]
+  /** Whether any CREATE statement differs, including those of views and virtual tables. */
+  readonly changesSql: boolean
+}
+
+/** The main schema: its ordinary tables, and the descriptions of those that are captured. */
 export class CapturedSchema {
-  /** All ordinary tables, by their names in lower case. */
-  readonly tables: ReadonlyMap<string, OrdinaryTable>
-  readonly captured: readonly CapturedTable[]
   readonly #own: OwnStatements
   readonly #isFiltered: boolean
-  /**
-   * The CREATE statements of all objects, including views and virtual tables, but not shadow
-   * tables.
-   */
-  readonly #sql: string
+  readonly #captures: (table: string) => boolean
+  /** All objects but shadow tables, by their names in lower case. */
+  readonly #objects = new Map<string, SchemaObject>()
+  readonly #tables = new Map<string, OrdinaryTable>()
+  /** The highest rowid that was read from sqlite_schema. */
+  #lastRowid: number | bigint = 0
 
   /**
    * Reads the schema. It uses PRAGMA statements and not their table-valued functions, because a
@@ -66,57 +74,65 @@ export class CapturedSchema {
    * reused from `earlier`.
    */
   constructor(own: OwnStatements, settings: CaptureSettings, earlier?: CapturedSchema) {
-    const objects = new Map<string, { rootPage: unknown; texts: string[] }>()
-    for (const [table, rootPage, sql] of own.once(OBJECTS)) {
-      const id = foldName(String(table))
-      const object = objects.get(id)
-      if (object) object.texts.push(String(sql))
-      else objects.set(id, { rootPage, texts: [String(sql)] })
-    }
-    const captures = capturedBy(settings)
-    const tables = new Map<string, OrdinaryTable>()
-    for (const [, listed, type, , withoutRowid] of own.once('PRAGMA main.table_list')) {
-      const name = String(listed)
-      const id = foldName(name)
-      const object = objects.get(id)
-      // Shadow tables are ignored. FTS3 creates one during an INSERT, which is not a change of the
-      // schema for a consumer.
-      if (type === 'shadow') objects.delete(id)
-      if (type !== 'table' || !object) continue
-      const sql = object.texts.join(';')
-      const known = earlier?.tables.get(id)
-      const same = known?.sql === sql ? known.captured : undefined
-      const captured = captures(name) ? (same ?? describe(own, name, !!withoutRowid)) : undefined
-      tables.set(id, { name, ...object, sql, captured })
-    }
-    this.tables = tables
-    this.captured = [...tables.values()].flatMap((table) => table.captured ?? [])
     this.#own = own
     this.#isFiltered = settings.tables.length > 0
-    this.#sql = [...objects.values()].flatMap(({ texts }) => texts).join()
+    this.#captures = capturedBy(settings)
+    for (const row of own.once(`${OBJECTS} ORDER BY type <> 'table', rowid`)) this.#addObject(row)
+    for (const row of own.once('PRAGMA main.table_list')) this.#addTable(row, earlier)
+  }
+
+  /** All ordinary tables, by their names in lower case. */
+  get tables(): ReadonlyMap<string, OrdinaryTable> {
+    return this.#tables
+  }
+
+  get captured(): CapturedTable[] {
+    return [...this.#tables.values()].flatMap((table) => table.captured ?? [])
   }
 
   /**
-   * Describes for consumers how the schema has changed from `before` to this one, which must be the
-   * current schema. Returns undefined if the change does not concern them.
-   * @param statement the SQL that changed the schema; undefined if the feed's settings have changed
+   * Adds the object that a CREATE statement has just made, without reading the others again. Returns
+   * undefined, and changes nothing, if the statement may have affected others, as a virtual table does.
    */
-  changeSince(
-    before: CapturedSchema,
-    statement: string | undefined,
-  ): StoredSchemaChange | undefined {
-    const verb = firstWord(statement ?? '')
+  followCreate(): SchemaDifference | undefined {
+    const [row, another] = this.#own.once(`${OBJECTS} AND rowid > ${this.#lastRowid} LIMIT 2`)
+    if (!row || another) return undefined
+    const name = String(row[0])
+    const [listed] = this.#own.once(`PRAGMA main.table_list(${quoteName(name)})`)
+    if (listed?.[2] !== 'table' && listed?.[2] !== 'view') return undefined
+    const old = this.#tables.get(foldName(name))
+    this.#addObject(row)
+    const now = this.#addTable(listed)
+    return { pairs: now ? [[old, now]] : [], changesSql: true }
+  }
+
+  differenceFrom(before: CapturedSchema): SchemaDifference {
     const pairs = pairTables(before.tables, this.tables).filter(
       ([old, now]) => old?.sql !== now?.sql || old?.captured !== now?.captured,
     )
+    const isSame = ([id, { texts }]: [string, SchemaObject]): boolean =>
+      before.#objects.get(id)?.texts.join() === texts.join()
+    const hasSameSql =
+      this.#objects.size === before.#objects.size && [...this.#objects].every(isSame)
+    return { pairs, changesSql: !hasSameSql }
+  }
+
+  /**
+   * Describes for consumers the difference that has led to this schema, which must be the current
+   * one. Returns undefined if the change does not concern them.
+   * @param statement the SQL that changed the schema; undefined if the feed's settings have changed
+   */
+  toChange(
+    { pairs, changesSql }: SchemaDifference,
+    statement: string | undefined,
+  ): StoredSchemaChange | undefined {
+    const verb = firstWord(statement ?? '')
     const tables = pairs.flatMap(([old, now]) => this.#changeOf(old?.captured, now?.captured))
     const isCaptured = ([old, now]: Pair): boolean => Boolean(old?.captured ?? now?.captured)
     // If only listed tables are captured, a statement concerns consumers only if all tables that it
     // changes are captured. One is not enough: renaming a table that is not captured also changes
     // the foreign keys of those that are.
-    const concerns = this.#isFiltered
-      ? pairs.length > 0 && pairs.every(isCaptured)
-      : this.#sql !== before.#sql
+    const concerns = this.#isFiltered ? pairs.length > 0 && pairs.every(isCaptured) : changesSql
     if (tables.length === 0 && !concerns) return undefined
     // A consumer cannot run CREATE TABLE AS, nor a statement on a table that it does not have. So a
     // table that enters or leaves the feed is reported by its stored definition or by DROP TABLE,
@@ -135,14 +151,45 @@ export class CapturedSchema {
    * actions of such a key, or fail.
    * @throws QuorumliteError STATEMENT_REFUSED
    */
-  refuseReferences(): void {
-    for (const { name, sql } of this.tables.values()) {
+  refuseReferences(among: Iterable<OrdinaryTable> = this.tables.values()): void {
+    for (const { name, sql } of among) {
       if (!/sqlite_quorumlite_/i.test(sql)) continue
       const keys = this.#own.once(`PRAGMA main.foreign_key_list(${quoteName(name)})`)
       if (!keys.some((key) => /^sqlite_quorumlite_/i.test(String(key[2])))) continue
       const message = `table ${quoteName(name)} has a foreign key that references an internal change feed table`
       throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: 'Remove the foreign key.' })
     }
+  }
+
+  /** Adds a row of `OBJECTS`. */
+  #addObject([table, rootPage, sql, rowid]: readonly SqlValue[]): void {
+    const id = foldName(String(table))
+    const object = this.#objects.get(id) ?? { rootPage, texts: [] }
+    this.#objects.set(id, { rootPage: object.rootPage, texts: [...object.texts, String(sql)] })
+    if ((rowid as number | bigint) > this.#lastRowid) this.#lastRowid = rowid as number | bigint
+  }
+
+  /** Adds a row of `PRAGMA table_list`, and returns its table if that is an ordinary one. */
+  #addTable(
+    [, listed, type, , withoutRowid]: readonly SqlValue[],
+    earlier?: CapturedSchema,
+  ): OrdinaryTable | undefined {
+    const name = String(listed)
+    const id = foldName(name)
+    const object = this.#objects.get(id)
+    // Shadow tables are ignored. FTS3 creates one during an INSERT, which is not a change of the
+    // schema for a consumer.
+    if (type === 'shadow') this.#objects.delete(id)
+    if (type !== 'table' || !object) return undefined
+    const sql = object.texts.join(';')
+    const known = earlier?.tables.get(id)
+    const same = known?.sql === sql ? known.captured : undefined
+    const captured = this.#captures(name)
+      ? (same ?? describe(this.#own, name, !!withoutRowid))
+      : undefined
+    const table = { name, ...object, sql, captured }
+    this.#tables.set(id, table)
+    return table
   }
 
   #changeOf(old?: CapturedTable, now?: CapturedTable): StoredSchemaChange['tables'] {
@@ -161,9 +208,8 @@ export class CapturedSchema {
   }
 }
 
-const OBJECTS = `SELECT CAST(tbl_name AS TEXT), rootpage, CAST(sql AS TEXT) FROM main.sqlite_schema
-  WHERE sql NOT NULL AND CAST(tbl_name AS TEXT) NOT LIKE 'sqlite\\_%' ESCAPE '\\'
-  ORDER BY type <> 'table', rowid`
+const OBJECTS = `SELECT CAST(tbl_name AS TEXT), rootpage, CAST(sql AS TEXT), rowid FROM main.sqlite_schema
+  WHERE sql NOT NULL AND CAST(tbl_name AS TEXT) NOT LIKE 'sqlite\\_%' ESCAPE '\\'`
 
 type Pair = readonly [old: OrdinaryTable | undefined, now: OrdinaryTable | undefined]
 

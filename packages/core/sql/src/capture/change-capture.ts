@@ -2,6 +2,7 @@ import type { Connection, Statement } from '@quorumlite/sqlite'
 import {
   CAPTURE_SETTINGS_NAME,
   type CaptureSettings,
+  firstWord,
   foldName,
   QuorumliteError,
   quoteName,
@@ -9,7 +10,7 @@ import {
 } from '@quorumlite/wire'
 import { changesRows } from '../execution/prepare-and-run.ts'
 import type { StatementObserver } from '../execution/statement-runner.ts'
-import { CapturedSchema, type CapturedTable } from './captured-schema.ts'
+import { CapturedSchema, type CapturedTable, type SchemaDifference } from './captured-schema.ts'
 import { appendChanges, commitBytesMax, hasChangesTable } from './append-and-expire.ts'
 import { OwnStatements } from './own-statements.ts'
 import { readSettings, readState } from './state-table.ts'
@@ -47,7 +48,7 @@ export class ChangeCapture implements StatementObserver {
   #settingsText: string | undefined
   #hasChangedSchema = false
   #settings!: CaptureSettings
-  #atBegin!: CapturedSchema
+  #atBegin: readonly CapturedTable[] = []
   #schema!: CapturedSchema
   #version = 0
   /**
@@ -98,7 +99,7 @@ export class ChangeCapture implements StatementObserver {
       this.#schemaChanges = []
       this.#schemaChangeBytes = 0
       this.#readSchema(this.#beginVersion!)
-      this.#atBegin = this.#schema
+      this.#atBegin = this.#schema.captured
       this.#settingsText = text
     }
     own.buffer.setLimit(commitBytesMax(own, this.#settings))
@@ -133,8 +134,8 @@ export class ChangeCapture implements StatementObserver {
         buffer: own.buffer,
         tables: this.#tables,
         schemaChanges: this.#schemaChanges,
-        atBegin: this.#atBegin.captured,
-        atCommit: this.#schema.captured,
+        atBegin: this.#atBegin,
+        atCommit: this.#hasChangedSchema ? this.#schema.captured : this.#atBegin,
       })
       own.buffer.clear()
     }
@@ -200,12 +201,12 @@ export class ChangeCapture implements StatementObserver {
 
   #recordSchemaChange(version: number, sql: string | undefined): void {
     const { own } = this
-    const before = this.#schema
     this.#hasChangedSchema = true
     this.#settingsText = undefined
-    this.#readSchema(version)
-    if (sql !== undefined) this.#schema.refuseReferences()
-    const change = this.#schema.changeSince(before, sql)
+    const difference = this.#followSchema(version, sql)
+    if (sql !== undefined)
+      this.#schema.refuseReferences(difference.pairs.flatMap(([, now]) => now ?? []))
+    const change = this.#schema.toChange(difference, sql)
     if (!change) return
     this.#schemaChangeBytes += JSON.stringify(change).length
     if (this.#schemaChangeBytes > SCHEMA_CHANGE_BYTES_MAX) {
@@ -221,20 +222,37 @@ export class ChangeCapture implements StatementObserver {
     }
   }
 
+  #followSchema(version: number, sql: string | undefined): SchemaDifference {
+    const before = this.#schema
+    const created = firstWord(sql ?? '') === 'create' ? before.followCreate() : undefined
+    if (!created) {
+      this.#readSchema(version)
+      return this.#schema.differenceFrom(before)
+    }
+    this.#version = version
+    for (const [old, now] of created.pairs) {
+      if (old?.captured) this.#retire(old.captured)
+      if (now?.captured) this.#register(now.captured)
+    }
+    return created
+  }
+
   #readSchema(version: number): void {
-    const { buffer } = this.own
     this.#schema = new CapturedSchema(this.own, this.#settings, this.#schema)
     this.#version = version
     const current = new Set(this.#schema.captured)
-    for (const [table, number] of this.#numbers) {
-      if (current.delete(table)) continue
-      buffer.retireTable(number)
-      this.#numbers.delete(table)
-    }
-    for (const table of current) {
-      buffer.addTable(table.stored.name, table.columns, table.stored.rowid === 'own')
-      this.#numbers.set(table, this.#tables.push(table) - 1)
-    }
+    for (const table of this.#numbers.keys()) if (!current.delete(table)) this.#retire(table)
+    for (const table of current) this.#register(table)
+  }
+
+  #register(table: CapturedTable): void {
+    this.own.buffer.addTable(table.stored.name, table.columns, table.stored.rowid === 'own')
+    this.#numbers.set(table, this.#tables.push(table) - 1)
+  }
+
+  #retire(table: CapturedTable): void {
+    this.own.buffer.retireTable(this.#numbers.get(table)!)
+    this.#numbers.delete(table)
   }
 
   /**
