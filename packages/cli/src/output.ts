@@ -10,6 +10,7 @@ export function toJson(value: unknown): string {
 
 /** Escapes control characters, which could change the terminal or the lines of a table. */
 export function printable(text: string): string {
+  if (!BEYOND_PRINTABLE_ASCII.test(text)) return text
   return text.replace(CONTROLS, (control) => ESCAPES[control] ?? hexEscape(control))
 }
 
@@ -34,6 +35,7 @@ function hexEscape(control: string): string {
  * could make a value look like another one.
  */
 const CONTROLS = /\p{Cc}|\p{Bidi_Control}|[\u2028\u2029]/gu
+const BEYOND_PRINTABLE_ASCII = /[^ -~]/
 const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 
 export function counted(count: number, noun: string): string {

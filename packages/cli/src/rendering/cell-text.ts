@@ -10,8 +10,9 @@ const TEXT_CHARACTERS_SHOWN = 4_096
 
 /** The complete value on one line. Control characters are escaped. */
 export function formatValue(value: SqlValue): string {
-  if (value instanceof Uint8Array) return `x'${Buffer.from(value).toString('hex')}'`
-  return value === null ? 'NULL' : printable(String(value))
+  if (typeof value === 'string') return printable(value)
+  if (typeof value !== 'object') return `${value}`
+  return value === null ? 'NULL' : `x'${Buffer.from(value).toString('hex')}'`
 }
 
 /** Formats a value for the mode `line`. The text 'NULL' is quoted, to distinguish it from NULL. */

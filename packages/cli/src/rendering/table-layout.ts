@@ -55,14 +55,15 @@ export class TableLayout {
   }
 
   #line(cells: readonly string[], values: readonly SqlValue[] = []): string {
-    return cells
-      .map((cell, i) => {
-        const width = this.#widths[i]!
-        const shown = this.#truncates && !isNumber(values[i]) ? fit(cell, width) : cell
-        return pad(shown, width, this.#isNumeric[i] ? 'right' : 'left')
-      })
-      .join(GAP)
-      .trimEnd()
+    const shown: string[] = []
+    for (let i = 0; i < cells.length; i++) {
+      const width = this.#widths[i]!
+      const cell = this.#truncates && !isNumber(values[i]) ? fit(cells[i]!, width) : cells[i]!
+      const side = this.#isNumeric[i] ? 'right' : 'left'
+      // The spaces after the last cell would be trimmed.
+      shown.push(side === 'left' && i === cells.length - 1 ? cell : pad(cell, width, side))
+    }
+    return shown.join(GAP).trimEnd()
   }
 }
 
