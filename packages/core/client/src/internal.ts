@@ -32,6 +32,13 @@ export {
   usesSeveralDatabases,
 } from './client-internals.ts'
 export { fleetStateOf, reachesFleet, requireAllDatabases } from './fleet-membership.ts'
+export {
+  type CommitListener,
+  type CommitSubscription,
+  replaceCommitWatch,
+  watchAllCommits,
+  watchCommits,
+} from './commit-watch.ts'
 export { MIRRORS } from './reads/attachments.ts'
 export {
   type JobListing,

@@ -45,7 +45,7 @@ export {
   replaceCommitWatch,
   watchAllCommits,
   watchCommits,
-} from './commit-watch.ts'
+} from '@quorumlite/client/internal'
 export { captureAllTables, captureTables, refuseAutomaticFeed } from './capture/automatic-feed.ts'
 export type { ChangeSelection } from './reading/change-reader.ts'
 export { readSchemaObjects } from './reading/read-schema.ts'

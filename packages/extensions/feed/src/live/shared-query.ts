@@ -9,10 +9,9 @@
 import { createHash } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
 import type { Client, Database, DatabaseNotice, Rows } from '@quorumlite/client'
-import { originOf } from '@quorumlite/client/internal'
+import { type CommitSubscription, originOf, watchCommits } from '@quorumlite/client/internal'
 import type { Clock, Timer } from '@quorumlite/runtime'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
-import { type CommitSubscription, watchCommits } from '../commit-watch.ts'
 import type { QueryDefinition } from './query-definition.ts'
 
 export type ValueRows = Rows<SqlValue[]>

@@ -13,10 +13,10 @@ import {
   originOf,
   Semaphore,
   requireAllDatabases,
+  watchAllCommits,
 } from '@quorumlite/client/internal'
 import { backoffMs, type Clock } from '@quorumlite/runtime'
 import { checkOption, checkOptions, QuorumliteError, rule } from '@quorumlite/wire'
-import { watchAllCommits } from '../commit-watch.ts'
 import {
   countWaiting,
   deliverOldest,

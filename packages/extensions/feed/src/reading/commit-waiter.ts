@@ -1,6 +1,6 @@
+import { watchCommits } from '@quorumlite/client/internal'
 import { Wakeup } from '@quorumlite/runtime'
 import { throwIfAborted } from '@quorumlite/wire'
-import { watchCommits } from '../commit-watch.ts'
 import type { Source } from './retrying-source.ts'
 
 /**

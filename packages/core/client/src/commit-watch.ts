@@ -1,15 +1,11 @@
-// Shares one stream of notices among all change feeds and live queries of a client. A notice is a
-// small message from a node, which says that a database was created, changed or dropped.
+// Shares one stream of notices among all change feeds, live queries and lock waiters of a client. A
+// notice is a small message from a node, which says that a database was created, changed or dropped.
 
-import type {
-  Client,
-  CommitNotice,
-  CommitStream,
-  Database,
-  DatabaseNotice,
-} from '@quorumlite/client'
-import { type DatabaseOrigin, originOf } from '@quorumlite/client/internal'
 import { type ErrorCode, type LogPosition, QuorumliteError } from '@quorumlite/wire'
+import type { Client } from './api/client.ts'
+import type { CommitNotice, CommitStream, DatabaseNotice } from './api/commit-stream-types.ts'
+import type { Database } from './api/database.ts'
+import { type DatabaseOrigin, originOf } from './client-internals.ts'
 
 /**
  * Receives the notices of a database. Its methods must not throw. The client has observed each
