@@ -1,7 +1,7 @@
 // A context has the parts of a client that talk to one cluster. A client of several clusters routes
 // each call to the context of the cluster that has its database.
 
-import type { Clock } from '@quorumlite/runtime'
+import type { Clock, Random } from '@quorumlite/runtime'
 import type { IntegerMode, PageCache, QuorumliteError } from '@quorumlite/wire'
 import type { Database } from './api/database.ts'
 import type { AttachOptions, ReadOptions } from './api/options.ts'
@@ -19,6 +19,7 @@ import { endedWrite } from './writes/outcome-resolver.ts'
 /** What all databases of a client share. */
 export interface ClientContext {
   readonly clock: Clock
+  readonly random: Random
   readonly reads: ReadRequests
   /** Set in a process that embeds a node. */
   readonly embedded?: EmbeddedReads | undefined

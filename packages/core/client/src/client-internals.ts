@@ -71,7 +71,7 @@ export function accessRequestsOf(
 /** The client that a database handle belongs to, with that client's settings. */
 export interface DatabaseOrigin extends Pick<
   ClientContext,
-  'clock' | 'integers' | 'timeoutMs' | 'routing'
+  'clock' | 'random' | 'integers' | 'timeoutMs' | 'routing'
 > {
   readonly client: Client
   /** The client itself, or the view of it from `forwarding` that has made the handle. */
@@ -96,7 +96,7 @@ export function originOf(database: Database): DatabaseOrigin {
       'invalid argument: expected a database from open() or connect(), such as ql.db or a client'
     throw new QuorumliteError('INVALID_ARGUMENT', message)
   }
-  const { clock, integers, timeoutMs, forwardedFor, routing } = context
+  const { clock, random, integers, timeoutMs, forwardedFor, routing } = context
   const view = forwardedFor ? client.forwarding(forwardedFor) : client
   return {
     client,
@@ -105,6 +105,7 @@ export function originOf(database: Database): DatabaseOrigin {
     closing: client.closeBegun,
     beforeClose: (finish) => client.beforeClose(finish),
     clock,
+    random,
     integers,
     timeoutMs,
     routing,

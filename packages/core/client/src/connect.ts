@@ -138,6 +138,7 @@ async function createClient(
   })
   const client = new RemoteClient(database, {
     clock,
+    random,
     reads,
     embedded: node && new EmbeddedReads(node, positions, topology),
     pageCache,

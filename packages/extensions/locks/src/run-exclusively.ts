@@ -2,7 +2,8 @@ import type { Database, SqlStatement } from '@quorumlite/client'
 import { originOf } from '@quorumlite/client/internal'
 import { AbortScope, type Clock, settlesWithin, sleep, systemRandom } from '@quorumlite/runtime'
 import { checkOption, checkOptions, QuorumliteError, rule } from '@quorumlite/wire'
-import { LeaseRow, type LeaseState } from './lease-row.ts'
+import { LeaseRow } from './lease-row.ts'
+import { LeaseWaiters } from './lease-waiters.ts'
 
 /** The argument passed to the `runExclusively` callback. */
 export interface Exclusivity {
@@ -44,7 +45,7 @@ const OPTIONS_RULE = rule.object<ExclusiveOptions>({
   signal: rule.signal,
 })
 const LEASE_MS = 15_000
-/** A waiting instance reads the row this often, which is a local read where a node is embedded. */
+/** A waiting instance reads the row at least this often, to notice that the lease has expired. */
 const POLL_MS = 250
 /** A client that closes without a drain still waits this long for the release. */
 const RELEASE_MS = 1_000
@@ -92,7 +93,9 @@ export async function runExclusively<Result>(
   const { signal } = scope
   const run = async (): Promise<Result> => {
     try {
-      const { token, sinceMs } = await acquire(row, leaseMs, clock, signal)
+      const { token, sinceMs } = await LeaseWaiters.inTurn(db, name, signal, (waiters) =>
+        acquire(row, waiters, leaseMs, clock, signal),
+      )
       using held = new AbortScope()
       let lost: QuorumliteError | undefined
       void keepRenewing(row, leaseMs, sinceMs, clock, held.signal).then((why) => {
@@ -106,7 +109,10 @@ export async function runExclusively<Result>(
     } finally {
       scope.detach()
       // This also frees a lease whose acquisition had an unknown outcome. If it fails, the lease expires.
-      if (row.mayBeHeld) await row.release({ timeoutMs: leaseMs }).catch(() => undefined)
+      if (row.mayBeHeld) {
+        await row.release({ timeoutMs: leaseMs }).catch(() => undefined)
+        LeaseWaiters.onReleased(db, name)
+      }
     }
   }
   const running = run()
@@ -120,28 +126,28 @@ export async function runExclusively<Result>(
 /** Waits for the lease. `sinceMs` is a time at which it was certainly not held yet. */
 async function acquire(
   row: LeaseRow,
+  waiters: LeaseWaiters,
   leaseMs: number,
   clock: Clock,
   signal: AbortSignal,
 ): Promise<{ token: number; sinceMs: number }> {
-  let last: { state: LeaseState | undefined; seenMs: number } | undefined
+  const pollMs = Math.min(POLL_MS, leaseMs / RENEWALS_PER_LEASE)
   while (!signal.aborted) {
     try {
-      const state = await row.read({ signal })
-      const isSame =
-        last?.state?.holder === state?.holder && last?.state?.revision === state?.revision
-      if (!last || !isSame) last = { state, seenMs: clock.nowMs() }
+      const { state, seenMs } = await waiters.observe(() => row.read({ signal }))
       const sinceMs = clock.nowMs()
-      if (!state?.holder || row.isOwn(state) || sinceMs - last.seenMs >= state.leaseMs) {
+      if (!state?.holder || row.isOwn(state) || sinceMs - seenMs >= state.leaseMs) {
         const token = await row.take(state, leaseMs, { signal })
         // If the answer has taken long, the lease may be over already. It is then taken again.
         const isFresh = clock.nowMs() - sinceMs < leaseMs / 2
         if (token !== undefined && isFresh && !signal.aborted) return { token, sinceMs }
+        if (token === undefined) waiters.onRaceLost()
       }
+      await waiters.waitForChange(pollMs, signal)
     } catch (error) {
       if (!signal.aborted && !isTransient(error)) throw error
+      await sleep(clock, pollMs, signal)
     }
-    await sleep(clock, Math.min(POLL_MS, leaseMs / RENEWALS_PER_LEASE), signal)
   }
   if (signal.reason instanceof QuorumliteError) throw signal.reason
   throw new QuorumliteError('ABORTED', 'aborted while waiting for the lease', {
