@@ -154,8 +154,8 @@ class JsonParser {
 
   #scalar(): unknown {
     SCALAR.lastIndex = this.#at
-    const [text] = SCALAR.exec(this.#text) ?? []
-    if (!text) throw this.#unexpected()
+    if (!SCALAR.test(this.#text)) throw this.#unexpected()
+    const text = this.#text.slice(this.#at, SCALAR.lastIndex)
     this.#at += text.length
     if (text === 'null') return null
     if (text === 'true' || text === 'false') return text === 'true'

@@ -15,6 +15,8 @@ import { encodeChanges, encodeColumns, encodeError, ROW_SYNTAX } from './encode.
 export const CURSOR_END = '{"type":"replication_index","replication_index":null}\n'
 /** A node may send this many chunks of rows ahead of the reader. A chunk has up to 256 KiB. */
 const CHUNKS_AHEAD = 2
+/** Each HTTP chunk costs both sides a system call, so the chunks of a stream are longer than others. */
+const STREAMED_CHARS = 64 * 1024
 const LINE_SYNTAX: RowSyntax = {
   ...ROW_SYNTAX,
   open: '{"type":"row","row":[',
@@ -104,7 +106,7 @@ export class Cursor {
       for await (const batch of rows.batches()) {
         holdOnly(measureRows(batch).memoryBytes)
         if (exchange.isDue) await exchange.nextQuantum()
-        if (step.wantsRows) yield* joined(encodeRows(batch, LINE_SYNTAX))
+        if (step.wantsRows) yield* joined(encodeRows(batch, LINE_SYNTAX), STREAMED_CHARS)
       }
       yield encodeEnd(NO_RESULT)
       return { result: NO_RESULT }

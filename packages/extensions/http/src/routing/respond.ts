@@ -65,8 +65,11 @@ export async function respondChunks(
 }
 
 /** Joins short pieces of text, each of which would otherwise become an HTTP chunk of its own. */
-export function* joined(pieces: Iterator<string, void>): Generator<string, void> {
-  for (let text; (text = takeText(pieces, PIECE_CHARS));) yield text
+export function* joined(
+  pieces: Iterator<string, void>,
+  chars: number = PIECE_CHARS,
+): Generator<string, void> {
+  for (let text; (text = takeText(pieces, chars));) yield text
 }
 
 /**
