@@ -1,5 +1,5 @@
 import type { AttachOptions, Client, ConsistencyLevel } from '@quorumlite/client'
-import { SqlSession } from '@quorumlite/client/internal'
+import { originOf, SqlSession } from '@quorumlite/client/internal'
 import type { SqlValue } from '@quorumlite/wire'
 import type { OutputMode } from '../rendering/output-modes.ts'
 
@@ -92,6 +92,11 @@ export class Session {
   /** After a transaction is `lost`, statements are rejected until COMMIT, ROLLBACK or BEGIN. */
   get transactionState(): 'none' | 'open' | 'lost' {
     return this.sql.failure ? 'lost' : this.sql.transaction ? 'open' : 'none'
+  }
+
+  /** The time by the client's clock. Only for use after a statement has connected the client. */
+  nowMs(): number {
+    return originOf(this.#client!).clock.nowMs()
   }
 
   get leaderId(): number | undefined {

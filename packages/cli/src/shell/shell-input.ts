@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer'
 import { createInterface, type Interface } from 'node:readline'
 import { Readable } from 'node:stream'
 import type { CommandStreams } from '../command-types.ts'
@@ -12,6 +13,8 @@ export type InputEvent =
 
 export interface ShellInput {
   readonly isInteractive: boolean
+  /** Whether `read` would return a line without waiting or failing. */
+  readonly hasLine: boolean
   /** Waits for a line. The prompt is shown at a terminal only. */
   read(prompt: string): Promise<InputEvent>
   close(): void
@@ -22,6 +25,7 @@ const END: InputEvent = { kind: 'end' }
 /** Lines from a terminal. It is also read while a statement is running, to receive Ctrl-C. */
 export class TerminalInput implements ShellInput {
   readonly isInteractive = true
+  readonly hasLine = false
   readonly #readline: Interface
   readonly #onInterrupt: () => boolean
   /** Events that have not been read yet. */
@@ -84,7 +88,9 @@ export class TerminalInput implements ShellInput {
 export class ScriptInput implements ShellInput {
   readonly isInteractive = false
   readonly #input: CommandStreams['input']
-  readonly #lines: AsyncGenerator<string, undefined>
+  readonly #lines: AsyncGenerator<string[], undefined>
+  /** The lines that have arrived and are unread, the next one last. */
+  #unread: string[] = []
   #isClosed = false
 
   constructor({ input }: CommandStreams) {
@@ -92,10 +98,15 @@ export class ScriptInput implements ShellInput {
     this.#lines = linesOf(input)
   }
 
+  get hasLine(): boolean {
+    return this.#unread.length > 0
+  }
+
   async read(): Promise<InputEvent> {
     try {
-      const next = await this.#lines.next()
-      return next.done ? END : { kind: 'line', text: next.value }
+      if (!this.hasLine) this.#unread = (await this.#lines.next()).value?.reverse() ?? []
+      const text = this.#unread.pop()
+      return text === undefined ? END : { kind: 'line', text }
     } catch (error) {
       // Closing the stream makes a pending read fail.
       if (this.#isClosed) return END
@@ -109,19 +120,31 @@ export class ScriptInput implements ShellInput {
   }
 }
 
-async function* linesOf(input: CommandStreams['input']): AsyncGenerator<string, undefined> {
+/** Yields the lines in groups, none of which is empty. */
+async function* linesOf(input: CommandStreams['input']): AsyncGenerator<string[], undefined> {
   let number = 1
-  // The input is split into lines as latin1, in which each byte is one character. Each line is then
-  // decoded as UTF-8.
-  const decode = (line: string): string =>
-    decodeLines(Buffer.from(line, 'latin1'), 'the script', number++)
-  let rest = ''
-  for await (const chunk of input) {
-    rest += Buffer.from(chunk).toString('latin1')
-    const lines = rest.split('\n')
-    rest = lines.pop() ?? ''
-    for (const line of lines) yield decode(line.endsWith('\r') ? line.slice(0, -1) : line)
+  function* decode(bytes: Buffer): Generator<string[]> {
+    if (isUtf8(bytes)) {
+      const lines = bytes.toString().split('\n')
+      number += lines.length
+      yield lines.map((line) => (line.endsWith('\r') ? line.slice(0, -1) : line))
+      return
+    }
+    // The lines before the invalid one still run. In latin1, each byte is one character.
+    for (const line of bytes.toString('latin1').split('\n'))
+      yield [decodeLines(Buffer.from(line.replace(/\r$/, ''), 'latin1'), 'the script', number++)]
   }
-  if (rest !== '') yield decode(rest)
+  let rest: Buffer[] = []
+  for await (const chunk of input) {
+    const bytes = Buffer.from(chunk)
+    const end = bytes.lastIndexOf('\n')
+    if (end >= 0) {
+      yield* decode(Buffer.concat([...rest, bytes.subarray(0, end)]))
+      rest = []
+    }
+    rest.push(bytes.subarray(end + 1))
+  }
+  const last = Buffer.concat(rest)
+  if (last.length > 0) yield [decodeLines(last, 'the script', number)]
   return undefined
 }

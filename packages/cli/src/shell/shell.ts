@@ -9,6 +9,7 @@ import { runStatement } from './run-statement.ts'
 import { Session, type SessionOptions } from './session.ts'
 import { ScriptInput, type ShellInput, TerminalInput } from './shell-input.ts'
 import { ShellOutput } from './shell-output.ts'
+import { WriteSeries } from './write-series.ts'
 
 export interface ShellOptions extends SessionOptions {
   readonly streams: CommandStreams
@@ -37,6 +38,8 @@ export async function runShell(options: ShellOptions): Promise<number> {
 }
 
 const CONTINUATION_PROMPT = '   ...> '
+/** The writes that share a request may take this long, or a tenth of a lower time limit. */
+const SERIES_MS_MAX = 100
 
 class Shell {
   readonly #options: ShellOptions
@@ -45,6 +48,7 @@ class Shell {
   readonly #input: ShellInput
   readonly #history: History
   readonly #splitter = new StatementSplitter()
+  readonly #series: WriteSeries
   /** Aborts the running statement or dot command. */
   #running: AbortController | undefined
   #hasEnded = false
@@ -54,6 +58,8 @@ class Shell {
     const { streams, signal } = options
     this.#options = options
     this.#session = new Session(options)
+    const seriesMs = Math.min(SERIES_MS_MAX, (options.timeoutMs ?? Infinity) / 10)
+    this.#series = new WriteSeries(() => this.#session.nowMs(), seriesMs)
     this.#output = new ShellOutput(streams.output, options.err)
     this.#history = new History(options.historyFile)
     this.#input = streams.input.isTTY
@@ -113,6 +119,7 @@ class Shell {
    */
   async #runLine(line: string): Promise<boolean> {
     if (!this.#splitter.isPending && line.trimStart().startsWith('.')) {
+      if (!(await this.#flush())) return false
       return this.#attempt((signal) =>
         runDotCommand(line, {
           session: this.#session,
@@ -123,9 +130,35 @@ class Shell {
       )
     }
     for (const statement of this.#splitter.push(`${line}\n`)) {
-      if (this.#hasEnded || !(await this.#runStatement(statement))) return false
+      if (this.#hasEnded) return false
+      const isAdded = this.#mayJoinWrites && this.#series.add(statement)
+      if ((!isAdded || this.#series.isFull) && !(await this.#flush())) return false
+      if (!isAdded && (this.#hasEnded || !(await this.#runStatement(statement)))) return false
     }
-    return true
+    // No statement waits for further input, which may depend on its outcome.
+    return this.#input.hasLine || this.#flush()
+  }
+
+  /** Outside a transaction, each write is a commit of its own, which others can observe. */
+  get #mayJoinWrites(): boolean {
+    const { sql, timer, transactionState } = this.#session
+    return !this.#input.isInteractive && !timer && transactionState === 'open' && !sql.isAutocommit
+  }
+
+  /** Runs the writes that are waiting to share a request. Returns false after an error. */
+  #flush(): Promise<boolean> {
+    return this.#series.flush(async (statements) => {
+      let hasRun = false
+      const runTogether = async (signal: AbortSignal): Promise<void> => {
+        const texts = statements.map(({ text }) => text)
+        hasRun = await this.#session.sql.runSeries(texts, { signal })
+      }
+      if (this.#hasEnded) return false
+      if (statements.length > 1 && !(await this.#attempt(runTogether))) return false
+      for (const statement of hasRun ? [] : statements)
+        if (this.#hasEnded || !(await this.#runStatement(statement))) return false
+      return true
+    })
   }
 
   /**

@@ -45,6 +45,8 @@ import {
 } from './session-transaction.ts'
 
 const BLOCK_SAVEPOINT = 'quorumlite_block'
+/** The driver does not check a call by a quoted name. */
+const READ_COUNTERS = 'SELECT "last_insert_rowid"(), "changes"()'
 
 /**
  * Emulates an SQLite connection on top of the driver, with settings and at most one transaction.
@@ -166,7 +168,7 @@ export class SqlSession<T = Row> {
     const substituted = statements.map(({ parsed, params = [] }) => {
       const each = substituteCounters(this.#settings.textInTransaction(parsed), known)
       if (known && setsChanges(parsed)) known = { ...known, changes: undefined }
-      return { ...each, params }
+      return { sql: each.sql, restore: each.restore, params }
     })
     const texts = substituted.map(({ sql, params }) => ({ sql, params }))
     const before = statements.some(({ parsed }) => this.#settings.protectsChildren(parsed))
@@ -194,6 +196,34 @@ export class SqlSession<T = Row> {
     }
     this.#settings.endTransaction()
     return results
+  }
+
+  /**
+   * Runs INSERT, UPDATE and DELETE statements in one round trip, within the open transaction. They
+   * must not return rows, or call last_insert_rowid() or changes(). Resolves with false if nothing
+   * has changed, as after a failed statement: `run` then has to run them, which reports its error.
+   *
+   * @throws QuorumliteError the error that has ended the transaction
+   */
+  async runSeries(texts: readonly string[], call: SessionCall = {}): Promise<boolean> {
+    const open = this.#open
+    if (!open?.block || open.block.isReadOnly || open.isConcurrent) return false
+    // The line break ends a comment at the end of a statement.
+    const script = ['BEGIN', ...texts, READ_COUNTERS, 'COMMIT'].join('\n;')
+    try {
+      const { rows } = await this.useTransaction(call, (tx) =>
+        tx.execute<[bigint, bigint]>(script, [], { values: true, integers: 'bigint' }),
+      )
+      const [rowid, changes] = rows[0]!
+      const { lastInsertRowid } = this.#counters ?? INITIAL_COUNTERS
+      this.#counters = { lastInsertRowid: rowid || lastInsertRowid, changes: Number(changes) }
+      return true
+    } catch (error) {
+      // Only the next statement shows whether the error has ended the transaction, as OR ROLLBACK does.
+      const probe = abortingWith(call.signal, open.controller, () => txOf(open).query('SELECT 1'))
+      await probe.catch(() => Promise.reject(error as Error))
+      return false
+    }
   }
 
   /** Compiles a statement without running it, within the open transaction if there is one. */

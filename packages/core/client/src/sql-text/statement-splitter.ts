@@ -114,7 +114,7 @@ export class StatementSplitter {
     else if (this.#trigger === 'end') this.#trigger = 'body'
     if (this.#words.length < TRIGGER_WORDS_MAX) {
       this.#words.push(word)
-      if (CREATE_TRIGGER.test(this.#words.join(' '))) this.#trigger = 'body'
+      if (word === 'trigger' && CREATE_TRIGGER.test(this.#words.join(' '))) this.#trigger = 'body'
     }
     if (this.#words.length === 1 && this.#verb === '') this.#verb = word
     const isAfterWith = this.#verb === 'with' && this.#parentheses === 0
