@@ -117,6 +117,17 @@ test('pages and statement logs need the role admin for their own database, until
   expect(await run(root.database('bank').query('select * from t'))).toEqual([])
 })
 
+test('a token cannot reserve keys without inserting', async () => {
+  const { run, root, tokenFor, openRaw } = await startTenants({ nodes: 1 })
+  const shop = root.database('shop')
+  await run(shop.execute('create table item (id integer primary key)'))
+  const raw = await openRaw(await tokenFor('tenant', 'write', 'shop'))
+  const mode = { readOnly: false, consistency: 'linearizable', stalenessMaxMs: 0 } as const
+  const reserve = [{ table: 'item', count: 1_000 }]
+  await raw.ask({ kind: 'begin', value: { database: 'shop', concurrent: true, reserve, ...mode } })
+  expect((await run(shop.execute('insert into item default values'))).lastInsertRowid).toBe(1)
+})
+
 test("a version that two databases share does not reveal the other one's commits", async () => {
   const { cluster, run, tokenFor, openRaw } = await startTenants({ nodes: 1 })
   const raw = await openRaw(await tokenFor('tenant', 'admin', 'shop'))

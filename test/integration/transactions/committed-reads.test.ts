@@ -164,24 +164,20 @@ test('a statement that waits for an unconfirmed transaction keeps its timeout', 
   }))
 
 test.each([
-  ['in the calling thread', 'select amount from payment where id = 1'],
-  ['on the leader', "select amount from payment, pragma_table_info('plain') where id = 1"],
-  [
-    'after it has taken the write lock',
-    'create table more (a); select amount from payment where id = 1',
-  ],
-])('a concurrent transaction sees no unconfirmed write %s', (_, sql) =>
+  ['in the calling thread', true, 'select 1'],
+  ['on the leader', false, 'select 1'],
+  ['after it has taken the write lock', false, 'create table more (a)'],
+])('a concurrent transaction sees no unconfirmed write %s', (_, isEmbedded, first) =>
   withLocalCluster(SCHEMA, async ({ cluster, remote, pause }) => {
-    const db = await cluster.connectingEmbedded(0)
+    const db = await (isEmbedded ? cluster.connectingEmbedded(0) : cluster.connecting())
     await db.query('select 1').then(() => pause(100))
     const tx = await db.begin({ concurrent: true })
-    await tx.query('select 1')
-    await remote.execute('insert into plain values (1)')
     const [leader, ...others] = cluster.machines
     for (const { peerId } of others) cluster.network.partition(leader!.peerId, peerId)
     const write = remote.execute('update payment set amount = 0')
     await pause(20)
-    const reading = tx.execute(sql, [], { values: true }).then(({ rows }) => rows.flat())
+    const read = () => valuesOf(tx, 'select amount from payment where id = 1')
+    const reading = tx.execute(first).then(read)
     expect(await Promise.race([reading, pause(100)])).not.toEqual([0])
     cluster.network.heal()
     await Promise.all([write, reading])

@@ -218,6 +218,19 @@ test('there can be more concurrent transactions than connections', () =>
     expect(await valuesOf(other, 'select id from invoice')).toEqual([keys[0]])
   }))
 
+test('transactions that wait for keys share a reservation', () =>
+  run(embedded, async ({ cluster, db }) => {
+    const all = await Promise.all(Array.from({ length: 30 }, () => db.begin(CONCURRENT)))
+    const timeOf = async (some: typeof all): Promise<number> => {
+      const startMs = cluster.clock.nowMs()
+      await Promise.all(some.map((tx) => keyOf(tx)))
+      return cluster.clock.nowMs() - startMs
+    }
+    const oneMs = await timeOf(all.slice(0, 1))
+    expect(await timeOf(all.slice(1))).toBeLessThan(4 * oneMs)
+    await Promise.all(all.map((tx) => tx.commit()))
+  }))
+
 interface Step {
   /** `#` stands for a key that the cluster generates, and that plain SQLite is given. */
   readonly sql: string
@@ -296,7 +309,7 @@ async function compareWithSqlite(
   }
 }
 
-test('a write token can neither reserve nor supply keys', () =>
+test('a write token cannot supply keys', () =>
   run(withToken, async ({ db }) => {
     const tx = await db.begin(CONCURRENT)
     const parameters = { cells: new Uint8Array(0), names: [] }

@@ -64,6 +64,11 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
+  ...mutantsOfTests('test/integration/page-cache/permissions.test.ts', {
+    'a token cannot reserve keys': {
+      'a token reserves keys': [HANDLER, ' && !this.#stream.principal', ''],
+    },
+  }),
   ...mutantsOfTests('test/integration/transactions/unlocked-transactions.test.ts', {
     'keeps its keys, which every other kind of insert skips': {
       'the leader generates reserved keys': [
@@ -118,8 +123,7 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
         'false',
       ],
     },
-    'a write token can neither reserve nor supply keys': {
-      'a token reserves keys': [HANDLER, ' && !this.#stream.principal', ''],
+    'a write token cannot supply keys': {
       'a token supplies the inputs of a concurrent transaction': [
         EXECUTOR,
         'mayChooseInputs(this.#begin)',

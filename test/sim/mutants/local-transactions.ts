@@ -28,7 +28,7 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
     '12: a callback sees the changes of an unconfirmed transaction': [
       GRANT,
       'isSeen || !this.#committed.isBehind',
-      'true',
+      'isSeen || Boolean(this)',
     ],
     '6: the end of a transaction without writes is not verified': [
       MOVING,

@@ -2,13 +2,7 @@
 // the leader.
 
 import type { Clock } from '@quorumlite/runtime'
-import {
-  isSlowPath,
-  type KeyRange,
-  type KeyRequest,
-  QuorumliteError,
-  type SlowPath,
-} from '@quorumlite/wire'
+import { isSlowPath, QuorumliteError, type SlowPath, type UnlockedWriter } from '@quorumlite/wire'
 import { LOCAL_TRANSACTION_MS } from '../limits.ts'
 import type { EmbeddedReads } from '../reads/embedded-reads.ts'
 import { Deadline } from '../timing/deadline.ts'
@@ -54,7 +48,7 @@ export class ConcurrentBegins {
     }
     const start = { position, nodeId: embedded.nodeId }
     return new UnlockedTransaction(thread, begun, start, {
-      reserve: (wanted) => this.#reserve(mode, wanted, send),
+      reserve: (writer) => this.#reserve(mode, writer, send),
       begin,
     })
   }
@@ -69,15 +63,17 @@ export class ConcurrentBegins {
   /** A reservation waits for the write lock. If that takes long, the statement waits on the leader. */
   async #reserve(
     mode: BeginMode,
-    wanted: () => readonly KeyRequest[],
+    writer: () => UnlockedWriter | undefined,
     send: SendBegin,
-  ): Promise<readonly KeyRange[] | SlowPath> {
+  ): Promise<SlowPath | undefined> {
     using deadline = new Deadline({ clock: this.#clock, timeoutMs: LOCAL_TRANSACTION_MS })
-    const request = async (): Promise<readonly KeyRange[] | SlowPath> => {
-      const reserve = wanted()
-      if (reserve.length === 0) return []
+    const request = async (): Promise<SlowPath | undefined> => {
+      const reserve = writer()?.keysToReserve() ?? []
+      if (reserve.length === 0) return undefined
       const node = await send({ mode: { ...mode, reserve }, deadline, isMove: true })
-      if (node.begun.transaction === 0) return node.begun.reserved ?? []
+      const { transaction, reserved = [] } = node.begun
+      // The spare keys must be added before the next transaction has its turn.
+      if (transaction === 0) return writer()?.addKeys(reserved) ? undefined : 'unsuitable_sql'
       // Until the cluster is upgraded, the leader begins a transaction instead.
       rollBack(node)
       return 'other_release'

@@ -1,6 +1,4 @@
 import {
-  type KeyRange,
-  type KeyRequest,
   type LocalOutcome,
   type LocalTransactions,
   type LocalUnlockedWriter,
@@ -16,8 +14,8 @@ import type { LocalTransaction, NodeTransaction, TransactionStart } from './tran
 
 /** What a concurrent transaction in the calling thread needs from the leader. */
 export interface UnlockedLeader {
-  /** Reserves the keys that `wanted` returns when it is this call's turn. It never rejects. */
-  reserve(wanted: () => readonly KeyRequest[]): Promise<readonly KeyRange[] | SlowPath>
+  /** Gives the writer the keys that it lacks, or returns why that has failed. It never rejects. */
+  reserve(writer: () => UnlockedWriter | undefined): Promise<SlowPath | undefined>
   begin(deadline: Deadline): Promise<NodeTransaction>
 }
 
@@ -75,9 +73,8 @@ export class UnlockedTransaction implements LocalTransaction {
     for (let attempt = await first; ; attempt = await step()) {
       if (attempt === 'again') continue
       if (attempt !== 'needs_keys') return attempt
-      const reserved = await this.#leader.reserve(() => this.#writer?.keysToReserve() ?? [])
-      if (typeof reserved === 'string') return reserved
-      if (this.#writer?.addKeys(reserved) === false) return 'unsuitable_sql'
+      const slowPath = await this.#leader.reserve(() => this.#writer)
+      if (slowPath) return slowPath
     }
   }
 }

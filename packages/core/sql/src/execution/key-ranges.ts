@@ -2,13 +2,15 @@
 
 import type { Clock } from '@quorumlite/runtime'
 import type { KeySource } from '@quorumlite/sqlite'
-import { type KeyRange, malformed } from '@quorumlite/wire'
+import { type KeyRange, type KeyRequest, malformed } from '@quorumlite/wire'
 
 /** Keys that no transaction has taken are given up after this time. */
 export const SPARE_KEYS_MS = 1_000
 /** Keys are reserved ahead only while reservations follow each other within this time. */
 const BUSY_MS = 100
 const SPARE_KEYS_MAX = 1_024
+/** A request gets no further tables that its statement does not need. */
+const TABLES_MAX = 16
 
 /** Parses the first of `count` keys. @throws QuorumliteError MALFORMED */
 export function parseKey(first: string, count: number): bigint {
@@ -60,8 +62,8 @@ export class KeyQueue {
 interface Spare {
   next: bigint
   readonly end: bigint
-  readonly count: number
   readonly reservedAtMs: number
+  taken: number
   hasSkipped: boolean
 }
 
@@ -72,6 +74,8 @@ interface Spare {
 export class SpareKeys {
   readonly #clock: Clock
   readonly #byTable = new Map<string, Spare>()
+  /** The number of keys that statements have lacked since the last request. */
+  readonly #lacking = new Map<string, number>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -91,14 +95,44 @@ export class SpareKeys {
     const first = spare.next
     if (first + BigInt(count) > spare.end) return undefined
     spare.next += BigInt(count)
+    spare.taken += count
     return first
   }
 
-  /** How many keys the next reservation should add to those that are needed. */
-  wanted(table: string): number {
+  /** Counts the keys for which statements wait, so that the next request serves them too. */
+  addLacking(table: string, count: number): void {
+    const total = (this.#lacking.get(table) ?? 0) + count
+    if (total > 0) this.#lacking.set(table, total)
+    else this.#lacking.delete(table)
+  }
+
+  /**
+   * Adds spare keys to a request. Other processes overtake the spare keys of all busy tables at about
+   * the same time, so they are renewed together.
+   */
+  request(needed: readonly KeyRequest[]): KeyRequest[] {
+    if (needed.length === 0) return []
+    const own = new Map(needed.map(({ table, count }) => [table, count]))
+    const requests: KeyRequest[] = []
+    for (const table of new Set([
+      ...own.keys(),
+      ...this.#byTable.keys(),
+      ...this.#lacking.keys(),
+    ])) {
+      const count = own.get(table) ?? 0
+      const waiting = Math.max(0, (this.#lacking.get(table) ?? 0) - count)
+      const spare = Math.min(SPARE_KEYS_MAX, waiting + this.#wanted(table, count > 0))
+      if (count > 0 || (spare > 0 && requests.length < TABLES_MAX))
+        requests.push({ table, count: count + spare })
+    }
+    this.#lacking.clear()
+    return requests
+  }
+
+  #wanted(table: string, isLacking: boolean): number {
     const spare = this.#byTable.get(table)
     if (!spare || this.#clock.nowMs() > spare.reservedAtMs + BUSY_MS) return 0
-    return spare.hasSkipped ? spare.count >> 1 : Math.min(SPARE_KEYS_MAX, 2 * spare.count + 1)
+    return 2 * spare.taken + (isLacking && !spare.hasSkipped ? 1 : 0)
   }
 
   replace(table: string, first: bigint, count: number): void {
@@ -106,6 +140,6 @@ export class SpareKeys {
     for (const [name, spare] of this.#byTable)
       if (reservedAtMs > spare.reservedAtMs + SPARE_KEYS_MS) this.#byTable.delete(name)
     const end = first + BigInt(count)
-    this.#byTable.set(table, { next: first, end, count, reservedAtMs, hasSkipped: false })
+    this.#byTable.set(table, { next: first, end, reservedAtMs, taken: 0, hasSkipped: false })
   }
 }

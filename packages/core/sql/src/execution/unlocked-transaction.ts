@@ -80,23 +80,20 @@ export class UnlockedTransaction implements UnlockedWriter {
     for (const [table, { lowest, count }] of this.#missing) {
       const first = spareKeys.take(table, lowest, count)
       if (first === undefined) continue
+      spareKeys.addLacking(table, -count)
       this.#keys.add(table, first, count)
       this.#missing.delete(table)
     }
-    return [...this.#missing].map(([table, { count }]) => ({
-      table,
-      count: count + spareKeys.wanted(table),
-    }))
+    return spareKeys.request([...this.#missing].map(([table, { count }]) => ({ table, count })))
   }
 
   addKeys(reserved: readonly KeyRange[]): boolean {
     for (const { table, first: text, count } of reserved) {
       const missing = this.#missing.get(table)
-      if (!missing) continue
       const first = parseKey(text, count)
-      const taken = missing.lowest > first ? 0 : Math.min(count, missing.count)
-      if (taken === 0) this.#unreserved.add(table)
-      else this.#keys.add(table, first, taken)
+      const taken = !missing || missing.lowest > first ? 0 : Math.min(count, missing.count)
+      if (taken > 0) this.#keys.add(table, first, taken)
+      else if (missing) this.#unreserved.add(table)
       this.#host.spareKeys.replace(table, first + BigInt(taken), count - taken)
       this.#missing.delete(table)
     }
@@ -143,6 +140,8 @@ export class UnlockedTransaction implements UnlockedWriter {
     })
     const needsKeys = this.#missing.size > 0 && !isSlowPath(outcome)
     this.#keys = needsKeys ? taken : new KeyQueue()
-    return needsKeys ? 'needs_keys' : outcome
+    if (!needsKeys) return outcome
+    for (const [table, { count }] of this.#missing) this.#host.spareKeys.addLacking(table, count)
+    return 'needs_keys'
   }
 }
