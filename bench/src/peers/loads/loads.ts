@@ -126,7 +126,7 @@ const DISTANT_LOADS: readonly RateLoad[] = [
   },
   {
     name: 'save beside concurrent payments',
-    bars: { control: 1 / 1.5, base: false },
+    bars: { control: 0.67, base: false },
     workload: saveBesidePayments,
     concurrent: true,
     embedded: 'follower',
