@@ -1,6 +1,7 @@
 import {
   BATCH_STATEMENTS_MAX,
   type CaptureRequest,
+  checkBatchBytes,
   checkDatabaseName,
   type IntegerMode,
   type LogPosition,
@@ -164,8 +165,12 @@ export class RemoteDatabase implements Database {
     }
     const encoded: Statement[] = []
     try {
-      for (const statement of statements)
-        encoded.push(encodeStatement(statement, undefined, options?.columnTypes))
+      let bytes = 0
+      for (const statement of statements) {
+        const next = encodeStatement(statement, undefined, options?.columnTypes)
+        checkBatchBytes((bytes += next.sql.length + next.parameters.cells.length))
+        encoded.push(next)
+      }
       const span = this.#tracer.startBatch(encoded)
       return (await traced(
         span,

@@ -47,7 +47,10 @@ export interface ConnectOptions {
    * already run.
    */
   readonly integers?: IntegerMode
-  /** The maximum size of the rows that a query or a write returns, in bytes. Default: 128 MiB. */
+  /**
+   * The maximum size of the rows that a query or a write returns, in bytes. As JavaScript objects,
+   * they may take four times as much memory. Default: 128 MiB.
+   */
   readonly rowsBytesMax?: number
   /** This client's default for {@link BeginOptions.concurrent}. Default: false. */
   readonly concurrent?: boolean

@@ -1,10 +1,12 @@
 import {
+  checkRowsMemory,
   decodedBytes,
   malformed,
   type LogPosition,
   ROW_BYTES_MAX,
   type Rows as RowsChunk,
   ROWS_CHUNK_BYTES,
+  rowsMemoryBytes,
   rowsTooLarge,
   type SqlValue,
 } from '@quorumlite/wire'
@@ -17,7 +19,13 @@ export interface QueryFormat extends RowFormat {
   readonly bytesMax: number
 }
 
-/** Builds the result of a query from its chunks. */
+/** Chunks are decoded on arrival until their rows take this fraction of `bytesMax` in memory. */
+const DECODED_EARLY_RATIO = 1 / 4
+
+/**
+ * Builds the result of a query from its chunks. The later chunks of a large result stay encoded
+ * until it is complete, so that a result that turns out to be too large has taken little memory.
+ */
 export class RowAssembler {
   readonly #format: QueryFormat
   readonly #meter: ResultMeter | undefined
@@ -26,6 +34,8 @@ export class RowAssembler {
   #rows: (Row | SqlValue[])[] = []
   #joiner: ChunkJoiner | undefined
   #bytes = 0
+  #memoryBytes = 0
+  readonly #encoded: RowsChunk[] = []
   #last: RowsChunk | undefined
 
   /** With a meter, the caller has to call `release`. */
@@ -49,11 +59,27 @@ export class RowAssembler {
     if (this.#meter)
       this.#hold(chunk ? decodedBytes(chunk.cells, chunk.rowCount) : received.cells.length)
     if (!chunk) return false
-    const rows = formatRows(chunk, this.#columns, this.#format)
-    if (this.#rows.length === 0) this.#rows = rows
-    else for (const row of rows) this.#rows.push(row)
+    // A gateway's meter has its own limit on memory.
+    if (!this.#meter) {
+      this.#memoryBytes += rowsMemoryBytes(chunk.cells, chunk.rowCount, this.#columns.length)
+      checkRowsMemory(this.#memoryBytes, bytesMax)
+    }
+    if (this.#memoryBytes <= bytesMax * DECODED_EARLY_RATIO) this.#decode(chunk)
+    else this.#encoded.push(chunk)
     if (chunk.last) this.#last = chunk
     return chunk.last
+  }
+
+  /**
+   * Decodes one of the chunks that are still encoded, and returns whether any is left. Call it
+   * after the last chunk, until it returns false.
+   *
+   * @throws QuorumliteError INTEGER_OUT_OF_RANGE, MALFORMED
+   */
+  decodeNext(): boolean {
+    const chunk = this.#encoded.shift()
+    if (chunk) this.#decode(chunk)
+    return this.#encoded.length > 0
   }
 
   /** The log position that the rows reflect, if the node has reported one. */
@@ -73,6 +99,12 @@ export class RowAssembler {
 
   release(): void {
     this.#meter?.release(this.#heldBytes)
+  }
+
+  #decode(chunk: RowsChunk): void {
+    const rows = formatRows(chunk, this.#columns!, this.#format)
+    if (this.#rows.length === 0) this.#rows = rows
+    else for (const row of rows) this.#rows.push(row)
   }
 
   #hold(bytes: number): void {

@@ -1,3 +1,4 @@
+import { nextTurn } from '@quorumlite/runtime'
 import {
   type ClientRequestBody,
   encodeStatement,
@@ -254,6 +255,7 @@ export class ReadRequests {
     } finally {
       assembler.release()
     }
+    while (assembler.decodeNext()) await nextTurn(deadline.clock)
     return assembler.finish(this.observe(assembler.position))
   }
 

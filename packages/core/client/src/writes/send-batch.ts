@@ -1,10 +1,9 @@
 import {
+  checkBatchBytes,
   encodeBatch,
   type EncodedWrites,
   encodeWrite,
   type ExecuteBatch,
-  limitExceeded,
-  UPLOADED_BATCH_BYTES_MAX,
 } from '@quorumlite/wire'
 import { INLINE_BATCH_BYTES } from '../limits.ts'
 import type { SettingChange } from '../sql-text/parse-sql.ts'
@@ -45,14 +44,7 @@ function toSend(write: EncodedWrites): SendWrite {
  */
 function toSendUploaded(write: EncodedWrites): SendWrite {
   const encoded = encodeBatch(write)
-  if (encoded.length > UPLOADED_BATCH_BYTES_MAX) {
-    throw limitExceeded(
-      'INVALID_ARGUMENT',
-      'batchBytesMax',
-      `the batch is ${encoded.length} bytes, exceeding the maximum of ${UPLOADED_BATCH_BYTES_MAX}`,
-      { hint: 'Split the batch, or execute its statements individually in a transaction.' },
-    )
-  }
+  checkBatchBytes(encoded.length)
   const source = toRereadable(encoded)
   return (connection, number, until, onSent) =>
     withUpload({ connection, purpose: 'writes', source, deadline: until }, (upload) => {

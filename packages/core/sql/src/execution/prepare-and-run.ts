@@ -138,8 +138,9 @@ function run(connection: Connection, statement: Statement, room: ResultBudget): 
     room.bytesLeft + OUTPUT_SLACK_BYTES,
   )
   if (!done) throw room.exceeded()
-  room.consume(cells.length)
-  return resultOf(connection, statement, rowCount, cells)
+  const result = resultOf(connection, statement, rowCount, cells)
+  room.consume(result)
+  return result
 }
 
 /** True for INSERT, UPDATE, and DELETE: they count changed rows, and can have conflicts. */

@@ -1,5 +1,6 @@
 import {
   BATCH_STATEMENTS_MAX,
+  checkRowsMemory,
   COLUMNS_MAX,
   encodeIntegerCell,
   encodeRecordedResult,
@@ -8,6 +9,7 @@ import {
   limitExceeded,
   QuorumliteError,
   RESULT_PART_BYTES,
+  rowsMemoryBytes,
   rowsTooLarge,
   type Failure,
   type StatementResult,
@@ -31,6 +33,8 @@ export class ResultBudget {
   /** The lowest of the limits for the encoded result. */
   readonly #bytesMax: number
   #bytes = 0
+  /** The memory that the client needs for the decoded rows. */
+  #memoryBytes = 0
 
   /**
    * @param resultBytesMax the node's limit on the size of a result
@@ -51,17 +55,20 @@ export class ResultBudget {
   }
 
   /**
-   * Counts the bytes of more cells.
+   * Counts more rows.
    * @throws QuorumliteError RESULT_TOO_LARGE, or the constructor's `refusal`
    */
-  consume(bytes: number): void {
-    this.#bytes += bytes
+  consume({ cells, rowCount, columns }: StatementResult): void {
+    this.#bytes += cells.length
+    this.#memoryBytes += rowsMemoryBytes(cells, rowCount, columns.length)
     if (this.bytesLeft < 0) throw this.exceeded()
+    checkRowsMemory(this.#memoryBytes, this.#rowsBytesMax)
   }
 
-  /** Gives back the bytes of cells that were counted, but will not be part of the result. */
-  release(bytes: number): void {
-    this.#bytes -= bytes
+  /** Gives back rows that were counted, but will not be part of the result. */
+  release({ cells, rowCount, columns }: StatementResult): void {
+    this.#bytes -= cells.length
+    this.#memoryBytes -= rowsMemoryBytes(cells, rowCount, columns.length)
   }
 
   /**

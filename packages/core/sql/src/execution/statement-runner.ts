@@ -176,7 +176,7 @@ export class StatementRunner {
       timer.check()
       const { kind } = statement
       if (kind === 'ordinary' || kind === 'describes-schema') {
-        budget.release(last.cells.length)
+        budget.release(last)
         last = this.#runOrdinary(statement, text, budget)
         changes += last.changes
       } else if (kind === 'begin') this.#openBlock()

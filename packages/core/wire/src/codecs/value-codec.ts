@@ -9,7 +9,7 @@ import { isFloat32Array, isNumberObject, isUint8Array } from 'node:util/types'
 import type { Parameters } from '../../generated/messages.js'
 import { malformed, QuorumliteError } from '../errors.ts'
 import { limitExceeded } from '../limit-errors.ts'
-import { PARAMETERS_MAX, VALUE_BYTES_MAX } from '../limits.ts'
+import { PARAMETERS_MAX, UPLOADED_BATCH_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts'
 import {
   describeType,
   type IntegerMode,
@@ -73,6 +73,21 @@ export function encodeParameters(parameters: SqlParameters): EncodedParameters {
   return { cells, names }
 }
 
+/**
+ * Call this while a batch is encoded, because many parameters can refer to one large value.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT
+ */
+export function checkBatchBytes(bytes: number): void {
+  if (bytes <= UPLOADED_BATCH_BYTES_MAX) return
+  throw limitExceeded(
+    'INVALID_ARGUMENT',
+    'batchBytesMax',
+    `the batch is at least ${bytes} bytes, exceeding the maximum of ${UPLOADED_BATCH_BYTES_MAX}`,
+    { hint: 'Split the batch, or execute its statements individually in a transaction.' },
+  )
+}
+
 /** Encodes rows of parameters into one buffer, for a statement that runs once for each. */
 export class ParameterRows {
   readonly #names: readonly string[]
@@ -93,6 +108,7 @@ export class ParameterRows {
   /** Appends one row. It throws the same errors as `encodeParameters`. */
   add(values: readonly SqlParameter[]): void {
     const end = this.#bytes + COUNT_BYTES + cellsBytes(values, this.#naming)
+    checkBatchBytes(end)
     if (end > this.#buffer.length) {
       this.#buffer = Buffer.concat([this.#buffer], Math.max(end, 2 * this.#buffer.length))
     }
@@ -166,16 +182,21 @@ export function decodeRows(
 }
 
 /** V8's memory overhead for each row array and each kind of value. */
-export const DECODED_BYTES = { row: 64, null: 8, value: 32, blob: 208 } as const
+export const DECODED_BYTES = { row: 64, null: 8, int32: 32, value: 32, blob: 208 } as const
 
 /** Estimates the memory that `decodeRows` needs for these rows. That can be 50 times their size. */
-export function decodedBytes(cells: Uint8Array, rowCount: number): number {
-  let total = rowCount * DECODED_BYTES.row
+export function decodedBytes(
+  cells: Uint8Array,
+  rowCount: number,
+  overhead: Readonly<Record<keyof typeof DECODED_BYTES, number>> = DECODED_BYTES,
+): number {
+  let total = rowCount * overhead.row
   for (let at = 0; at + TAG_BYTES <= cells.length;) {
     const tag = readInt32(cells, at)
     const [type, bytes] = [tag & 7, tag >>> 3]
-    if (type === CellType.null) total += DECODED_BYTES.null
-    else total += bytes + (type === CellType.blob ? DECODED_BYTES.blob : DECODED_BYTES.value)
+    if (type === CellType.null) total += overhead.null
+    else if (type === CellType.int32) total += bytes + overhead.int32
+    else total += bytes + (type === CellType.blob ? overhead.blob : overhead.value)
     at += cellBytesOf(tag)
   }
   return total
@@ -234,7 +255,9 @@ function encodeCounted(values: readonly SqlParameter[], naming: Naming): Uint8Ar
       `statement has ${values.length} parameters, but the maximum is ${PARAMETERS_MAX}`,
     )
   }
-  const cells = zeroes(COUNT_BYTES + cellsBytes(values, naming))
+  const bytes = COUNT_BYTES + cellsBytes(values, naming)
+  checkBatchBytes(bytes)
+  const cells = zeroes(bytes)
   cells.writeUInt32LE(values.length, 0)
   writeCells(values, cells, COUNT_BYTES)
   return plainView(cells)
