@@ -1,7 +1,7 @@
 // The thread that serves clients also runs Raft. So all work for clients runs in time slices,
 // between which timers fire and messages of peers are read.
 
-import type { Clock } from '@quorumlite/runtime'
+import { type Clock, FairQueue } from '@quorumlite/runtime'
 import type { Channel } from '@quorumlite/transport'
 
 /**
@@ -25,11 +25,9 @@ const TASK_BYTES = 1024
  */
 export class ClientScheduler {
   readonly #clock: Clock
-  /**
-   * The streams that have waiting tasks, by principal. Both the principals and the streams of each
-   * are in the order in which they run next.
-   */
-  readonly #waiting = new Map<number, Set<StreamTasks>>()
+  readonly #rotation = new FairQueue<StreamTasks>(false)
+  /** The streams that are in the rotation. */
+  readonly #waiting = new Set<StreamTasks>()
   /**
    * When the current time slice ends. Undefined until the first task of this turn of the event
    * loop.
@@ -47,8 +45,8 @@ export class ClientScheduler {
 
   /** Gives the stream a quantum, after those that wait already. */
   add(stream: StreamTasks): void {
-    const streams = this.#waiting.get(stream.principal) ?? new Set()
-    this.#waiting.set(stream.principal, streams.add(stream))
+    if (!this.#waiting.has(stream)) this.#rotation.add([stream.principal], stream)
+    this.#waiting.add(stream)
     if (this.#sliceEndMs === undefined) this.#beginSlice()
   }
 
@@ -65,14 +63,9 @@ export class ClientScheduler {
 
   readonly #runWaiting = (): void => {
     this.#sliceEndMs = undefined
-    // The iterator of a Map also visits entries that are added during the loop, so a principal that
-    // is added again gets another quantum.
-    for (const [principal, streams] of this.#waiting) {
-      if (!this.#hasTime()) return
-      const stream = streams.values().next().value!
-      streams.delete(stream)
-      this.#waiting.delete(principal)
-      if (streams.size > 0) this.#waiting.set(principal, streams)
+    while (this.#waiting.size > 0 && this.#hasTime()) {
+      const stream = this.#rotation.take()!
+      this.#waiting.delete(stream)
       const endMs = this.#clock.nowMs() + QUANTUM_MS
       do stream.runNext()
       while (stream.hasNext && this.#clock.nowMs() < endMs)

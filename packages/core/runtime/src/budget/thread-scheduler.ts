@@ -7,8 +7,8 @@
 
 import { nextTick } from 'node:process'
 import { type Clock, queueMicrotask, type Timer } from '../clock.ts'
+import { FairQueue, QUANTUM_MS } from '../fair-queue.ts'
 import type { Account } from './account.ts'
-import { FairQueue, QUANTUM_MS } from './fair-queue.ts'
 
 /** The work for all clients together may take this long in one turn of the event loop. */
 const SLICE_MS = 5
@@ -37,7 +37,7 @@ interface Waiter {
 export class ThreadScheduler {
   readonly #isUnauthenticated: (account: Account) => boolean
   readonly #clock: Clock
-  readonly #queue = new FairQueue<Waiter>(true)
+  readonly #queue = new FairQueue<Waiter, Account>(true)
   /** The account for which the thread works now. */
   #current: Account | undefined
   #startMs = 0

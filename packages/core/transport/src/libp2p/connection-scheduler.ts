@@ -4,7 +4,7 @@
 // read.
 
 import { callbackify, promisify } from 'node:util'
-import type { Clock } from '@quorumlite/runtime'
+import { type Clock, FairQueue } from '@quorumlite/runtime'
 import { CONNECTION_SLICE_MS, CONNECTION_QUANTUM_MS } from '../limits.ts'
 
 /**
@@ -27,7 +27,7 @@ export interface TaskQueue {
 
 export class ConnectionScheduler {
   readonly #clock: Clock
-  readonly #rotation = new Rotation()
+  readonly #rotation = new FairQueue<TaskQueue>(false)
   /** The queues that are in the rotation, or are running at the moment. */
   readonly #waiting = new Set<TaskQueue>()
   #spentMs = 0
@@ -54,7 +54,7 @@ export class ConnectionScheduler {
   add(queue: TaskQueue): void {
     if (this.#waiting.has(queue)) return
     this.#waiting.add(queue)
-    this.#rotation.add(queue.groups, queue)
+    this.#rotation.add([...queue.groups, queue], queue)
     this.#requestSlice()
   }
 
@@ -68,7 +68,7 @@ export class ConnectionScheduler {
     const clock = this.#clock
     const sliceEndMs = clock.nowMs() + CONNECTION_SLICE_MS
     while (this.#waiting.size > 0 && clock.nowMs() < sliceEndMs) {
-      const queue = this.#rotation.take()
+      const queue = this.#rotation.take()!
       const quantumEndMs = clock.nowMs() + CONNECTION_QUANTUM_MS
       do {
         queue.runNext()
@@ -82,28 +82,5 @@ export class ConnectionScheduler {
     this.#spentMs = 0
     this.#isSliceDue = false
     if (this.#waiting.size > 0) this.#requestSlice()
-  }
-}
-
-/** Round robin between groups, and within each group between its members. */
-class Rotation {
-  /** The groups or queues at this level, in the order in which they run next. */
-  readonly #members = new Map<string | TaskQueue, Rotation | TaskQueue>()
-
-  add([group, ...subgroups]: readonly string[], queue: TaskQueue): void {
-    if (group === undefined) return void this.#members.set(queue, queue)
-    const rotation = (this.#members.get(group) as Rotation | undefined) ?? new Rotation()
-    this.#members.set(group, rotation)
-    rotation.add(subgroups, queue)
-  }
-
-  /** Removes and returns the queue that runs next. The rotation must not be empty. */
-  take(): TaskQueue {
-    const [key, member] = this.#members.entries().next().value!
-    this.#members.delete(key)
-    if (!(member instanceof Rotation)) return member
-    const queue = member.take()
-    if (member.#members.size > 0) this.#members.set(key, member)
-    return queue
   }
 }

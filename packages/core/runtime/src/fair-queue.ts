@@ -1,31 +1,34 @@
-import type { Account } from './account.ts'
-
 /** The thread time that an account gets in each round of the round robin. */
 export const QUANTUM_MS = 1
 
-interface Level<T> {
+/** An account in a deficit round robin. */
+interface Credited {
+  creditMs: number
+}
+
+interface Level<T, Account> {
   /** The accounts below this one that have waiting items, in the order in which they are served. */
-  readonly below: Map<Account, Level<T>>
+  readonly below: Map<Account, Level<T, Account>>
   readonly items: T[]
   /** The account below this one that had the last quantum. */
   last?: Account
 }
 
 /**
- * A queue that is fair among accounts. Each item waits under the path of its account. Principals
- * are served round-robin, as are the addresses of each principal, and the holdings of each address.
- * So a client that floods the queue delays only its own items.
+ * A queue that is fair among accounts. Each item waits under a path of accounts, the widest first,
+ * such as a principal, an address and a connection. The accounts at each level are served
+ * round-robin, so a client that floods the queue delays only its own items.
  */
-export class FairQueue<T> {
+export class FairQueue<T, Account = unknown> {
   size = 0
-  readonly #top: Level<T> = { below: new Map(), items: [] }
+  readonly #top: Level<T, Account> = { below: new Map(), items: [] }
   readonly #usesCredit: boolean
 
   /**
    * @param usesCredit whether the queue is a deficit round robin, in which an account is served
-   * until its `creditMs` is spent. Otherwise it gets one item in each round
+   * until its `creditMs` is spent. Otherwise it gets one item in each round, and can be any value
    */
-  constructor(usesCredit: boolean) {
+  constructor(usesCredit: Account extends Credited ? boolean : false) {
     this.#usesCredit = usesCredit
   }
 
@@ -56,14 +59,14 @@ export class FairQueue<T> {
       levels[i - 1]!.below.delete(path[i - 1]!)
   }
 
-  /** Removes and returns the next item. Skips the items of principals that `mayRun` rejects. */
+  /** Removes and returns the next item. Skips the widest accounts that `mayRun` rejects. */
   take(mayRun: (party: Account) => boolean = () => true): T | undefined {
     for (const party of this.#top.below.keys())
       if (mayRun(party)) return this.#takeFrom(this.#top, mayRun)
     return undefined
   }
 
-  #takeFrom(level: Level<T>, mayRun?: (account: Account) => boolean): T {
+  #takeFrom(level: Level<T, Account>, mayRun?: (account: Account) => boolean): T {
     if (level.items.length > 0) {
       this.size--
       return level.items.shift()!
@@ -71,7 +74,8 @@ export class FairQueue<T> {
     // An account is served until its credit is spent. This also holds if its work is a chain
     // of short steps, between which it has no item in the queue.
     const { last } = level
-    const resumed = this.#usesCredit && last && last.creditMs > 0 && level.below.get(last)
+    const resumed =
+      this.#usesCredit && last && (last as Account & Credited).creditMs > 0 && level.below.get(last)
     if (resumed && (!mayRun || mayRun(last))) {
       const item = this.#takeFrom(resumed)
       if (isEmpty(resumed)) level.below.delete(last)
@@ -80,8 +84,9 @@ export class FairQueue<T> {
     // The iterator of a Map also visits the entries that this loop moves to the end.
     for (const [account, next] of level.below) {
       if (mayRun && !mayRun(account)) continue
-      if (this.#usesCredit && account.creditMs <= 0) account.creditMs += QUANTUM_MS
-      const isServed = !this.#usesCredit || account.creditMs > 0
+      const credited = this.#usesCredit ? (account as Account & Credited) : undefined
+      if (credited && credited.creditMs <= 0) credited.creditMs += QUANTUM_MS
+      const isServed = !credited || credited.creditMs > 0
       const item = isServed ? this.#takeFrom(next) : undefined
       level.below.delete(account)
       if (!isEmpty(next)) level.below.set(account, next)
@@ -93,6 +98,6 @@ export class FairQueue<T> {
   }
 }
 
-function isEmpty<T>({ below, items }: Level<T>): boolean {
+function isEmpty<T, Account>({ below, items }: Level<T, Account>): boolean {
   return below.size === 0 && items.length === 0
 }
