@@ -13,6 +13,7 @@ import { HAS_ROUND_TRIP, runWithRoundTrip } from './round-trip.ts'
 import type { Suite } from './suite.ts'
 import { archive } from './suites/archive.ts'
 import { failover } from './suites/failover.ts'
+import { features } from './suites/features.ts'
 import { footprint } from './suites/footprint.ts'
 import { hostile } from './suites/hostile.ts'
 import { memory } from './suites/memory.ts'
@@ -26,6 +27,7 @@ import { writes } from './suites/writes.ts'
 const SUITES: readonly Suite[] = [
   writes,
   peers,
+  features,
   failover,
   restart,
   footprint,

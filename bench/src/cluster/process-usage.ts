@@ -39,6 +39,13 @@ export function cpuSeconds(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND
 }
 
+/** CPU time of the children of this process that have exited. */
+export function childrenCpuSeconds(): number {
+  // proc(5): fields 16 and 17.
+  const fields = statOf(process.pid)
+  return (Number(fields[13]) + Number(fields[14])) / TICKS_PER_SECOND
+}
+
 /**
  * Returns a function for the CPU time in seconds since this call. It counts nanoseconds,
  * where `cpuSeconds` counts hundredths, but it misses threads that have ended meanwhile.

@@ -19,6 +19,7 @@ export const LIBSQL_PACKAGE = 'libsql@0.5.29'
 export interface NativeDatabase {
   prepare(sql: string): NativeStatement
   exec(sql: string): unknown
+  function(name: string, body: (...args: never[]) => unknown): unknown
   close(): unknown
 }
 
@@ -28,6 +29,7 @@ export interface NativeStatement {
   run(...params: readonly unknown[]): unknown
   all(...params: readonly unknown[]): unknown[]
   get(...params: readonly unknown[]): unknown
+  iterate(): Iterable<unknown>
   raw(): this
   pluck(): this
 }

@@ -42,6 +42,13 @@ export const SMOKE_TESTS: Readonly<Record<string, SmokeTest>> = {
     results: { 'backup lag': [...RATE, 'lagP99Ms', 'lagMaxMs', 'commits'] },
   },
   failover: { results: { failover: ['medianMs', 'worstMs', 'rounds'] } },
+  features: {
+    only: ['bulk inserts: http', 'pipe a dump', 'migrations: embedded'],
+    results: each(
+      ['bulk inserts: http', 'pipe a dump into the shell: cli', 'migrations: embedded'],
+      ['cpuMs', 'growth', 'peakMiB', 'cpuOfNative'],
+    ),
+  },
   footprint: {
     only: ['first query', 'idle gateway', 'failover'],
     results: each(
