@@ -172,6 +172,8 @@ test.each([
     const db = await (isEmbedded ? cluster.connectingEmbedded(0) : cluster.connecting())
     await db.query('select 1').then(() => pause(100))
     const tx = await db.begin({ concurrent: true })
+    // BEGIN is sent with the first statement.
+    await tx.query('select 1')
     const [leader, ...others] = cluster.machines
     for (const { peerId } of others) cluster.network.partition(leader!.peerId, peerId)
     const write = remote.execute('update payment set amount = 0')
