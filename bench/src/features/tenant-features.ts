@@ -5,7 +5,8 @@ import { migrateAll } from 'quorumlite'
 import { checkCount, concurrently, type Feature, type Work } from './feature.ts'
 import { runCli, type Site } from './sites.ts'
 
-const DATABASES = 1_000
+/** Ten times as many, and the default database, stay within the limit of a cluster. */
+const DATABASES = 999
 
 async function createTenants({ client }: Site, count: number): Promise<void> {
   await client.execute('CREATE TABLE visit (page TEXT)')
@@ -50,7 +51,7 @@ export const TENANT_FEATURES: readonly Feature[] = [
   },
   {
     name: 'migrate all databases',
-    size: DATABASES / 10,
+    size: 100,
     interfaces: ['embedded', 'connect'],
     prepare: async (site, size) => {
       await createTenants(site, size)
