@@ -56,9 +56,11 @@ export function formatMessage(message: Message): string {
       parts.push(`at ${message.snapshot?.metadata.index}/${message.snapshot?.metadata.term}`)
       break
     case MessageType.readIndex:
+    case MessageType.termCheck:
       parts.push(`read ${context}`)
       break
     case MessageType.readIndexResponse:
+    case MessageType.termCheckResponse:
       parts.push(`read ${context} at ${index}`)
       break
     case MessageType.transferLeader:

@@ -132,5 +132,6 @@ export function drawOptions(plan: CorePlan, random: SeededRandom): NodeOptions {
     maxAppendsInFlight: random.pick([1, 1, 2, Number.MAX_SAFE_INTEGER]),
     maxUncommittedBytes: random.pick([20, 200, 1 << 20]),
     deferCommits: random.chance(0.5),
+    hasDirectReads: () => true,
   }
 }

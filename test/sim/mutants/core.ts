@@ -133,8 +133,8 @@ const SIMULATED = mutantsOf('core', {
   ],
   'a response confirms reads that were requested later': [
     'raft/src/read-index.ts',
-    'return this.#sent.splice(0, at + 1).flat()',
-    'return at < 0 ? [] : this.#sent.splice(0).flat()',
+    'this.#sent.splice(0, at + 1).flat()',
+    'at < 0 ? [] : this.#sent.splice(0).flat()',
   ],
   'heartbeats commit entries that the follower may not have': [
     'raft/src/roles/leader.ts',

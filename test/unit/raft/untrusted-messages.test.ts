@@ -117,7 +117,8 @@ describe('a message', () => {
     const campaigns = [MessageType.preVote, MessageType.vote]
     const fields = { index: 9, logTerm: 1, reject: false }
     for (const type of Object.values(MessageType)) {
-      const isRequest = type >= MessageType.readIndex && type !== MessageType.readIndexResponse
+      const { readIndex, transferLeader, termCheck } = MessageType
+      const isRequest = [readIndex, transferLeader, termCheck].includes(type as never)
       const isLeaders = [
         MessageType.append,
         MessageType.heartbeat,
@@ -226,7 +227,7 @@ describe('any message', () => {
     }),
   })
   const anyMessage: fc.Arbitrary<Message> = fc.record({
-    type: fc.integer({ min: 0, max: 15 }) as fc.Arbitrary<MessageType>,
+    type: fc.integer({ min: 0, max: 17 }) as fc.Arbitrary<MessageType>,
     from: fc.integer({ min: 0, max: 5 }),
     to: fc.constant(1),
     term: number,
@@ -263,6 +264,7 @@ describe('any message', () => {
     const { readIndex, transferLeader } = MessageType
     const { appendResponse, heartbeatResponse, voteResponse, preVoteResponse } = MessageType
     const types: MessageType[] = [readIndex, transferLeader]
+    types.push(MessageType.termCheck, MessageType.termCheckResponse)
     types.push(appendResponse, heartbeatResponse, voteResponse, preVoteResponse)
     const fromNonMember = fc
       .tuple(anyMessage, fc.constantFrom(...types), fc.integer({ min: 4, max: 9 }))

@@ -170,7 +170,7 @@ describe('integers', () => {
 
 describe('invalid messages', () => {
   test.each([
-    ['a Raft message of unknown type', () => decodeRaftFrame(raftFrame({ type: 15 }))],
+    ['a Raft message of unknown type', () => decodeRaftFrame(raftFrame({ type: 17 }))],
     ['a Raft message of a former type', () => decodeRaftFrame(raftFrame({ type: 14 }))],
     ['a Raft message without type', () => decodeRaftFrame(raftFrame({}))],
     [

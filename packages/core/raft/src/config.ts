@@ -143,6 +143,11 @@ export interface RaftConfig {
    * is set. The function is ignored once the leader has committed an entry.
    */
   readonly mayEarlierLeasesLast?: () => boolean
+  /**
+   * Whether members confirm their reads in one round trip instead of two. Return true only if all
+   * members know the message `termCheck`. The default is false.
+   */
+  readonly hasDirectReads?: () => boolean
 }
 
 /** The validated options with all defaults. */
@@ -173,6 +178,7 @@ export function resolveConfig(config: RaftConfig): ResolvedConfig {
     isSpare: config.isSpare ?? (() => false),
     holdsLease: config.holdsLease ?? (() => false),
     mayEarlierLeasesLast: config.mayEarlierLeasesLast ?? (() => false),
+    hasDirectReads: config.hasDirectReads ?? (() => false),
   }
   check(resolved)
   return resolved

@@ -17,6 +17,8 @@ const COUNTER_MAX = 2 ** 52
  */
 const LEAD_MAX = 2 ** 30
 
+const TYPES: ReadonlySet<number> = new Set(Object.values(MessageType))
+
 /**
  * Whether a correct node could have sent this message. Does not depend on the state of this node.
  */
@@ -39,7 +41,7 @@ export function isWellFormed(message: Message): boolean {
     isNumber(message.trust, LogTrust.trusted) &&
     message.trust <= LogTrust.witness &&
     areMarks(message.marks, term)
-  if (!isShaped || !isNumber(type, MessageType.preVote) || type > MessageType.transferLeader) {
+  if (!isShaped || !TYPES.has(type)) {
     return false
   }
   if (isRequestInNoTerm(message)) {
@@ -93,11 +95,14 @@ function isRoundInRange(raft: Raft, { term, context }: Message): boolean {
 }
 
 /**
- * Whether the message is a request to the leader. Such requests carry no term, so that they cannot
- * depose the leader.
+ * Whether the message is a request that carries no term, so that it cannot depose the leader.
  */
 export function isRequestInNoTerm(message: Message): boolean {
-  return message.type === MessageType.readIndex || message.type === MessageType.transferLeader
+  return (
+    message.type === MessageType.readIndex ||
+    message.type === MessageType.transferLeader ||
+    message.type === MessageType.termCheck
+  )
 }
 
 /** Whether the message is of a type that only the leader of its term sends. */
@@ -114,6 +119,7 @@ export function isResponse(message: Message): boolean {
   return (
     message.type === MessageType.appendResponse ||
     message.type === MessageType.heartbeatResponse ||
+    message.type === MessageType.termCheckResponse ||
     message.type === MessageType.voteResponse ||
     message.type === MessageType.preVoteResponse
   )

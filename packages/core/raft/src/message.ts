@@ -48,11 +48,18 @@ export const MessageType = {
   snapshot: 9,
   /** The leader tells the target of a leadership transfer to campaign at once. */
   timeoutNow: 10,
-  /** A node asks the leader for the index at which a read may run. `term` is 0. */
+  /**
+   * A node asks the leader for the index at which a read may run. `term` is 0. `logTerm` is the
+   * sender's term if the sender may count toward the quorum that confirms the read.
+   */
   readIndex: 11,
   readIndexResponse: 12,
   /** A node asks the leader to transfer the leadership to node `context`. `term` is 0. */
   transferLeader: 13,
+  /** A member asks the voters for their terms, to confirm the read request `context`. `term` is 0. */
+  termCheck: 15,
+  /** The leader's response has the index at which the reads may run, or 0 if it cannot tell. */
+  termCheckResponse: 16,
 } as const
 export type MessageType = (typeof MessageType)[keyof typeof MessageType]
 
@@ -88,8 +95,8 @@ export interface Message {
   from: NodeId
   to: NodeId
   /**
-   * The sender's term. A pre-vote and its grant carry the requested term instead, and `readIndex`
-   * and `transferLeader` carry 0.
+   * The sender's term. A pre-vote and its grant carry the requested term instead, and `readIndex`,
+   * `transferLeader` and `termCheck` carry 0.
    */
   term: Term
   /** Term of the entry at `index` (or at `rejectHint` in a rejection). */

@@ -19,6 +19,7 @@ import {
   type Term,
 } from './entry.ts'
 import { ConfChangeRefusedError, NotLeaderError } from './errors.ts'
+import { attestedTerm, witnessedIndex } from './roles/direct-reads.ts'
 import { flushFollower, retryForwardedReads } from './roles/follower.ts'
 import {
   flushLeader,
@@ -101,6 +102,17 @@ export class RawNode {
   /** Whether the log has a configuration change that is not applied, committed or not. */
   get hasConfChangeInLog(): boolean {
     return this.#raft.log.hasConfChange()
+  }
+
+  /** The term, if this node may count toward the quorum that confirms a read; otherwise 0. */
+  get attestedTerm(): Term {
+    return attestedTerm(this.#raft)
+  }
+
+  /** Whether this node is the leader, and forms a quorum by itself. */
+  get leadsAlone(): boolean {
+    const { id, role, tracker } = this.#raft
+    return role === 'leader' && tracker.isQuorum([id])
   }
 
   /** The index that the leader would have committed without read leases; 0 if they delay nothing. */
@@ -295,6 +307,14 @@ export class RawNode {
     }
     raft.forwardedReads.add(context)
     return 'accepted'
+  }
+
+  /**
+   * Returns a read index without any message, for a caller that will check that each of `witnesses`
+   * had `term` as its `attestedTerm` after the read began. Returns 0 if that would not be enough.
+   */
+  witnessedIndex(term: Term, witnesses: readonly NodeId[]): Index {
+    return witnessedIndex(this.#raft, term, witnesses)
   }
 
   /**

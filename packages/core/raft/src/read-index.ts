@@ -81,12 +81,22 @@ export class LeaderReads {
   }
 }
 
+/** The responses to a `termCheck`. */
+export interface TermCheck {
+  /** The leader's commit index; 0 until the leader has responded. */
+  index: Index
+  /** The nodes that were in the current term after the reads began. */
+  readonly witnesses: NodeId[]
+}
+
 /**
  * The reads that a follower forwards. All reads that wait when a Ready is taken are sent as one
  * request, with the context of the last one. A response also answers all earlier requests, because
  * its index is more recent.
  */
 export class ForwardedReads {
+  /** By the context of their request, until that is answered. */
+  readonly termChecks: Map<number, TermCheck> = new Map()
   #waiting: number[] = []
   #sent: (readonly number[])[] = []
   #ticksSinceSent = 0
@@ -123,7 +133,11 @@ export class ForwardedReads {
   /** Removes and returns the contexts that a response answers; none for a repeated response. */
   answered(context: number): readonly number[] {
     const at = this.#sent.findIndex((batch) => batch.at(-1) === context)
-    return this.#sent.splice(0, at + 1).flat()
+    const contexts = this.#sent.splice(0, at + 1).flat()
+    for (const each of contexts) {
+      this.termChecks.delete(each)
+    }
+    return contexts
   }
 
   /** Removes and returns all contexts, when the leader changes. */
@@ -131,6 +145,7 @@ export class ForwardedReads {
     const contexts = [...this.#sent.flat(), ...this.#waiting]
     this.#waiting = []
     this.#sent = []
+    this.termChecks.clear()
     return contexts
   }
 }

@@ -25,7 +25,10 @@ const FIELDS = [
 /** A Raft message of any type that fits the state of its receiver, except for one number. */
 export function drawRaftMessage(random: Random, from: number, { raft }: Replica): Message {
   const type = pick(random, Object.values(MessageType))
-  const hasTerm = type !== MessageType.readIndex && type !== MessageType.transferLeader
+  const hasTerm =
+    type !== MessageType.readIndex &&
+    type !== MessageType.transferLeader &&
+    type !== MessageType.termCheck
   const message = createMessage(type, from, raft.id, hasTerm ? raft.term : 0)
   message.index = raft.commit
   message.logTerm = raft.term

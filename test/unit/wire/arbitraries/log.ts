@@ -1,4 +1,4 @@
-import type { ConfState, Message, MessageType, Snapshot } from '@quorumlite/raft'
+import { type ConfState, type Message, MessageType, type Snapshot } from '@quorumlite/raft'
 import type {
   DatabaseState,
   EntryBodies,
@@ -27,7 +27,7 @@ const snapshot: Arbitrary<Snapshot> = fc.record({
 
 const raftMessage: Arbitrary<Message> = fc
   .record({
-    type: fc.integer({ min: 1, max: 13 }) as Arbitrary<MessageType>,
+    type: fc.constantFrom(...Object.values(MessageType)),
     from: natural,
     to: natural,
     term: natural,

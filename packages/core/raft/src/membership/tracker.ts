@@ -98,6 +98,10 @@ export class Tracker {
     return this.#quorumIndex(this.#roundOf)
   }
 
+  isQuorum(ids: readonly NodeId[]): boolean {
+    return this.#quorumIndex((id) => (ids.includes(id) ? 1 : 0)) > 0
+  }
+
   resetVotes(): void {
     this.#votes.clear()
   }

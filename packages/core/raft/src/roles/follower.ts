@@ -1,6 +1,7 @@
 // The follower, and the handling of leader messages in all roles.
 
 import { campaign } from './candidate.ts'
+import { attestedTerm, countTerm, requestTerms } from './direct-reads.ts'
 import type { Raft } from '../raft.ts'
 import { type Index, NO_NODE, type Snapshot } from '../entry.ts'
 import { normalizeConfState } from '../membership/membership.ts'
@@ -18,6 +19,8 @@ export function stepFollower(raft: Raft, message: Message): StepOutcome {
       return stepTimeoutNow(raft, message)
     case MessageType.readIndexResponse:
       return stepReadIndexResponse(raft, message)
+    case MessageType.termCheckResponse:
+      return stepTermCheckResponse(raft, message)
     case MessageType.readIndex:
     case MessageType.transferLeader:
       return 'notLeader'
@@ -202,9 +205,18 @@ function stepReadIndexResponse(raft: Raft, message: Message): StepOutcome {
     raft.catchUp.index ??= message.index
     return 'accepted'
   }
-  const contexts = raft.forwardedReads.answered(message.context)
+  return answerForwarded(raft, message.context, message.index)
+}
+
+function stepTermCheckResponse(raft: Raft, message: Message): StepOutcome {
+  const index = countTerm(raft, message)
+  return index > 0 ? answerForwarded(raft, message.context, index) : 'ignored'
+}
+
+function answerForwarded(raft: Raft, request: number, index: Index): StepOutcome {
+  const contexts = raft.forwardedReads.answered(request)
   for (const context of contexts) {
-    raft.answerRead(raft.id, context, message.index)
+    raft.answerRead(raft.id, context, index)
   }
   return contexts.length > 0 ? 'accepted' : 'ignored'
 }
@@ -212,7 +224,10 @@ function stepReadIndexResponse(raft: Raft, message: Message): StepOutcome {
 /** Called for every Ready: sends one request to the leader for all reads since the last one. */
 export function flushFollower(raft: Raft): void {
   if (raft.forwardedReads.hasWaiting) {
-    askLeader(raft, raft.forwardedReads.send())
+    const context = raft.forwardedReads.send()
+    // The leader's response comes a round trip later, and helps if too few voters respond in time.
+    askLeader(raft, context)
+    requestTerms(raft, context)
   }
 }
 
@@ -226,6 +241,8 @@ export function retryForwardedReads(raft: Raft): void {
 
 function askLeader(raft: Raft, context: number): void {
   if (raft.leader !== NO_NODE) {
-    raft.send(MessageType.readIndex, raft.leader, 0).context = context
+    const request = raft.send(MessageType.readIndex, raft.leader, 0)
+    request.context = context
+    request.logTerm = attestedTerm(raft)
   }
 }

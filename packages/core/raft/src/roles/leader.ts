@@ -2,6 +2,7 @@
 
 import { assert } from '../assert.ts'
 import { type ConfChange, encodeConfChange } from '../membership/conf-change.ts'
+import { witnessedIndex } from './direct-reads.ts'
 import type { Raft } from '../raft.ts'
 import { type Entry, EntryType, type Index, NO_NODE, type NodeId } from '../entry.ts'
 import {
@@ -21,6 +22,7 @@ import {
   isSpare,
   maybeFinishTransfer,
   sendDueAppends,
+  shareCommitWith,
   stepDownIfKnown,
 } from './replicate-and-commit.ts'
 import { becomeTrusted, noteTrust, raiseMarks } from './rollback.ts'
@@ -56,13 +58,25 @@ export function stepLeader(raft: Raft, message: Message): StepOutcome {
     case MessageType.heartbeatResponse:
       return stepHeartbeatResponse(raft, progress, message)
     case MessageType.readIndex:
-      raft.reads.add({ from: message.from, context: message.context })
-      return 'accepted'
+      return stepReadIndex(raft, progress, message)
     case MessageType.transferLeader:
       return transferTo(raft, message.context) === 'started' ? 'accepted' : 'ignored'
     default:
       return 'ignored'
   }
+}
+
+function stepReadIndex(raft: Raft, progress: Progress, message: Message): StepOutcome {
+  const { from, context, logTerm } = message
+  const index = witnessedIndex(raft, logTerm, [from])
+  if (index === 0) {
+    raft.reads.add({ from, context })
+    return 'accepted'
+  }
+  // The reads wait for this commit index, which no heartbeat brings.
+  shareCommitWith(raft, progress)
+  raft.answerRead(from, context, index)
+  return 'accepted'
 }
 
 function stepAppendResponse(raft: Raft, progress: Progress, message: Message): StepOutcome {

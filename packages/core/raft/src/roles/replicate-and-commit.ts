@@ -47,7 +47,7 @@ function isConfChangeAwaitingApply(raft: Raft): boolean {
 }
 
 /** Sends the commit index to one peer that does not know it. */
-function shareCommitWith(raft: Raft, progress: Progress): void {
+export function shareCommitWith(raft: Raft, progress: Progress): void {
   if (progress.canBumpCommit(raft.log.committed)) {
     sendAppend(raft, progress, true)
   }

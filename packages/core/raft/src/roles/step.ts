@@ -2,6 +2,7 @@
 // role.
 
 import { stepCandidate } from './candidate.ts'
+import { stepTermCheck } from './direct-reads.ts'
 import type { Raft } from '../raft.ts'
 import { NO_NODE } from '../entry.ts'
 import { stepFollower, stepLeaderMessage, stepTimeoutNow } from './follower.ts'
@@ -31,6 +32,9 @@ export function step(raft: Raft, message: Message): StepOutcome {
   }
   if (message.marks.length > 0) {
     learnMarks(raft, message.marks)
+  }
+  if (message.type === MessageType.termCheck) {
+    return stepTermCheck(raft, message)
   }
   if (isRequestInNoTerm(message)) {
     return raft.role === 'leader' ? stepLeader(raft, message) : 'notLeader'

@@ -139,6 +139,8 @@ const MESSAGE_TYPES: Readonly<Record<MessageType, true>> = {
   11: true,
   12: true,
   13: true,
+  15: true,
+  16: true,
 }
 const ENTRY_TYPES: Readonly<Record<EntryType, true>> = { 0: true, 1: true }
 
