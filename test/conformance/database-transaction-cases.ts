@@ -93,7 +93,7 @@ export function testTransactions(on: DatabaseHarness): void {
       'keep their %s snapshot and block no writes, even if they move to another thread',
       async (consistency) => {
         await on.db.waitFor(on.client.position!)
-        // A stale transaction needs no read lease, so it always begins in the calling thread if it can.
+        // A stale transaction needs no confirmation, so it always begins in the calling thread if it can.
         const options = { readOnly: true, consistency } as const
         const read = async (tx: Transaction) => {
           const before = await rowsOf(tx, BALANCES)

@@ -13,6 +13,8 @@ export interface Layer {
     | 'core'
     | 'core-rollback'
     | 'leases'
+    | 'pauses'
+    | 'pauses-control'
     | 'full'
     | 'transactions'
     | 'page-cache'

@@ -4,6 +4,8 @@ export const LAYER_NAMES = [
   'core',
   'core-rollback',
   'leases',
+  'pauses',
+  'pauses-control',
   'full',
   'transactions',
   'page-cache',
@@ -25,6 +27,10 @@ export async function loadLayer(name: LayerName): Promise<Layer> {
       return (await import('./core/run.ts')).coreRollbackLayer
     case 'leases':
       return (await import('./leases/run.ts')).leaseLayer
+    case 'pauses':
+      return (await import('./leases/run.ts')).pauseLayer
+    case 'pauses-control':
+      return (await import('./leases/run.ts')).pauseControlLayer
     case 'full':
       return (await import('./full/layer.ts')).fullLayer
     case 'transactions':

@@ -13,6 +13,8 @@ To run 10,000 new seeds, replay one seed, or replay it with a trace:
   --layer NAME        core (default): Raft only, with simulated disks and networks, for thousands of steps per seed;
                       core-rollback: like core, but disks are also restored to earlier states;
                       leases: Raft with read leases and calling-thread reads, under rapid faults and clock errors;
+                      pauses: the same with virtual machines whose clocks stop, and each setting of readLeases;
+                      pauses-control: the same pauses with readLeases: true, which have to cause stale reads;
                       full: complete nodes with SQLite, storage, server and driver;
                       formation: complete nodes that start in any order, change addresses and lose their disks;
                       transactions: short runs of complete nodes, with most transactions in application threads;

@@ -423,6 +423,7 @@ export class InlineCluster {
     const transport: Dialer = {
       peerId,
       inProcessNodeId: nodeId,
+      distrustsClocks: !node.info.trustsClocks,
       open: async (to, ...rest) =>
         to.endsWith(`/p2p/${peerId}`) ? node.connect(peerId) : network!.open(to, ...rest),
       close: () => Promise.resolve(),

@@ -149,6 +149,22 @@ test.runIf(release)(
       await start(i, build)
       await lead(i)
       await acknowledgeMore(load, 50)
+      // Both drivers read a new write from the leader, and from followers of both releases.
+      for (const reader of [client, oldClient]) {
+        for (const readFrom of [
+          undefined,
+          undefined,
+          undefined,
+          undefined,
+          idOf(0),
+          idOf(1),
+          idOf(2),
+        ]) {
+          const { position } = await oldClient.execute('create table if not exists probe (v)')
+          const rows = await reader.query('select 1', [], { readFrom })
+          expect(rows.position.index).toBeGreaterThanOrEqual(position.index)
+        }
+      }
     }
     await replace(0, NEW)
     await replace(0, OLD)

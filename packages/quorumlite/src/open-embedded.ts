@@ -128,7 +128,7 @@ export class QuorumliteHandle implements Quorumlite {
   }
 
   get node(): NodeInfo {
-    const { info } = this.#node
+    const { trustsClocks: _internal, ...info } = this.#node.info
     return { ...info, addresses: info.addresses.map(formatAddress) }
   }
 

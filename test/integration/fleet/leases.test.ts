@@ -6,7 +6,7 @@ const COUNT = { sql: 'select count(*) from t', parameters: NO_PARAMETERS }
 
 test('a follower that has stored a release does not read the old copy under its lease', async () => {
   const { world, fleet, run, create, copiesOf } = await startFleet({
-    optionsOf: (name) => ({ nodes: name === 'c1' ? 3 : 1 }),
+    optionsOf: (name) => ({ nodes: name === 'c1' ? 3 : 1, node: { readLeases: true } }),
   })
   await create('a', 'c1')
   const { home } = world
@@ -22,7 +22,10 @@ test('a follower that has stored a release does not read the old copy under its 
     return decodeRows(rows.cells, rows.rowCount, rows.columns)[0]![0]
   }
   // The first reads make the follower ask for a lease.
-  while ((await run(countLocally())) === undefined) await world.clock.advance(50)
+  while (!home.node(follower).server.replica.status().hasReadLease) {
+    await run(countLocally())
+    await world.clock.advance(50)
+  }
 
   const moving = fleet.move('a', 'c2')
   const copyAt = (machine: number): string =>

@@ -23,7 +23,8 @@ const DAY_MS = 86_400_000
 const directory = makeDirectory('leases')
 const boardFile = join(directory, 'board')
 const children: Subprocess[] = []
-const shared = { peers: await freeAddresses(SERVICES.length), secret: generateSecret() }
+const peers = await freeAddresses(SERVICES.length)
+const shared = { peers, secret: generateSecret(), readLeases: true }
 
 afterAll(async () => {
   await Promise.all(children.map((child) => child.kill()))

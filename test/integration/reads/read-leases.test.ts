@@ -10,7 +10,7 @@ let cluster: InlineCluster
 let client: Client
 let slowMachine: number | undefined
 
-async function start(node: InlineNodeOptions = {}): Promise<void> {
+async function start(node: InlineNodeOptions = { readLeases: true }): Promise<void> {
   slowMachine = undefined
   const diskDelayMs = (machine: number): number => (machine === slowMachine ? 10 : 0.05)
   cluster = await InlineCluster.start({ seed: SEED, node, diskDelayMs })

@@ -8,6 +8,7 @@ import { SEED } from '../../support/seed.ts'
 test.each([
   [200, 'core'],
   [50, 'leases'],
+  [15, 'pauses'],
   [3, 'full'],
   [2, 'formation'],
   [3, 'transactions'],

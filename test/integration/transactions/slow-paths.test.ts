@@ -118,7 +118,11 @@ test('each call that leaves the thread is counted once, with its reason', () =>
       'transaction error': running("insert or rollback into t (v) values ('taken')"),
       'transaction option': () => db.transaction((tx) => tx.query('select 1'), { long: true }),
       'transaction open_too_long': () => db.transaction(() => pause(300)),
-      'query no_lease': () => pause(5_000).then(() => db.query('select 1')),
+      'query no_lease': () => {
+        context.cluster.network.partition('peer-1', 'peer-0')
+        void pause(300).then(() => context.cluster.network.heal())
+        return db.query('select 1')
+      },
     }
     for (const [path, call] of Object.entries(calls))
       expect(await slowPathsOf(context, () => codeOf(call()))).toEqual({ [path]: 1 })

@@ -193,6 +193,8 @@ export function drawPlan(random: SeededRandom): FullPlan {
         scrubCycleMs: 0,
       },
       timing: random.pick([DEFAULT_TIMING, COARSE_TIMING]),
+      // By default, no read of a node in one thread relies on its lease.
+      ...(drift > 0 && { readLeases: true }),
     },
     pipeline: random.chance(0.9),
     fanOut: random.pick(FAN_OUTS),

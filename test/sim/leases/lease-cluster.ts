@@ -19,6 +19,7 @@ export interface LeaseClusterOptions {
   readonly isSticky: boolean
   readonly rateOf: (id: number) => number
   readonly hostOffsetMs: () => number
+  readonly modeOf?: (id: number) => LeaseNodeOptions['mode']
   readonly delayMs: (id: number, what: Parameters<LeaseNodeOptions['delayMs']>[0]) => number
   /** Returns the delay of each copy of a frame that arrives: none if it is lost. */
   readonly route: (from: number, to: number, frame: RaftFrame) => readonly number[]
@@ -140,6 +141,7 @@ export class LeaseCluster {
       clock: new MachineClock(this.clock, rateOf(id)),
       hostTimers: this.clock,
       hostOffsetMs: hostOffsetMs(),
+      mode: this.#options.modeOf?.(id),
       random: this.#random,
       history: this.history,
       isSticky,

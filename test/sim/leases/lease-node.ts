@@ -10,7 +10,9 @@ import {
   HistoryCheck,
   RaftMessageReceiver,
   StateMachine,
+  ReadConfirmations,
   ReadIndexBatcher,
+  type ReadLeaseMode,
   ReadLeases,
   type ReadyHandlers,
   ReadyLoop,
@@ -31,6 +33,7 @@ import { type Clock, type Random, sleep, Wakeup } from '@quorumlite/runtime'
 import { NO_PARAMETERS, type RaftFrame } from '@quorumlite/wire'
 import type { MachineClock } from '../full/cluster/machine-clock.ts'
 import { DATABASE, type History, QUERIES, type Query } from './history.ts'
+import { HostThread } from './host-thread.ts'
 import type { MemoryStorage } from '../core/memory-storage.ts'
 
 const TICK_MS = 100
@@ -51,6 +54,8 @@ export interface LeaseNodeOptions {
   readonly hostTimers: Clock
   /** How far the monotonic clock of the host thread is ahead of that of the replica worker. */
   readonly hostOffsetMs: number
+  /** The node's `readLeases`. Without it, the node reads only under its lease, and confirms nothing. */
+  readonly mode: ReadLeaseMode | undefined
   readonly random: Random
   readonly history: History
   /** Whether followers ignore elections while they hear from a leader. */
@@ -67,6 +72,9 @@ export class LeaseNode {
   readonly leases: ReadLeases
   readonly loop: ReadyLoop
   readonly messages: RaftMessageReceiver
+  readonly host: HostThread
+  readonly mode: ReadLeaseMode
+  readonly confirmations: ReadConfirmations
   readonly shared = new SharedLease()
   /** The configuration at the applied index. */
   confState: ConfState
@@ -86,6 +94,7 @@ export class LeaseNode {
     this.#options = options
     this.id = id
     this.clock = clock
+    this.mode = options.mode ?? true
     this.confState = storage.initialState().confState
     this.#appliedIndex = this.#publishedIndex = storage.firstIndex() - 1
     const registry = new LeaseRegistry(clock)
@@ -99,6 +108,7 @@ export class LeaseNode {
       checkQuorum: isSticky,
       preVote: isSticky,
       deferCommits: true,
+      hasDirectReads: () => true,
       holdsLease: (peer) => registry.has(peer),
       mayEarlierLeasesLast: () => registry.guardMs > 0,
     })
@@ -119,7 +129,8 @@ export class LeaseNode {
       readIndexes,
       clock,
       random,
-      mayRequest: () => true,
+      trustsClocks: this.mode === true,
+      mayRequest: () => this.mode !== false,
       mayHold: () => true,
       send: (to, lease) => options.send(to, { messages: [], lease }),
       wake: () => loop.wake(),
@@ -146,19 +157,29 @@ export class LeaseNode {
     this.loop = loop
     this.leases = leases
     this.#readIndexes = readIndexes
-    const hostClock = createHostClock(clock, options.hostTimers, options.hostOffsetMs)
+    const host = (this.host = new HostThread(clock, options.hostTimers, options.hostOffsetMs))
+    const link = { request: this.#request.bind(this), block: this.#block.bind(this) }
+    this.confirmations = new ReadConfirmations(link, host, this.mode)
     const timeline = new SharedTimeline()
     timeline.update(new Uint8Array(16))
-    this.#publication = new Wakeup(hostClock)
-    this.#reader = new CallingThreadReader(this.#databases(), timeline, this.shared, hostClock)
+    this.#publication = new Wakeup(host)
+    this.#reader = new CallingThreadReader(
+      this.#databases(),
+      timeline,
+      this.shared,
+      this.confirmations,
+      host,
+    )
     loop.start(this.#handlers())
     clock.setTimer(random.next() * TICK_MS, () => this.#tick())
   }
 
-  /** A linearizable query in the host thread. Resolves with whether the node has answered it. */
-  async read(query: Query): Promise<boolean> {
+  /**
+   * A linearizable query in the host thread, which has to see the entries up to `seenIndex`. Resolves
+   * with whether the node has answered it.
+   */
+  async read(query: Query, seenIndex = this.#options.history.seenIndex): Promise<boolean> {
     const { history } = this.#options
-    const { seenIndex } = history
     const statement = { sql: QUERIES[query], parameters: NO_PARAMETERS }
     const answer = await this.#reader.query(ADDRESS.name, statement, 'linearizable')
     if (typeof answer === 'string' || this.#isStopped) return false
@@ -191,6 +212,38 @@ export class LeaseNode {
     this.loop.stop()
     if (isGraceful) this.leases.stop()
     this.clock.stop()
+  }
+
+  /** Has the replica worker confirm a round. The answer is an event, unless `take` returns true. */
+  #request(round: number, take: (index: number) => boolean = () => false): void {
+    const { clock, host } = this
+    if (this.#options.mode === undefined) return this.confirmations.onAnswer(round, 0, 0)
+    clock.setImmediate(() => {
+      const startMs = clock.nowMs()
+      this.leases.confirm((index) => {
+        const tookMs = clock.nowMs() - startMs
+        if (!take(index)) host.post(() => this.confirmations.onAnswer(round, index, tookMs))
+      })
+    })
+  }
+
+  #block(round: number, timeoutMs: number, resume: (index: number | undefined) => void): void {
+    const unblock = this.host.block()
+    let isBlocked = true
+    const take = (index: number | undefined): boolean => {
+      if (!isBlocked) return false
+      isBlocked = false
+      unblock(() => resume(index))
+      return true
+    }
+    // The timeout does not pass while the machine's clock is stopped.
+    const endMs = this.clock.nowMs() + timeoutMs
+    const expire = (): void =>
+      void this.#options.hostTimers.setTimer(timeoutMs / 4, () =>
+        isBlocked && this.clock.nowMs() < endMs ? expire() : take(undefined),
+      )
+    expire()
+    this.#request(round, take)
   }
 
   #tick(): void {
@@ -266,7 +319,7 @@ export class LeaseNode {
   #publishLater(index: number): void {
     this.clock.setTimer(this.#options.delayMs('publish'), () => {
       this.#publishedIndex = Math.max(this.#publishedIndex, index)
-      this.#publication.wake()
+      this.host.post(() => this.#publication.wake())
     })
   }
 
@@ -296,16 +349,5 @@ export class LeaseNode {
         },
       },
     }
-  }
-}
-
-/** The host thread has the clocks of its machine, but its monotonic one counts from another origin. */
-function createHostClock(machine: Clock, timers: Clock, offsetMs: number): Clock {
-  return {
-    nowMs: () => machine.nowMs() + offsetMs,
-    wallMs: () => machine.wallMs(),
-    // The addition lets a wait end although the machine's clock is slower than that of the timers.
-    setTimer: (delayMs, callback) => timers.setTimer(delayMs + 1, callback),
-    setImmediate: (callback) => timers.setImmediate(callback),
   }
 }

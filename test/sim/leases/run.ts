@@ -1,6 +1,10 @@
 // Runs one seed of the layer `leases`: a few virtual seconds in which all nodes read all the time,
 // under faults that come much faster than in the full layer. A lease lasts a quarter of a second, so
 // the situations that matter need several faults within that time.
+//
+// The layer `pauses` adds virtual machines that are paused with both clocks stopped, and applications
+// with each setting of `readLeases`. In `pauses-control`, all nodes have `readLeases: true`, so the
+// same pauses have to cause stale reads.
 
 import { ConfChangeType, MessageType } from '@quorumlite/raft'
 import type { RaftFrame } from '@quorumlite/wire'
@@ -8,6 +12,7 @@ import { createTracedClock } from '../full/cluster/traced-clock.ts'
 import type { Layer } from '../layer.ts'
 import { SeededRandom } from '../random.ts'
 import { Trace } from '../trace.ts'
+import { Application } from './application.ts'
 import { CHANGE_NAMES } from './history.ts'
 import { LeaseCluster } from './lease-cluster.ts'
 import { type LeaseNode } from './lease-node.ts'
@@ -36,6 +41,11 @@ const FAULTS = [
   'checkpoint',
 ] as const
 type Fault = (typeof FAULTS)[number]
+type Variant = 'leases' | 'pauses' | 'pauses-control'
+
+const QUERY_MIX = ['view', 'view', 'view', 'anyTable', 'barrier'] as const
+/** The mean time between two pauses of virtual machines. */
+const VM_PAUSE_MS = 500
 
 /** Each seed has its own weather, so that some are calm enough for leases to last. */
 function drawPlan(random: SeededRandom) {
@@ -56,6 +66,14 @@ function drawPlan(random: SeededRandom) {
   }
 }
 
+/** Most seeds have few other faults, so that machines are paused while they hold leases. */
+function drawPausePlan(random: SeededRandom): ReturnType<typeof drawPlan> {
+  const plan = { ...drawPlan(random), voters: random.pick([3, 5]) }
+  if (random.chance(0.4)) return plan
+  const lateFrames = random.pick([0, 0.02, 0.1])
+  return { ...plan, lateFrames, lateMs: 10, lostFrames: 0, memberChanges: 0, faults: [] }
+}
+
 class LeaseRun {
   readonly cluster: LeaseCluster
   readonly #random: SeededRandom
@@ -68,11 +86,14 @@ class LeaseRun {
   /** Nodes whose host thread is paused, and nodes whose application does not read. */
   readonly #pausedHosts = new Set<number>()
   readonly #idleHosts = new Set<number>()
+  readonly #variant: Variant
+  readonly #applications = new WeakMap<LeaseNode, Application>()
   #nextNewId: number
 
-  constructor(seed: number, trace: Trace) {
+  constructor(seed: number, trace: Trace, variant: Variant) {
     const random = (this.#random = new SeededRandom(seed))
-    const plan = (this.#plan = drawPlan(random))
+    const plan = (this.#plan = variant === 'leases' ? drawPlan(random) : drawPausePlan(random))
+    this.#variant = variant
     this.#trace = trace
     this.#nextNewId = plan.voters + 1
     trace.line(0, `plan ${JSON.stringify(plan)}`)
@@ -84,6 +105,7 @@ class LeaseRun {
       isSticky: plan.isSticky,
       rateOf: () => 1 + random.pick([-DRIFT, DRIFT]),
       hostOffsetMs: () => random.pick([-200, 0, 800]),
+      modeOf: () => this.#drawMode(),
       delayMs: (_id, what) => this.#delayMs(what === 'disk' ? plan.lateWrites : plan.lateApplies),
       route: (from, to, frame) => this.#route(from, to, frame),
     })
@@ -97,10 +119,19 @@ class LeaseRun {
     this.#repeat(plan.writeMs, () => this.#write())
     if (plan.faults.length > 0)
       this.#repeat(plan.faultMs, () => this.#inject(this.#random.pick(plan.faults)))
+    if (this.#variant !== 'leases') this.#repeat(VM_PAUSE_MS, () => this.#pauseMachine())
     await clock.runUntil(() => history.violations.length > 0, DURATION_MS)
+    if (this.#variant === 'pauses-control' && history.violations[0]?.endsWith('seen before'))
+      return coverage.count('stale read')
     if (history.violations.length > 0)
       throw new Error(`at ${clock.nowMs().toFixed(1)} ms, ${history.violations[0]}`)
     coverage.count('entry committed', history.seenIndex)
+  }
+
+  #drawMode(): LeaseNode['mode'] | undefined {
+    if (this.#variant === 'leases') return undefined
+    const modes = ['confirmed', 'confirmed', 'confirmed', 'confirmed', false, true] as const
+    return this.#variant === 'pauses' ? this.#random.pick(modes) : true
   }
 
   #repeat(meanMs: number, action: () => void): void {
@@ -114,13 +145,54 @@ class LeaseRun {
     const { coverage } = this.cluster
     const node = this.#anyNode()
     if (this.#pausedHosts.has(node.id) || this.#idleHosts.has(node.id)) return
-    const query = this.#random.pick(['view', 'view', 'view', 'anyTable', 'barrier'] as const)
-    void node
-      .read(query)
-      .then((isAnswered) =>
-        coverage.count(isAnswered ? `read of ${query}` : 'read left to the leader'),
-      )
+    const query = this.#random.pick(QUERY_MIX)
+    if (this.#variant !== 'leases')
+      this.#applicationOf(node).request([query, this.#random.pick(QUERY_MIX), 'view'])
+    else
+      void node
+        .read(query)
+        .then((isAnswered) =>
+          coverage.count(isAnswered ? `read of ${query}` : 'read left to the leader'),
+        )
     if (!node.clock.isPaused && node.readInReplica()) coverage.count('read in the replica')
+  }
+
+  #applicationOf(node: LeaseNode): Application {
+    const { history, coverage } = this.cluster
+    const poolSize = (): number => this.#random.pick([1, 2, Infinity])
+    const application =
+      this.#applications.get(node) ??
+      new Application(node, history, poolSize(), (what) => coverage.count(what))
+    this.#applications.set(node, application)
+    return application
+  }
+
+  /** Pauses a machine, usually in the middle of a confirmation. Its requests wait in their sockets. */
+  #pauseMachine(): void {
+    const random = this.#random
+    const node = (random.chance(0.5) && this.#anyLeader()) || this.#anyNode()
+    const { id, clock, host, raft } = node
+    if (node.mode === true && this.#variant === 'pauses') return
+    const application = this.#applicationOf(node)
+    application.request(['view', 'view', 'view'])
+    const spanMs = random.between(300, 700)
+    this.#later(random.next() * 3, () => {
+      if (clock.isPaused || node !== this.cluster.node(id)) return
+      const losesPackets = random.chance(0.5)
+      const what = `pause of a ${raft.role === 'leader' ? 'leader' : 'follower'}`
+      this.#log(`${what}, node ${id}, for ${spanMs.toFixed(0)} ms`)
+      this.cluster.coverage.count(`${what} ${losesPackets ? 'with' : 'without'} packet loss`)
+      clock.freeze()
+      host.setPaused(true)
+      if (losesPackets) this.#separate([id], spanMs + random.pick([0, 50]))
+      if (raft.role === 'leader') this.#electSoon()
+      this.#later(spanMs, () => {
+        application.notePause()
+        // Either thread may be the first to run again.
+        this.#later(random.pick([0, 2]), () => clock.resume())
+        this.#later(random.pick([0, 2]), () => host.setPaused(false))
+      })
+    })
   }
 
   #write(): void {
@@ -284,18 +356,35 @@ const LEASE_COUNTERS: readonly string[] = [
   'snapshot finished',
 ]
 
-export const leaseLayer: Layer = {
-  name: 'leases',
-  coverage: [{ seeds: 100, counters: LEASE_COUNTERS }],
-  floors: {},
-  seedLimitMs: 30_000,
-  async run(seed, write) {
-    const trace = new Trace(write)
-    const run = new LeaseRun(seed, trace)
-    const failure = await run.run().then(
-      () => undefined,
-      (error: unknown) => (error instanceof Error ? (error.stack ?? error.message) : String(error)),
-    )
-    return { seed, failure, hash: trace.hash, counts: run.cluster.coverage.toRecord() }
-  },
+const PAUSE_COUNTERS: readonly string[] = [
+  ...['leader', 'follower'].flatMap((role) =>
+    ['with', 'without'].map((loss) => `pause of a ${role} ${loss} packet loss`),
+  ),
+  ...['confirmed', 'false', 'true'].map((mode) => `read with readLeases ${mode}`),
+  'read in a chain',
+  'read in a paused chain',
+  'wait for a connection',
+]
+
+export const leaseLayer: Layer = createLayer('leases', 100, LEASE_COUNTERS)
+export const pauseLayer: Layer = createLayer('pauses', 100, PAUSE_COUNTERS)
+export const pauseControlLayer: Layer = createLayer('pauses-control', 20, ['stale read'])
+
+function createLayer(name: Variant, seeds: number, counters: readonly string[]): Layer {
+  return {
+    name,
+    coverage: [{ seeds, counters }],
+    floors: {},
+    seedLimitMs: 30_000,
+    async run(seed, write) {
+      const trace = new Trace(write)
+      const run = new LeaseRun(seed, trace, name)
+      const failure = await run.run().then(
+        () => undefined,
+        (error: unknown) =>
+          error instanceof Error ? (error.stack ?? error.message) : String(error),
+      )
+      return { seed, failure, hash: trace.hash, counts: run.cluster.coverage.toRecord() }
+    },
+  }
 }

@@ -21,9 +21,8 @@ const IS_VALID = 'nowMs < this.#load(END) && wallMs < this.#load(WALL_END)'
 const HAS_PASSED = 'clock.nowMs() >= ms || clock.wallMs() >= wallMs'
 const IS_OUTDATED = 'term !== this.#term || hasConfChangeInLog'
 const IS_KEPT = 'request < first || request > last'
-const CHECK_LEASE = "if (isLinearizable && !this.#hasLease(nowMs)) return 'no_lease'"
-const LOAD_INDEX =
-  'const index = isLinearizable ? this.#requiredIndex(address, statement.sql) : minimum'
+const CHECK_LEASE = 'return this.#hasLease(nowMs) && ('
+const RUN = 'const run = (): LocalAnswer'
 
 export const LEASE_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('leases', {
@@ -133,10 +132,10 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     ],
     '5: a lease begins without the end of the log': [
       HOLDER,
-      'setAll(Math.max(index, this.#notedIndex))',
+      'setAll(Math.max(index, this.#notedIndex, this.#confirmedIndex))',
       'setAll(index)',
     ],
-    '6: a query does not check the lease': [READER, CHECK_LEASE, ''],
+    '6: a query does not check the lease': [READER, CHECK_LEASE, 'return nowMs > -Infinity && ('],
     '6: a query ignores the common index': [
       READER,
       'const { common } = required',
@@ -245,8 +244,8 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     'if a renewal reaches the leader after a commit without the holder': {
       '5: a renewal does not raise the common index': [
         HOLDER,
-        'shared.required.raiseCommon(index)',
-        '',
+        'shared.required.raiseCommon(index)\n    this.#end = end',
+        'this.#end = end',
       ],
     },
     'if the former leader is the only voter that knows of the lease': {
@@ -272,8 +271,8 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   ...mutantsOfTests('test/unit/node/host/calling-thread-reader.test.ts', {
     'loads the required indexes after it has checked the lease': {
       '6: a query loads the indexes before it checks the lease': [
-        [READER, LOAD_INDEX, ''],
-        [READER, CHECK_LEASE, `${LOAD_INDEX}\n${CHECK_LEASE}`],
+        [READER, CHECK_LEASE, 'return nowMs > -Infinity && ('],
+        [READER, RUN, `if (isLinearizable && !this.#hasLease(nowMs)) return 'no_lease'\n${RUN}`],
       ],
     },
     'finds its tables again after a change of the schema': {

@@ -2,6 +2,7 @@
 
 import { SeededRandom } from '../random.ts'
 import { BLOCK_MUTANTS } from './blocks.ts'
+import { CONFIRMED_READ_MUTANTS } from './confirmed-reads.ts'
 import { CORE_MUTANTS } from './core.ts'
 import { DRAFT_MUTANTS } from './drafts.ts'
 import { PAGE_STREAM_MUTANTS } from './page-streams.ts'
@@ -30,6 +31,7 @@ import { MutantWorkspace, type Verdict } from './workspace.ts'
 export const MUTANTS: readonly Mutant[] = [
   ...CORE_MUTANTS,
   ...LEASE_MUTANTS,
+  ...CONFIRMED_READ_MUTANTS,
   ...FULL_MUTANTS,
   ...BLOCK_MUTANTS,
   ...LOST_FILE_MUTANTS,

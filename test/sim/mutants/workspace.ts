@@ -39,6 +39,8 @@ const SEEDS_MAX = {
   core: 100_000,
   'core-rollback': 100_000,
   leases: 20_000,
+  pauses: 5_000,
+  'pauses-control': 0,
   full: 1_500,
   formation: 1_500,
   transactions: 2_000,

@@ -17,6 +17,7 @@ import { DIALS_MAX, OPERATION_TIMEOUT_MS, OUTCOME_GRACE_MS, ROWS_BYTES_MAX } fro
 import { OpenCalls } from './open-calls.ts'
 import { type EmbeddedNode, EmbeddedReads } from './reads/embedded-reads.ts'
 import { ReadRequests } from './reads/read-requests.ts'
+import { TermWitnesses } from './reads/term-witnesses.ts'
 import { RemoteClient } from './remote-client.ts'
 import { Deadline } from './timing/deadline.ts'
 import { Semaphore } from './timing/semaphore.ts'
@@ -126,7 +127,8 @@ async function createClient(
   }
   const writes = createWrites()
   const commits = createWrites()
-  const reads = new ReadRequests(router, positions, topology, hooks?.meter)
+  const witnesses = new TermWitnesses({ pool, topology, clock, random, lifetime })
+  const reads = new ReadRequests(router, positions, topology, witnesses, hooks?.meter)
   const transactions = new TransactionRunner({
     router,
     pool,

@@ -1,7 +1,9 @@
 // @quorumlite/node/simulation: the parts of a node from which the simulator builds its layer
 // `leases`. They are not public API, and any release may change them.
 
+export type { ReadLeaseMode } from './api/options.ts'
 export { CallingThreadReader, type PublishedDatabases } from './host/calling-thread-reader.ts'
+export { ReadConfirmations } from './host/read-confirmations.ts'
 export { SharedTimeline } from './host/shared-timeline.ts'
 export { MetricRegistry } from './monitoring/metric-registry.ts'
 export { LeaseRegistry } from './replica/leases/lease-registry.ts'

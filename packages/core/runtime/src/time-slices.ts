@@ -40,6 +40,12 @@ export class TimeSlices {
     return true
   }
 
+  /** Lets the time slice of this turn last at least until `endMs`. */
+  extend(endMs: number): void {
+    if (this.#endMs === undefined) this.hasTime()
+    this.#endMs = Math.max(this.#endMs!, endMs)
+  }
+
   #beginTurn(): void {
     this.#endMs = undefined
     const queued = this.#queued

@@ -170,4 +170,9 @@ export interface Dialer extends Pick<Transport, 'peerId' | 'open' | 'resolve' | 
    * since they cannot run in the calling thread.
    */
   readonly isGuest?: boolean
+  /**
+   * True unless that node has `readLeases: true`. The reads of its clients then have its guarantee,
+   * whichever node serves them.
+   */
+  readonly distrustsClocks?: boolean
 }

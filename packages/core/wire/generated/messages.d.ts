@@ -467,6 +467,7 @@ export interface ClientRequestAlternatives {
   readonly handOverVotes: HandOverVotesRequest
   readonly importChunk: ImportChunk
   readonly waitFor: WaitForRequest
+  readonly checkTerm: CheckTermRequest
   readonly export: ExportRequest
   readonly commits: CommitsRequest
   readonly pages: PagesRequest
@@ -659,9 +660,40 @@ export interface QueryRequest {
   readonly window: number
   /** Other databases that the query may read. */
   readonly attach?: readonly Attachment[] | undefined
+  /**
+   * LINEARIZABLE: if these nodes form a majority with the leader of their term, that leader responds
+   * without a round of heartbeats.
+   */
+  readonly witnesses?: Witnesses | undefined
+  /** LINEARIZABLE: the node confirms the read even if it has `readLeases: true`. */
+  readonly distrustsClocks?: boolean | undefined
 }
 
 export declare const QueryRequest: MessageCodec<QueryRequest>
+
+/**
+ * The client discards the response to its query unless each of these nodes reports this term to a
+ * CheckTermRequest that was sent after the query began.
+ */
+export interface Witnesses {
+  readonly term: number
+  readonly nodeIds: readonly number[]
+}
+
+export declare const Witnesses: MessageCodec<Witnesses>
+
+export interface CheckTermRequest {}
+
+export declare const CheckTermRequest: MessageCodec<CheckTermRequest>
+
+export interface TermReport {
+  /** 0 if the node may not count toward the majority that confirms a read. */
+  readonly term: number
+  /** Empty if the node has no use for witnesses, as with `readLeases: true`. */
+  readonly voters: readonly number[]
+}
+
+export declare const TermReport: MessageCodec<TermReport>
 
 /** Another database that a read sees, at the same log position. */
 export interface Attachment {
@@ -683,6 +715,8 @@ export interface ExportRequest {
   readonly consistency: number
   readonly minimum?: LogPosition | undefined
   readonly stalenessMaxMs: number
+  /** LINEARIZABLE: the node confirms the read even if it has `readLeases: true`. */
+  readonly distrustsClocks?: boolean | undefined
   /** How many chunks the node may send before a GrantCreditRequest allows more; at least 1. */
   readonly window: number
 }
@@ -749,6 +783,8 @@ export interface BeginRequest {
   readonly consistency: number
   readonly minimum?: LogPosition | undefined
   readonly stalenessMaxMs: number
+  /** LINEARIZABLE: the node confirms the read even if it has `readLeases: true`. */
+  readonly distrustsClocks?: boolean | undefined
   /**
    * How long the transaction may stay open; 2^53-1 means as long as the node allows. A client that
    * sets this sends a StatusRequest as a keep-alive twice a second while the transaction holds the
@@ -1059,6 +1095,7 @@ export interface ClientResponseAlternatives {
   readonly status: NodeStatus
   readonly metrics: NodeMetrics
   readonly joined: Joined
+  readonly term: TermReport
   readonly exportChunk: ExportChunk
   readonly commitsChunk: CommitsChunk
   readonly pagesChunk: PagesChunk

@@ -2301,6 +2301,8 @@ export const ClientRequest = {
       ExportAccessRequest.encode(m.body.value, w.uint32(3370).fork(), q + 1).ldelim()
     if (m.body.kind === 'reportForeignKeys')
       ForeignKeysReport.encode(m.body.value, w.uint32(3522).fork(), q + 1).ldelim()
+    if (m.body.kind === 'checkTerm')
+      CheckTermRequest.encode(m.body.value, w.uint32(3682).fork(), q + 1).ldelim()
 
     return w
   },
@@ -2601,6 +2603,18 @@ export const ClientRequest = {
             m.body?.kind === 'waitFor' ? m.body.value : undefined,
           )
           m.body = { kind: 'waitFor', value }
+          continue
+        }
+        case 460: {
+          if (u !== 2) break
+          const value = CheckTermRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'checkTerm' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'checkTerm', value }
           continue
         }
         case 29: {
@@ -3705,6 +3719,9 @@ export const QueryRequest = {
       for (var i = 0; i < m.attach.length; ++i)
         Attachment.encode(m.attach[i], w.uint32(162).fork(), q + 1).ldelim()
     }
+    if (m.witnesses != null) Witnesses.encode(m.witnesses, w.uint32(170).fork(), q + 1).ldelim()
+    if (m.distrustsClocks != null && m.distrustsClocks !== false)
+      w.uint32(176).bool(m.distrustsClocks)
 
     return w
   },
@@ -3765,6 +3782,167 @@ export const QueryRequest = {
           if (u !== 2) break
           if (!(m.attach && m.attach.length)) m.attach = []
           m.attach.push(Attachment.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 21: {
+          if (u !== 2) break
+          m.witnesses = Witnesses.decode(r, r.size(), undefined, q + 1, m.witnesses)
+          continue
+        }
+        case 22: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.distrustsClocks = v
+          else delete m.distrustsClocks
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const Witnesses = {
+  create: () => ({ term: 0, nodeIds: [] }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.term != null && m.term !== 0) w.uint32(8).uint64(m.term)
+    if (m.nodeIds != null && m.nodeIds.length) {
+      w.uint32(18).uint64s(m.nodeIds)
+    }
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || Witnesses.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.term = v
+          else m.term = 0
+          continue
+        }
+        case 2: {
+          if (u === 2) {
+            if (!(m.nodeIds && m.nodeIds.length)) m.nodeIds = []
+            r.uint64s(m.nodeIds)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.nodeIds && m.nodeIds.length)) m.nodeIds = []
+          m.nodeIds.push(r.uint64())
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const CheckTermRequest = {
+  create: () => ({}),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || CheckTermRequest.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      r.skipType(t & 7, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const TermReport = {
+  create: () => ({ term: 0, voters: [] }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.term != null && m.term !== 0) w.uint32(8).uint64(m.term)
+    if (m.voters != null && m.voters.length) {
+      w.uint32(18).uint64s(m.voters)
+    }
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TermReport.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.term = v
+          else m.term = 0
+          continue
+        }
+        case 2: {
+          if (u === 2) {
+            if (!(m.voters && m.voters.length)) m.voters = []
+            r.uint64s(m.voters)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.voters && m.voters.length)) m.voters = []
+          m.voters.push(r.uint64())
           continue
         }
       }
@@ -3853,6 +4031,8 @@ export const ExportRequest = {
     if (m.minimum != null) LogPosition.encode(m.minimum, w.uint32(26).fork(), q + 1).ldelim()
     if (m.stalenessMaxMs != null && m.stalenessMaxMs !== 0) w.uint32(32).uint64(m.stalenessMaxMs)
     if (m.window != null && m.window !== 0) w.uint32(40).uint32(m.window)
+    if (m.distrustsClocks != null && m.distrustsClocks !== false)
+      w.uint32(176).bool(m.distrustsClocks)
 
     return w
   },
@@ -3895,6 +4075,12 @@ export const ExportRequest = {
           if (u !== 0) break
           if ((v = r.uint64()) !== 0) m.stalenessMaxMs = v
           else m.stalenessMaxMs = 0
+          continue
+        }
+        case 22: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.distrustsClocks = v
+          else delete m.distrustsClocks
           continue
         }
         case 5: {
@@ -4197,6 +4383,8 @@ export const BeginRequest = {
       for (var i = 0; i < m.attach.length; ++i)
         Attachment.encode(m.attach[i], w.uint32(162).fork(), q + 1).ldelim()
     }
+    if (m.distrustsClocks != null && m.distrustsClocks !== false)
+      w.uint32(176).bool(m.distrustsClocks)
     if (m.long != null && m.long !== false) w.uint32(1680).bool(m.long)
 
     return w
@@ -4246,6 +4434,12 @@ export const BeginRequest = {
           if (u !== 0) break
           if ((v = r.uint64()) !== 0) m.stalenessMaxMs = v
           else m.stalenessMaxMs = 0
+          continue
+        }
+        case 22: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.distrustsClocks = v
+          else delete m.distrustsClocks
           continue
         }
         case 6: {
@@ -5707,6 +5901,8 @@ export const ClientResponse = {
       PurgeReport.encode(m.body.value, w.uint32(3202).fork(), q + 1).ldelim()
     if (m.body.kind === 'accessExport')
       AccessExport.encode(m.body.value, w.uint32(3362).fork(), q + 1).ldelim()
+    if (m.body.kind === 'term')
+      TermReport.encode(m.body.value, w.uint32(3682).fork(), q + 1).ldelim()
 
     return w
   },
@@ -5875,6 +6071,18 @@ export const ClientResponse = {
             m.body?.kind === 'joined' ? m.body.value : undefined,
           )
           m.body = { kind: 'joined', value }
+          continue
+        }
+        case 460: {
+          if (u !== 2) break
+          const value = TermReport.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'term' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'term', value }
           continue
         }
         case 20: {

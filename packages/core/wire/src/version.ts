@@ -140,4 +140,7 @@ export function requireKnownRequest(
 type RequestKind = ClientRequestBody['kind'] | WriteOperation['kind'] | FleetChange['kind']
 
 /** The protocol version that introduced each request which `PROTOCOL_VERSION_MIN` does not have. */
-const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = { reportForeignKeys: 8 }
+const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {
+  checkTerm: 8,
+  reportForeignKeys: 8,
+}

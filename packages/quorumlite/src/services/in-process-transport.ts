@@ -64,6 +64,10 @@ export class InProcessTransport implements Dialer {
     return this.#node.isGuest ?? false
   }
 
+  get distrustsClocks(): boolean {
+    return !this.#node.info.trustsClocks
+  }
+
   /** Starts libp2p at the first call. @throws QuorumliteError CLOSED */
   async network(): Promise<Transport> {
     if (this.#isClosed) throw new QuorumliteError('CLOSED', 'the transport was closed')

@@ -19,6 +19,8 @@ export class MachineClock implements StoppableClock {
   #suspendedMs: number | undefined
   /** The total duration of the earlier suspensions. */
   #lostMs = 0
+  /** The wall time at which `freeze` has stopped both clocks. */
+  #frozenWallMs: number | undefined
   #resumedMs = -Infinity
   #setBackMs = -Infinity
 
@@ -39,7 +41,7 @@ export class MachineClock implements StoppableClock {
   }
 
   wallMs(): number {
-    return this.#clock.wallMs() + this.#wallOffsetMs
+    return (this.#frozenWallMs ?? this.#clock.wallMs()) + this.#wallOffsetMs
   }
 
   shiftWall(byMs: number): void {
@@ -77,8 +79,18 @@ export class MachineClock implements StoppableClock {
     if (this.nowMs() >= this.#setBackMs + LEASE_GUARD_MS) this.#suspendedMs ??= this.#clock.nowMs()
   }
 
+  /** As `pause`, and stops both clocks, as a hypervisor may. They do not catch up afterward. */
+  freeze(): void {
+    this.pause()
+    this.#suspendedMs ??= this.#clock.nowMs()
+    this.#frozenWallMs ??= this.#clock.wallMs()
+  }
+
   resume(): void {
     if (!this.#paused) return
+    if (this.#frozenWallMs !== undefined)
+      this.#wallOffsetMs -= this.#clock.wallMs() - this.#frozenWallMs
+    this.#frozenWallMs = undefined
     if (this.#suspendedMs !== undefined) {
       this.#lostMs += this.#clock.nowMs() - this.#suspendedMs
       this.#suspendedMs = undefined

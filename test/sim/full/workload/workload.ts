@@ -229,7 +229,7 @@ export class Workload {
     return read('list read in a session', () => transactions.readListsInSession(database))
   }
 
-  /** A linearizable read in the calling thread of each node. Nodes without a lease give no answer. */
+  /** A linearizable read in the calling thread of each node. A node without a majority gives no answer. */
   #readLocally(): void {
     const { awakeNodes, clock, coverage } = this.#options
     const call = clock.nowMs()

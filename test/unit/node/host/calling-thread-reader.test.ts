@@ -11,6 +11,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import type { LocalAnswer, LocalAttempt } from '../../../../packages/core/node/src/api/node.ts'
 import { CallingThreadReader } from '../../../../packages/core/node/src/host/calling-thread-reader.ts'
 import { openSharedMemoryDatabases } from '../../../../packages/core/node/src/host/local-databases.ts'
+import { ReadConfirmations } from '../../../../packages/core/node/src/host/read-confirmations.ts'
 import { SharedTimeline } from '../../../../packages/core/node/src/host/shared-timeline.ts'
 import { SharedLease } from '../../../../packages/core/node/src/replica/leases/shared-lease.ts'
 import {
@@ -32,6 +33,8 @@ let onWallClock: () => void
 /** While this is set, the reports of the SQL worker are collected in it instead of being sent. */
 let heldReports: HostThreadReport[] | undefined
 let index: number
+/** The answer to each confirmation. */
+let confirmedIndex: number
 
 beforeEach(async () => {
   const engine = await createEngine({ memory: createMemory({ shared: true }) })
@@ -63,7 +66,10 @@ beforeEach(async () => {
   nowMs = 1
   onWallClock = () => undefined
   const clock: Clock = { ...systemClock, nowMs: () => nowMs, wallMs: () => (onWallClock(), 1) }
-  reader = new CallingThreadReader(databases, timeline, lease, clock)
+  const request = (round: number): void => confirmations.onAnswer(round, confirmedIndex, 0)
+  const confirmations = new ReadConfirmations({ request }, clock, true)
+  confirmedIndex = 0
+  reader = new CallingThreadReader(databases, timeline, lease, confirmations, clock)
 })
 
 afterEach(() => {
@@ -111,12 +117,19 @@ function outcomeOf(text: string, minimum?: number): 'at once' | 'waits' | 'left'
 }
 
 describe('a linearizable query', () => {
-  test('is answered only while both clocks are before the end of the lease', () => {
+  test('needs a confirmation unless both clocks are before the end of the lease', async () => {
     expect(outcomeOf('SELECT v FROM a')).toBe('at once')
     for (const end of [{ ms: 1, wallMs: 250 }, { ms: 250, wallMs: 1 }, undefined]) {
       lease.setEnd(end)
-      expect(outcomeOf('SELECT v FROM a')).toBe('left')
+      expect(await query('SELECT v FROM a')).toBe('no_lease')
     }
+  })
+
+  test('waits for no entry after the index that was confirmed for it', async () => {
+    lease.setEnd(undefined)
+    acknowledge('a\0')
+    confirmedIndex = index
+    expect(valuesOf((await query('SELECT v FROM a')) as LocalAnswer)).toEqual(['a'])
   })
 
   test('waits for a commit of its own tables, and not for others', async () => {

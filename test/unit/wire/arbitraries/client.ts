@@ -126,6 +126,7 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
     activity: fc.constant({}),
     cancelActivity: fc.record({ id: text }),
     tokenUses: fc.constant({}),
+    checkTerm: fc.constant({}),
     beginPurge: fc.constant({}),
     purge: fc.record({ position }),
     purgeNode: fc.record({ index: natural }),
@@ -277,6 +278,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
     accessExport: fc.record({ position, digests: list(text), ...principalsWithTokens }),
     activity: fc.record({ records: list(activityRecord), omitted: natural }),
     cancelOutcome: fc.record({ outcome: text }),
+    term: fc.record({ term: natural, voters: list(natural) }),
     tokenUses: fc.record({ uses: list(fc.record({ id: text, atMs: natural, address: text })) }),
     importProgress: fc.record({ isReplicating: flag, pagesDone: natural, pagesTotal: natural }),
     purgeReport: fc.record({

@@ -100,7 +100,7 @@ export function readOptions(command: Command, print: (line: string) => void): St
     failureDomain: options.failureDomain ?? '',
     keyGeneration: options.keyGeneration,
     limits: toLimits(options),
-    readLeases: options.readLeases,
+    ...(options.readLeases !== undefined && { readLeases: options.readLeases }),
     metrics: options.metrics,
     exposeUsage: options.exposeUsage ?? false,
     archive: toArchiveOptions(options),
@@ -210,8 +210,12 @@ values with commas. Command-line options take precedence. Unknown QUORUMLITE_ va
       'write logs as one JSON object per line, with time, level, msg, event and event-specific fields',
     )
     .option(
+      '--read-leases',
+      "serve linearizable reads without a round trip; only if this machine's clocks never stop",
+    )
+    .option(
       '--no-read-leases',
-      'confirm every linearizable read with the leader instead of relying on clocks',
+      'confirm every linearizable read with a majority, without relying on clocks',
     )
     .option('--no-metrics', 'disable metrics collection')
     .option(

@@ -138,7 +138,7 @@ export interface OperationOptions {
 /**
  * The consistency level of a read, which determines how up to date its data must be:
  * - `linearizable`: the read sees all writes that were acknowledged to any client before it began.
- *   The serving node makes one round trip to the leader, unless it holds a read lease.
+ *   A majority confirms that in one round trip, unless the node can use its read lease.
  * - `session`: the read sees everything that this client has already seen. It waits for the node to
  *   catch up to that point.
  * - `stale`: the read sees the node's current state, which may be out of date.

@@ -95,6 +95,10 @@ export class ConnectionPool {
     return this.#options.transport.inProcessNodeId
   }
 
+  get distrustsClocks(): boolean {
+    return this.#options.transport.distrustsClocks ?? false
+  }
+
   /** The node of this machine, while it runs in another process. */
   get hostNodeId(): number | undefined {
     return this.#options.transport.isGuest ? this.inProcessNodeId : undefined

@@ -58,6 +58,11 @@ export class Router {
     return leader && !deadline.reason ? this.#pool.get(leader.nodeId) : undefined
   }
 
+  /** See `Dialer.distrustsClocks`. */
+  get distrustsClocks(): boolean {
+    return this.#pool.distrustsClocks
+  }
+
   /** The timeline of all open connections. */
   get timeline(): ClusterTopology['timeline'] {
     return this.#topology.timeline

@@ -23,6 +23,7 @@ import type { ClusterTopology } from '../connections/cluster-topology.ts'
 import type { PositionTracker } from '../connections/position-tracker.ts'
 import { formatRows, toRows } from '../encoding/decode-result.ts'
 import type { QueryFormat } from '../encoding/row-assembler.ts'
+import type { Deadline } from '../timing/deadline.ts'
 
 /** The node in this process. */
 export interface EmbeddedNode {
@@ -43,7 +44,7 @@ export interface EmbeddedReader {
 
 /**
  * A reason if the node is not known to be recent enough. A promise if the query has to wait, which
- * takes a few milliseconds.
+ * usually takes a few milliseconds.
  */
 export type EmbeddedAttempt = EmbeddedAnswer | SlowPath | Promise<EmbeddedAnswer | SlowPath>
 
@@ -125,10 +126,18 @@ export class EmbeddedReads {
   beginReading(
     database: string,
     options: ReadOptions & AttachOptions,
+    deadline: Deadline,
   ): NowOrSoon<LocalSnapshot | SlowPath> {
     const minimum = this.#minimumOf(options)
     if (!isMinimum(minimum)) return minimum
-    return this.#node.reader.transactions?.beginReading(database, minimum) ?? 'node_unavailable'
+    const begun = this.#node.reader.transactions?.beginReading(database, minimum)
+    if (!(begun instanceof Promise)) return begun ?? 'node_unavailable'
+    return deadline.race(begun).catch((error: unknown) => {
+      const release = (late: LocalSnapshot | SlowPath): unknown =>
+        isSlowPath(late) || late.release()
+      begun.then(release).catch(() => undefined)
+      throw error
+    })
   }
 
   /** Returns the position of a snapshot, and records that the client has seen it. */

@@ -24,6 +24,7 @@ import { STREAM_WINDOW } from '../limits.ts'
 import { type Deadline, toRequestTimeout } from '../timing/deadline.ts'
 import { toAttachments } from './attachments.ts'
 import type { ChunkStreamOptions } from './chunk-stream.ts'
+import type { TermWitnesses } from './term-witnesses.ts'
 
 /** What a query or a BEGIN requires of the state that it reads. */
 export interface ReadRequirement {
@@ -31,6 +32,8 @@ export interface ReadRequirement {
   readonly minimum: LogPosition | undefined
   /** How stale the node's state may be for a `stale` read; 0 means no limit. */
   readonly stalenessMaxMs: number
+  /** Set if even a node with `readLeases: true` has to confirm a linearizable read. */
+  readonly distrustsClocks?: true
 }
 
 export type StreamTimeouts = Pick<ChunkStreamOptions<never>, 'timeoutMs' | 'openScope'>
@@ -50,6 +53,7 @@ export class ReadRequests {
   readonly #router: Router
   readonly #positions: PositionTracker
   readonly #topology: ClusterTopology
+  readonly #witnesses: TermWitnesses
   readonly #meter: ResultMeter | undefined
   #reportsTimelineChange = true
 
@@ -57,8 +61,10 @@ export class ReadRequests {
     router: Router,
     positions: PositionTracker,
     topology: ClusterTopology,
+    witnesses: TermWitnesses,
     meter?: ResultMeter,
   ) {
+    this.#witnesses = witnesses
     this.#meter = meter
     this.#router = router
     this.#positions = positions
@@ -70,7 +76,13 @@ export class ReadRequests {
    * throws, so that the application's own next call gets the TIMELINE_CHANGED error.
    */
   inBackground(): ReadRequests {
-    const reads = new ReadRequests(this.#router, this.#positions, this.#topology, this.#meter)
+    const reads = new ReadRequests(
+      this.#router,
+      this.#positions,
+      this.#topology,
+      this.#witnesses,
+      this.#meter,
+    )
     reads.#reportsTimelineChange = false
     return reads
   }
@@ -80,6 +92,7 @@ export class ReadRequests {
       consistency: consistency ?? 'linearizable',
       minimum: consistency === 'session' ? (position ?? this.#positions.latest) : undefined,
       stalenessMaxMs: consistency === 'stale' ? toRequestTimeout(maxStalenessMs ?? Infinity) : 0,
+      ...(this.#router.distrustsClocks && { distrustsClocks: true }),
     }
   }
 
@@ -93,7 +106,7 @@ export class ReadRequests {
     // A window of 0 turns flow control off: all chunks are decoded on arrival, up to the size limit
     // of the result.
     const value = this.#toQuery(database, statement, options, 0)
-    const body: ClientRequestBody = { kind: 'query', value }
+    const body = { kind: 'query', value } as const
     const read = (connection: NodeConnection): Promise<Rows<Row>> =>
       this.#readRows(connection, body, format, deadline)
     const { readFrom } = options
@@ -102,11 +115,18 @@ export class ReadRequests {
     const connection = this.#router.openReader(readFrom, deadline)
     if (!connection) return this.tryNodes(readFrom, deadline, read)
     this.throwIfTimelineChanged()
+    const check =
+      value.consistency === 'linearizable' ? this.#witnesses.ask(connection, readFrom) : undefined
+    const first = check ? { ...body, value: { ...value, witnesses: check.witnesses } } : body
     try {
-      return await read(connection)
+      const rows = await this.#readRows(connection, first, format, deadline)
+      if (!check || (await deadline.race(check.isConfirmed))) return rows
     } catch (error) {
-      return this.tryNodes(readFrom, deadline, read, { connection, error })
+      // An error can be stale too, such as that about a table which a later leader has created.
+      if (!check || deadline.reason || (await check.isConfirmed))
+        return this.tryNodes(readFrom, deadline, read, { connection, error })
     }
+    return this.tryNodes(readFrom, deadline, read)
   }
 
   /** Opens the stream of a query on one node after another, until one has sent a chunk. */

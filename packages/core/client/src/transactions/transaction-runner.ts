@@ -314,7 +314,7 @@ export class TransactionRunner {
     const own = options[DEFERRED]?.ticket
     const wait = own ? own.holder?.awaitEarlier(undefined) : this.beforeRead(mode.database, options)
     if (wait) await deadline.race(wait)
-    const local = embedded && (await this.#beginSnapshot(plan, embedded))
+    const local = embedded && (await this.#beginSnapshot(plan, embedded, deadline))
     if (typeof local === 'object') return { site: local }
     // On the node of this machine, the transaction does not depend on the leader once it has begun.
     const given = embedded?.servesTransactions ? { readFrom: 'any' as const, ...options } : options
@@ -322,7 +322,11 @@ export class TransactionRunner {
   }
 
   /** Returns the reason if the transaction cannot begin in the calling thread. */
-  async #beginSnapshot(plan: Plan, embedded: EmbeddedReads): Promise<LocalTransaction | SlowPath> {
+  async #beginSnapshot(
+    plan: Plan,
+    embedded: EmbeddedReads,
+    limit: Deadline,
+  ): Promise<LocalTransaction | SlowPath> {
     const { mode, options } = plan
     this.#options.reads.throwIfTimelineChanged()
     const onWorker = (snapshot: PinnedSnapshot, deadline: Deadline): Promise<NodeTransaction> =>
@@ -332,7 +336,7 @@ export class TransactionRunner {
         { consistency: 'stale', readFrom: embedded.nodeId },
       )
     const thread = embedded.transactions
-    const snapshot = await embedded.beginReading(mode.database, options)
+    const snapshot = await embedded.beginReading(mode.database, options, limit)
     if (isSlowPath(snapshot)) return snapshot
     const position = embedded.observe(snapshot.pinned.index)
     if (thread && position)

@@ -157,6 +157,12 @@ export interface NodeInfo {
   readonly clusterId: string
   /** The members when the node started. */
   readonly members: readonly Member[]
+  /**
+   * Set if the node has `readLeases: true`.
+   *
+   * @internal
+   */
+  readonly trustsClocks?: true
 }
 
 export interface LocalDatabasesOptions {

@@ -118,11 +118,14 @@ export interface NodeOptions extends AddressOptions {
    */
   readonly functions?: string | URL
   /**
-   * Whether this node acquires a read lease while it is receiving linearizable reads. With a lease,
-   * the node serves these reads without contacting the leader, usually in the calling thread.
-   * Leases assume that the machine's monotonic and wall clocks are never both paused, and they make
-   * writes wait for this node. See docs/explanations/guarantees.md. If false, the node still honors
-   * other nodes' leases. Default: true.
+   * How far this node's linearizable reads rely on a read lease, and thus on its clocks. Nodes with
+   * different settings can share a cluster. See docs/explanations/what-a-read-sees.md.
+   *
+   * - Default: a majority confirms the first query after each event, such as a request, and the
+   *   queries that directly follow use the lease. This is safe on a virtual machine that is paused.
+   * - `true`: all reads use the lease, and need no round trip. If both of the machine's clocks stop,
+   *   as in a snapshot or a live migration, reads can be stale for 250 ms afterward.
+   * - `false`: a majority confirms every query and read-only transaction.
    */
   readonly readLeases?: boolean
   readonly timing?: Partial<RaftTiming>
@@ -186,6 +189,9 @@ export interface NodeOptions extends AddressOptions {
   readonly whyNotReady?: () => string | undefined
 }
 
+/** The `readLeases` option, in which `confirmed` stands for the default. */
+export type ReadLeaseMode = boolean | 'confirmed'
+
 /** The options with all defaults, as the workers get them. */
 export interface ResolvedNodeOptions extends ResolvedAddressOptions {
   readonly dataDir: string
@@ -199,7 +205,7 @@ export interface ResolvedNodeOptions extends ResolvedAddressOptions {
   readonly readerThreads: number
   /** The module of user-defined SQL functions. `withFunctions` sets this field. */
   readonly functions?: FunctionModule
-  readonly readLeases: boolean
+  readonly readLeases: ReadLeaseMode
   readonly timing: RaftTiming
   readonly limits: NodeLimits
   readonly metrics: boolean
@@ -314,7 +320,7 @@ export function resolveNodeOptions(
     joinToken: options.joinToken,
     keyGeneration: options.keyGeneration ?? FIRST_KEY_GENERATION,
     readerThreads: options.readerThreads ?? defaultReaderThreads(cores, machineBytes),
-    readLeases: options.readLeases ?? true,
+    readLeases: options.readLeases ?? 'confirmed',
     timing: resolveTiming(options.timing),
     limits: resolveNodeLimits(
       metrics ? limits : { ...limits, slowStatementMs: limits?.slowStatementMs ?? Infinity },

@@ -16,6 +16,7 @@ import {
 import type { LocalAnswer, LocalAttempt, LocalReader } from '../api/node.ts'
 import type { SharedLease } from '../replica/leases/shared-lease.ts'
 import type { QueryTally } from './query-tally.ts'
+import type { ReadConfirmations } from './read-confirmations.ts'
 import type { SharedTimeline } from './shared-timeline.ts'
 
 /** The databases of the SQL worker, as the calling thread sees them. */
@@ -47,15 +48,23 @@ const WAIT_MS = 10
  * holds the write lock meanwhile.
  */
 const WAIT_WITHOUT_LEASE_MS = 1
+/** After a confirmation, the commits that a read needs are known to come, so it waits longer. */
+const WAIT_CONFIRMED_MS = 250
+/** The end of a time slice also ends a chain, whose reads then need another confirmation. */
+const CHAIN_SLICE_MS = 5
 /** A query without this word reads no table. */
 const FROM = /\bfrom\b/i
 
-/** Runs queries and transactions of the driver in the thread of the application, without any message. */
+/** The read index that a majority has confirmed for a read; undefined if it has needed none. */
+type Confirmed = number | undefined
+
+/** Runs queries and transactions of the driver in the thread of the application. */
 export class CallingThreadReader implements LocalReader, LocalTransactions {
   readonly transactions: LocalTransactions = this
   readonly #databases: PublishedDatabases
   readonly #timeline: SharedTimeline
   readonly #lease: SharedLease
+  readonly #confirmations: ReadConfirmations
   readonly #clock: Clock
   readonly #tally: QueryTally | undefined
   readonly #slices: TimeSlices
@@ -64,11 +73,13 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     databases: PublishedDatabases,
     timeline: SharedTimeline,
     lease: SharedLease,
+    confirmations: ReadConfirmations,
     clock: Clock,
     tally?: QueryTally,
   ) {
     this.#tally = tally
     this.#lease = lease
+    this.#confirmations = confirmations
     this.#databases = databases
     this.#timeline = timeline
     this.#clock = clock
@@ -89,7 +100,9 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
 
   query(name: string, statement: Statement, minimum: number | 'linearizable'): LocalAttempt {
     const nowMs = this.#clock.nowMs()
-    const attempt = this.#attempt(name, statement, minimum, nowMs)
+    const attempt = this.#whenCurrent(name, minimum, nowMs, (address, confirmed, atMs) =>
+      this.#attempt(address, statement, minimum, confirmed, atMs),
+    )
     if (!(attempt instanceof Promise)) return this.#count(name, attempt, nowMs)
     return attempt.then((answer) => this.#count(name, answer, nowMs))
   }
@@ -133,21 +146,22 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     minimum: number | 'linearizable',
     begin: (address: DatabaseAddress, store: Store, index: number) => T | SlowPath,
   ): NowOrSoon<T | SlowPath> {
-    const nowMs = this.#clock.nowMs()
-    const isLinearizable = minimum === 'linearizable'
-    if (isLinearizable) this.#lease.noteRead(nowMs)
-    const address = this.#databases.addressOf(name)
-    const hasLease = this.#hasLease(nowMs)
-    if (!address?.store) return 'node_behind'
-    if (isLinearizable && !hasLease) return 'no_lease'
-    const { database, store } = address
-    const { required } = this.#lease
-    const index = isLinearizable
-      ? Math.max(required.common, required.ofDatabase(database))
-      : Math.max(minimum, this.#databases.publishedIndex)
-    return this.#whenPublished(index, nowMs, nowMs + (hasLease ? WAIT_MS : 0), () =>
-      this.#isCurrent(address) ? begin(address, store, index) : 'node_behind',
-    )
+    return this.#whenCurrent(name, minimum, this.#clock.nowMs(), (address, confirmed, nowMs) => {
+      const { database, store } = address
+      if (!store) return 'node_behind'
+      const { required } = this.#lease
+      const index =
+        minimum === 'linearizable'
+          ? Math.min(
+              Math.max(required.common, required.ofDatabase(database)),
+              confirmed ?? Infinity,
+            )
+          : Math.max(minimum, this.#databases.publishedIndex)
+      const waitMs = confirmed ? WAIT_CONFIRMED_MS : this.#hasLease(nowMs) ? WAIT_MS : 0
+      return this.#whenPublished(index, nowMs, nowMs + waitMs, () =>
+        this.#isCurrent(address) ? begin(address, store, index) : 'node_behind',
+      )
+    })
   }
 
   inTimeSlice<T>(work: () => T, nowMs: number = this.#clock.nowMs()): NowOrSoon<T> {
@@ -178,24 +192,55 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     return answer
   }
 
-  #attempt(
+  /**
+   * Calls `read` when the required indexes cover all that a linearizable read has to see: at once if
+   * it may rely on the lease, and otherwise after a confirmation. Other reads need neither.
+   */
+  #whenCurrent<T>(
     name: string,
-    statement: Statement,
     minimum: number | 'linearizable',
     nowMs: number,
-  ): LocalAttempt {
-    const isLinearizable = minimum === 'linearizable'
-    if (isLinearizable) this.#lease.noteRead(nowMs)
+    read: (
+      address: DatabaseAddress,
+      confirmed: Confirmed,
+      nowMs: number,
+    ) => NowOrSoon<T | SlowPath>,
+  ): NowOrSoon<T | SlowPath> {
+    if (minimum === 'linearizable') this.#lease.noteRead(nowMs)
     const address = this.#databases.addressOf(name)
     if (!address) return 'node_behind'
     // The lease is checked first: indexes from before it began would say nothing.
-    if (isLinearizable && !this.#hasLease(nowMs)) return 'no_lease'
-    const index = isLinearizable ? this.#requiredIndex(address, statement.sql) : minimum
+    if (minimum !== 'linearizable' || this.#mayUseLease(nowMs))
+      return read(address, undefined, nowMs)
+    return this.#confirmations.confirm().then((confirmed) => {
+      if (confirmed === 0) return 'no_lease'
+      const { chainStartMs } = this.#confirmations
+      if (chainStartMs !== undefined) this.#slices.extend(chainStartMs + CHAIN_SLICE_MS)
+      const current = this.#databases.addressOf(name)
+      return current ? read(current, confirmed, this.#clock.nowMs()) : 'node_behind'
+    })
+  }
+
+  #mayUseLease(nowMs: number): boolean {
+    return this.#hasLease(nowMs) && (this.#confirmations.allowsLease || this.#lease.isOfOnlyVoter)
+  }
+
+  #attempt(
+    address: DatabaseAddress,
+    statement: Statement,
+    minimum: number | 'linearizable',
+    confirmed: Confirmed,
+    nowMs: number,
+  ): LocalAttempt {
+    const isLinearizable = minimum === 'linearizable'
+    const index = isLinearizable
+      ? Math.min(this.#requiredIndex(address, statement.sql), confirmed ?? Infinity)
+      : minimum
     const run = (): LocalAnswer | SlowPath => this.#run(address, statement)
     if (index <= this.#databases.publishedIndex) return this.inTimeSlice(run, nowMs)
     // Only holders of a lease learn of commits at once. Other nodes do better to ask the leader.
     if (!isLinearizable && !this.#hasLease(nowMs)) return 'no_lease'
-    return this.#awaitPublication(index, nowMs + WAIT_MS, run)
+    return this.#awaitPublication(index, nowMs + (confirmed ? WAIT_CONFIRMED_MS : WAIT_MS), run)
   }
 
   #hasLease(nowMs: number): boolean {

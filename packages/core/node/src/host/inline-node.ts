@@ -15,6 +15,7 @@ import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { CallingThreadReader } from './calling-thread-reader.ts'
 import { InlineDatabases } from './inline-databases.ts'
 import { QueryTally } from './query-tally.ts'
+import { ReadConfirmations } from './read-confirmations.ts'
 import { SharedTimeline } from './shared-timeline.ts'
 import { createThreadChannel, type ThreadFrame } from './thread-channel.ts'
 
@@ -72,7 +73,18 @@ export async function openInlineNode(
       sharedLease,
     })
     const tally = new QueryTally(clock, (queries) => server.listener.countQueries(queries))
-    const reader = new CallingThreadReader(databases, timeline, sharedLease, clock, tally)
+    // This thread cannot block for its own replica, so by default each read is confirmed.
+    const request = (round: number): void =>
+      server.replica.reads.confirm((index) => confirmations.onAnswer(round, index, 0))
+    const confirmations = new ReadConfirmations({ request }, clock, options.readLeases)
+    const reader = new CallingThreadReader(
+      databases,
+      timeline,
+      sharedLease,
+      confirmations,
+      clock,
+      tally,
+    )
     return new InlineNode(server, sql, { databases, reader }, tally, failed, platform)
   } catch (cause) {
     sql.close()

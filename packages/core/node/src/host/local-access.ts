@@ -8,19 +8,21 @@ import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { CallingThreadReader } from './calling-thread-reader.ts'
 import { openSharedMemoryDatabases } from './local-databases.ts'
 import type { QueryTally } from './query-tally.ts'
+import type { ReadConfirmations } from './read-confirmations.ts'
 import { SharedTimeline } from './shared-timeline.ts'
 
 interface OwnParts extends LocalDatabasesOptions {
   /** Without it, only the driver's queries work: they leave pages on disk to the workers. */
   readonly pages?: PageSource | undefined
   readonly tally?: QueryTally | undefined
+  readonly confirmations: ReadConfirmations
 }
 
 /** @throws QuorumliteError UNAVAILABLE if the system provides no shared memory */
 export async function openLocalAccess(
   key: LocalAccessKey,
   clock: Clock,
-  { pages, tally, ...options }: OwnParts,
+  { pages, tally, confirmations, ...options }: OwnParts,
 ): Promise<LocalAccess> {
   const { connectionMemoryBytes } = key
   const databases = await openSharedMemoryDatabases(
@@ -34,6 +36,7 @@ export async function openLocalAccess(
     databases,
     new SharedTimeline(key.timelineMemory),
     new SharedLease(key.leaseMemory),
+    confirmations,
     clock,
     tally,
   )

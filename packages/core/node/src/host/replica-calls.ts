@@ -16,6 +16,8 @@ export interface ReplicaFunctions {
   acceptConnections(port: MessagePort): void
   collectMetrics(): Promise<NodeMetrics>
   countQueries(queries: CallingThreadQueries): Promise<void>
+  /** Begins a round of `ReadConfirmations`. Its answer goes to `SharedConfirmation` or `onConfirmed`. */
+  confirm(round: number): Promise<void>
   /** Ends the wait for other nodes. */
   abortStart(): void
   announceStop(): Promise<void>
@@ -40,6 +42,7 @@ export interface HostFunctions {
   /** See `BeforeRestart`. */
   askToRestart(disk: DiskState): Promise<void>
   onReady(info: NodeInfo): void
+  onConfirmed(round: number, index: number, tookMs: number): void
   onHealth(health: NodeHealth): void
   onEvent(event: NodeEvent): void
   /** The node did not start, or has failed since. */

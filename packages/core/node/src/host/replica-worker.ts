@@ -26,6 +26,7 @@ import { NodeServer } from '../lifecycle/node-server.ts'
 import { systemPlatform } from '../lifecycle/platform.ts'
 import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { type HostFunctions, REPLICA_ERRORS, type ReplicaFunctions } from './replica-calls.ts'
+import { SharedConfirmation } from './shared-confirmation.ts'
 import { SharedTimeline } from './shared-timeline.ts'
 import { type ConnectRequest, openPortChannel } from './thread-channel.ts'
 import { ThreadHeartbeat } from './thread-heartbeat.ts'
@@ -39,6 +40,8 @@ export interface ReplicaWorkerData {
   readonly timelineMemory: SharedArrayBuffer
   /** Memory of a `SharedLease`. */
   readonly leaseMemory: SharedArrayBuffer
+  /** Memory of a `SharedConfirmation`. */
+  readonly confirmationMemory: SharedArrayBuffer
   /** Memory of a `ThreadHeartbeat`. */
   readonly heartbeatMemory: SharedArrayBuffer
 }
@@ -49,6 +52,7 @@ export async function startReplicaWorker(data: ReplicaWorkerData): Promise<void>
   const heartbeatClock = createScopedClock(systemClock)
   new ThreadHeartbeat(heartbeatClock, data.heartbeatMemory).beat()
   const starting = new AbortController()
+  const confirmation = new SharedConfirmation(data.confirmationMemory)
   const functions: ReplicaFunctions = {
     async connect({ port, peerId }) {
       const server = await started
@@ -66,6 +70,14 @@ export async function startReplicaWorker(data: ReplicaWorkerData): Promise<void>
       return server.replica.collectMetrics()
     },
     countQueries: async (queries) => (await started)?.listener.countQueries(queries),
+    async confirm(round) {
+      const startMs = systemClock.nowMs()
+      const server = await started
+      server?.replica.reads.confirm((index) => {
+        if (confirmation.answer(round, index)) return
+        host.notify('onConfirmed', round, index, systemClock.nowMs() - startMs)
+      })
+    },
     abortStart: () => starting.abort(),
     announceStop: async () => (await started)?.announceStop(),
     endRemoteWrites: async (drainMs) => (await started)?.endRemoteWrites(drainMs).catch(onBug),

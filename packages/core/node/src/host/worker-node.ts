@@ -23,6 +23,8 @@ import type { NodeServerEvents } from '../lifecycle/node-server.ts'
 import type { CallingThreadQueries } from '../monitoring/request-metrics.ts'
 import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { QueryTally } from './query-tally.ts'
+import { type ConfirmationLink, ReadConfirmations } from './read-confirmations.ts'
+import { SharedConfirmation } from './shared-confirmation.ts'
 import { SharedTimeline } from './shared-timeline.ts'
 import { installationFault } from './installed-files.ts'
 import { restrictionFault } from './process-restrictions.ts'
@@ -69,6 +71,7 @@ class WorkerNode implements Node {
   readonly #heartbeat = new ThreadHeartbeat(systemClock)
   /** Undefined if the node has no metrics. */
   readonly #tally: QueryTally | undefined
+  readonly #confirmations: ReadConfirmations
   readonly #sqlWorker: Worker
   readonly #replicaWorker: Worker
   readonly #replica: ThreadCalls<ReplicaFunctions, HostFunctions>
@@ -93,6 +96,9 @@ class WorkerNode implements Node {
     }
     const { timelineMemory, publicationsMemory, leaseMemory } = this.#accessKey
     this.#tally = options.metrics ? new QueryTally(systemClock, this.#countQueries) : undefined
+    const confirmation = new SharedConfirmation()
+    const link = this.#confirmationLink(confirmation)
+    this.#confirmations = new ReadConfirmations(link, systemClock, options.readLeases)
     this.#sqlWorker = startSqlWorker(
       {
         options,
@@ -108,6 +114,7 @@ class WorkerNode implements Node {
       hostPort: host.port2,
       timelineMemory,
       leaseMemory,
+      confirmationMemory: confirmation.memory,
       heartbeatMemory: this.#heartbeat.memory,
     }
     this.#replicaWorker = startReplicaWorker(data)
@@ -140,7 +147,8 @@ class WorkerNode implements Node {
 
   async openLocalDatabases(options: LocalDatabasesOptions = {}): Promise<LocalAccess> {
     const pages = (await this.#blocks)?.pages
-    return openLocalAccess(this.#accessKey, systemClock, { ...options, pages, tally: this.#tally })
+    const own = { pages, tally: this.#tally, confirmations: this.#confirmations }
+    return openLocalAccess(this.#accessKey, systemClock, { ...options, ...own })
   }
 
   collectMetrics(): Promise<NodeMetrics> {
@@ -212,6 +220,15 @@ class WorkerNode implements Node {
   readonly #countQueries = (queries: CallingThreadQueries): void =>
     this.#replica.notify('countQueries', queries)
 
+  #confirmationLink(shared: SharedConfirmation): ConfirmationLink {
+    const request = (round: number): void => this.#replica.notify('confirm', round)
+    return {
+      request,
+      block: (round, timeoutMs, resume) =>
+        resume(shared.wait(round, () => request(round), timeoutMs, systemClock)),
+    }
+  }
+
   #hostFunctions({ timing }: ResolvedNodeOptions, listeners: Listeners): HostFunctions {
     return {
       openBlocks: (location) => this.#openBlocks(location),
@@ -222,6 +239,7 @@ class WorkerNode implements Node {
         this.#heartbeat.watch(timing.electionTimeoutMs)
         this.#start.resolve()
       },
+      onConfirmed: (round, index, tookMs) => this.#confirmations.onAnswer(round, index, tookMs),
       onHealth: (health) => listeners.onHealth?.(health),
       onEvent: (event) => listeners.onEvent?.(event),
       onFailure: (failure) => {

@@ -339,6 +339,7 @@ export class NodeServer {
         addresses: transport.addresses,
         clusterId: identity.clusterId,
         members: confirmed.filterMembers(replica.members.all()),
+        ...(options.readLeases === true && { trustsClocks: true }),
       }
       return new NodeServer(info, replica, listener, resources, network, guests)
     } catch (cause) {

@@ -278,7 +278,9 @@ export class ClientConnection implements ActiveClient {
     try {
       this.#admitOfPrincipal(request, responder)
       if (frame.length > SMALL_REQUEST_BYTES) this.#admitLarge(request, frame.length, responder)
-      this.#authorize(request, frame.length, responder, this.#replica.writes.term > 0)
+      // A leader that was paused may have been replaced, so it refuses no read without catching up.
+      const isCurrent = this.#replica.writes.term > 0 && !isRead(request)
+      this.#authorize(request, frame.length, responder, isCurrent)
     } catch (cause) {
       this.#refuse(request, responder, cause)
     }
@@ -432,6 +434,8 @@ export class ClientConnection implements ActiveClient {
       case 'commit':
       case 'rollback':
         return this.#transactions.handle(body, timeoutMs, responder)
+      case 'checkTerm':
+        return responder.send({ kind: 'term', value: this.#replica.reads.reportTerm() })
       case 'cancel':
         this.#reads.cancel(body.value.requestId)
         return responder.send(DONE)
@@ -536,6 +540,10 @@ const BEGINS_WORK: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'locate',
   'exportAccess',
 ])
+
+function isRead({ body: { kind, value } }: ClientRequest): boolean {
+  return kind === 'query' || kind === 'export' || (kind === 'begin' && value.readOnly)
+}
 
 /**
  * Whether this is a status request that may have to wait. A brief status that is answered at once

@@ -28,7 +28,7 @@ export const SLOW_PATHS = {
   cache_miss:
     'they need pages that are not in the page cache; increase pageCacheBytes, or add an index to avoid a scan',
   no_lease:
-    'the node has no read lease; check the readLeases option, and whether the node is overloaded',
+    'no majority confirmed them in time, or the node had no read lease; check its network, and whether it is overloaded',
   node_behind: 'the node is slow to apply commits; check its CPU, disk and network',
   node_unavailable: 'the node is not ready, or is a spare with no data; check its role and its log',
   other_release: 'the leader is running a different release; complete the upgrade',

@@ -10,6 +10,8 @@ export interface LeaseHolderOptions {
   readonly shared: SharedLease
   readonly clock: Clock
   readonly random: Random
+  /** Whether reads may rely on the lease without a confirmation, as with `readLeases: true`. */
+  readonly trustsClocks: boolean
   /** Whether this node may ask for a lease now. It has to be able to keep up with the log. */
   readonly mayRequest: () => boolean
   readonly send: (to: number, message: LeaseMessage) => void
@@ -35,6 +37,8 @@ export class LeaseHolder {
   #end: LeaseEnd | undefined
   /** The required indexes cover the log up to this index. */
   #notedIndex = 0
+  /** The highest read index that was confirmed for the host thread. */
+  #confirmedIndex = 0
   #demandEndMs = -Infinity
   #lastHostReadMs = 0
   /** A lower bound on the offset that converts this thread's clock to the host thread's clock. */
@@ -60,12 +64,31 @@ export class LeaseHolder {
    * has to confirm the read. That is also so if the read would have to wait for an entry that is not
    * committed, since that may take as long, or never happen.
    */
-  readIndex(): number | undefined {
-    const { raft, shared, clock } = this.#options
+  readIndex(distrustsClocks = false): number | undefined {
+    const { raft, shared, clock, trustsClocks } = this.#options
+    // Each read of this thread follows an outside event, before which the machine may have been paused.
+    if ((distrustsClocks || !trustsClocks) && !raft.leadsAlone) return undefined
     this.#demandEndMs = clock.nowMs() + DEMAND_MS
     if (!this.isValid) return undefined
     const index = shared.required.ofNode
     return index <= raft.commit ? index : undefined
+  }
+
+  /** Requests a lease before the next tick, if this node neither has nor expects one. */
+  requestNow(): void {
+    if (!this.#end && this.#requests.size === 0) this.tick()
+  }
+
+  /**
+   * Makes the required indexes cover a confirmed read index from now on. After a pause, a lease that
+   * still seems valid has missed entries.
+   */
+  cover(index: number): void {
+    const { raft, shared } = this.#options
+    this.#confirmedIndex = Math.max(this.#confirmedIndex, index)
+    // Only committed entries are known to be the leader's, and tell which tables have changed.
+    if (this.#end && index <= raft.commit) this.noteEntries(index)
+    else shared.required.raiseCommon(index)
   }
 
   tick(): void {
@@ -95,11 +118,12 @@ export class LeaseHolder {
     if (!this.#end) {
       // Acknowledgements from before the lease still let the leader commit, and were not noted.
       this.#notedIndex = raft.role === 'leader' ? raft.commit : raft.lastIndex
-      shared.required.setAll(Math.max(index, this.#notedIndex))
+      shared.required.setAll(Math.max(index, this.#notedIndex, this.#confirmedIndex))
     }
     shared.required.raiseCommon(index)
     this.#end = end
     shared.setEnd({ ms: Math.max(0, end.ms + this.#hostOffsetMs), wallMs: end.wallMs })
+    shared.isOfOnlyVoter = raft.leadsAlone
   }
 
   /**
@@ -148,6 +172,7 @@ export class LeaseHolder {
   #endLease(): void {
     this.#end = undefined
     this.#options.shared.setEnd(undefined)
+    this.#options.shared.isOfOnlyVoter = false
   }
 
   #hasPassed({ ms, wallMs }: LeaseEnd): boolean {

@@ -1,10 +1,13 @@
 import assert from 'node:assert'
 import { type Message, MessageType } from '@quorumlite/raft'
 import { LEASE_GUARD_MS, type LeaseMessage, type RaftFrame } from '@quorumlite/wire'
+import type { ReadIndexBatcher } from '../reads/read-index-batcher.ts'
 import { LeaseGrantor, type LeaseGrantorOptions } from './lease-grantor.ts'
 import { LeaseHolder, type LeaseHolderOptions } from './lease-holder.ts'
 
-export type ReadLeasesOptions = LeaseHolderOptions & LeaseGrantorOptions
+export interface ReadLeasesOptions extends LeaseHolderOptions, LeaseGrantorOptions {
+  readonly readIndexes: Pick<ReadIndexBatcher, 'enqueue' | 'hurry'>
+}
 
 /**
  * Connects both sides of read leases with the Ready loop and the peers. A node with a lease answers
@@ -17,18 +20,35 @@ export class ReadLeases {
 
   constructor(options: ReadLeasesOptions) {
     this.#options = options
-    const { raft, shared, registry, readIndexes, clock, random, mayRequest, mayHold, wake } =
-      options
+    const { raft, shared, registry, readIndexes, clock, random, wake } = options
+    const { trustsClocks, mayRequest, mayHold } = options
     // The leader gets its own lease by the same steps as the others.
     const send = (to: number, message: LeaseMessage): void =>
       to === raft.id ? this.#receive(to, message) : options.send(to, message)
-    this.holder = new LeaseHolder({ raft, shared, clock, random, mayRequest, send })
+    this.holder = new LeaseHolder({ raft, shared, clock, random, trustsClocks, mayRequest, send })
     this.grantor = new LeaseGrantor({ raft, registry, readIndexes, clock, mayHold, send, wake })
   }
 
   tick(): void {
     this.grantor.tick()
     this.holder.tick()
+  }
+
+  /**
+   * Confirms reads of the host thread. `done` gets a read index that the required indexes cover, or
+   * 0 if no majority has responded.
+   */
+  confirm(done: (index: number) => void): void {
+    const { readIndexes, wake } = this.#options
+    const onConfirmed = (index: number): void => {
+      this.holder.cover(index)
+      done(index)
+    }
+    this.holder.requestNow()
+    readIndexes.enqueue(onConfirmed, () => done(0))
+    // The host thread has collected the reads of a turn already, and may be blocked.
+    readIndexes.hurry()
+    wake()
   }
 
   /** Has to be called before anything of a Ready is sent or applied. */

@@ -10,7 +10,8 @@ export interface LeaseEnd {
 const END = 0
 const WALL_END = 1
 const LAST_READ = 2
-const WORDS = 3
+const IS_ALONE = 3
+const WORDS = 4
 const HEADER_BYTES = WORDS * BigInt64Array.BYTES_PER_ELEMENT
 
 /**
@@ -40,6 +41,15 @@ export class SharedLease {
   setEnd(end: LeaseEnd | undefined): void {
     this.#store(END, end?.ms ?? 0)
     this.#store(WALL_END, end?.wallMs ?? 0)
+  }
+
+  /** Whether the lease is that of the only voter, which no election can replace during a pause. */
+  get isOfOnlyVoter(): boolean {
+    return this.#load(IS_ALONE) === 1
+  }
+
+  set isOfOnlyVoter(isAlone: boolean) {
+    this.#store(IS_ALONE, Number(isAlone))
   }
 
   /** When the host thread last had a linearizable read; 0 if it has had none. */

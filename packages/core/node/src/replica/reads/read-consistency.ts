@@ -1,6 +1,13 @@
+import type { RawNode } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
 import type { PublishedIndex } from '@quorumlite/sql'
-import { QuorumliteError, type Consistency, type LogPosition } from '@quorumlite/wire'
+import {
+  QuorumliteError,
+  type ClientResponseBodies,
+  type Consistency,
+  type LogPosition,
+  type QueryRequest,
+} from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { RaftTiming } from '../../api/options.ts'
 import type { StallDetector } from '../../monitoring/stall-detector.ts'
@@ -13,6 +20,10 @@ export interface ReadRequirement {
   readonly minimum?: LogPosition | undefined
   /** For `stale`: the longest allowed time since this node heard from a leader; 0 for no limit. */
   readonly stalenessMaxMs: number
+  /** For `linearizable`: the client's own node does not have `readLeases: true`. */
+  readonly distrustsClocks?: boolean | undefined
+  /** For `linearizable`: the nodes whose term the client checks itself. */
+  readonly witnesses?: QueryRequest['witnesses']
 }
 
 export const LINEARIZABLE: ReadRequirement = { consistency: 'linearizable', stalenessMaxMs: 0 }
@@ -23,7 +34,12 @@ export interface ReadConsistencyOptions {
   readonly published: PublishedIndex
   readonly readIndexes: ReadIndexBatcher
   /** `readIndex` returns an index only if the node's read lease lets it skip the leader. */
-  readonly lease: { readIndex(): number | undefined }
+  readonly lease: { readIndex(distrustsClocks?: boolean): number | undefined }
+  /** See `ReadLeases.confirm`. */
+  readonly confirm: (done: (index: number) => void) => void
+  readonly raft: Pick<RawNode, 'leader' | 'attestedTerm' | 'witnessedIndex'>
+  /** Whether the node serves all reads under its lease, as with `readLeases: true`. */
+  readonly trustsClocks: boolean
   readonly clock: Clock
   readonly limits: Pick<NodeLimits, 'requestTimeoutMs'>
   readonly timing: Pick<RaftTiming, 'electionTimeoutMs'>
@@ -65,13 +81,13 @@ export class ReadConsistency {
    * @throws QuorumliteError STALE, NODE_STALLED, UNAVAILABLE, INVALID_ARGUMENT, TIMELINE_CHANGED
    */
   wait(
-    { consistency, minimum, stalenessMaxMs }: ReadRequirement,
+    { consistency, minimum, stalenessMaxMs, distrustsClocks, witnesses }: ReadRequirement,
     timeoutMs: number,
     run: () => void,
     onError: (error: unknown) => void,
     schedule: (task: () => void) => void = (task) => task(),
   ): void {
-    const { readIndexes, lease } = this.#options
+    const { readIndexes, lease, raft } = this.#options
     this.#assertReplicates()
     this.#assertAdvances()
     const scheduleRun = (): void => schedule(() => this.#runOrFail(run, onError))
@@ -80,8 +96,10 @@ export class ReadConsistency {
       const deadlineMs = this.#deadlineMs(timeoutMs)
       const onConfirmed = (index: number): void =>
         this.#whenPublished(index, deadlineMs, scheduleRun, fail)
-      const leasedIndex = lease.readIndex()
+      const leasedIndex = lease.readIndex(distrustsClocks)
       if (leasedIndex !== undefined) return onConfirmed(leasedIndex)
+      const witnessedIndex = witnesses ? raft.witnessedIndex(witnesses.term, witnesses.nodeIds) : 0
+      if (witnessedIndex > 0) return onConfirmed(witnessedIndex)
       return readIndexes.enqueue(onConfirmed, fail)
     }
     if (consistency === 'session' && minimum && minimum.index > 0) {
@@ -90,6 +108,27 @@ export class ReadConsistency {
     this.#assertJoined()
     if (consistency === 'stale') this.#assertNotStale(stalenessMaxMs)
     scheduleRun()
+  }
+
+  /**
+   * Confirms reads of the host thread. `done` gets their read index, which need not be published yet,
+   * or 0 if the driver has to send them to a node.
+   */
+  confirm(done: (index: number) => void): void {
+    const { raft, confirm, published, refusal, outOfService } = this.#options
+    if (raft.leader === 0 || refusal() || outOfService()) return done(0)
+    confirm((index) => {
+      // While nothing waits for them, publications are batched.
+      published.whenPublished(index, () => undefined)
+      done(index)
+    })
+  }
+
+  /** What a driver needs to confirm reads on the leader itself. */
+  reportTerm(): ClientResponseBodies['term'] {
+    const { raft, state, trustsClocks } = this.#options
+    const term = raft.attestedTerm
+    return { term, voters: term === 0 || trustsClocks ? [] : state.confState.voters }
   }
 
   /**

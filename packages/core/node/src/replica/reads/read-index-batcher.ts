@@ -64,6 +64,11 @@ export class ReadIndexBatcher {
     this.#waiting.push({ deadlineMs: this.#clock.nowMs() + this.#timeoutMs, run, fail })
   }
 
+  /** Lets the next round begin without waiting for the current one. */
+  hurry(): void {
+    this.#startedMs = -Infinity
+  }
+
   /**
    * Begins a round for all waiting reads, unless one has just begun. Called in each iteration of
    * the Ready loop.

@@ -26,7 +26,8 @@ export function createReadLeases(
     readIndexes,
     clock,
     random,
-    mayRequest: () => readLeases && !stalls.stall && !databases.corruption,
+    trustsClocks: readLeases === true,
+    mayRequest: () => readLeases !== false && !stalls.stall && !databases.corruption,
     mayHold: (nodeId) => !state.members.get(nodeId)?.spare,
     send: (to, lease) => {
       const stalledMs = Math.ceil(stalls.stall?.ms ?? 0)

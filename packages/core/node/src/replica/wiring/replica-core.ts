@@ -127,6 +127,9 @@ export async function restoreCore(
   }
 }
 
+/** From this cluster version on, all members know the Raft message `termCheck`. */
+const DIRECT_READS_VERSION = 7
+
 function createRaftNode(
   { nodeId, random, timing, limits }: ReplicaContext,
   { storage, rollbackStore, isNewMember }: ReplicaOptions,
@@ -143,6 +146,7 @@ function createRaftNode(
     isSpare: (id) => state.members.get(id)?.spare === true && !spareFeeds.has(id),
     holdsLease: (id) => leaseRegistry.has(id),
     mayEarlierLeasesLast: () => leaseRegistry.guardMs > 0,
+    hasDirectReads: () => state.clusterVersion >= DIRECT_READS_VERSION,
     electionTicks,
     rollbackState: rollbackStore.read(),
     probationTicks: isNewMember ? 0 : PROBATION_TIMEOUTS * electionTicks,

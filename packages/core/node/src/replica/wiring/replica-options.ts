@@ -3,6 +3,7 @@ import type { OpenReader, SqlCommand, SqlReport } from '@quorumlite/sql'
 import type { DiskQueue, ReplicaStorage, KnownMember } from '@quorumlite/storage'
 import type { Member, NodeStatus, QuorumliteError } from '@quorumlite/wire'
 import type { NodeHealth } from '../../api/node.ts'
+import type { ReadLeaseMode } from '../../api/options.ts'
 import type { ReadFreeBytes } from '../../monitoring/disk-space-monitor.ts'
 import type { ProcessMemory } from '../../monitoring/memory-monitor.ts'
 import type { ScrubPosition } from '../integrity/disk-scrubber.ts'
@@ -42,8 +43,7 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
    * Opens a reader for short queries. Undefined if this thread shares no memory with the SQL worker.
    */
   readonly openReader: OpenReader | undefined
-  /** Whether this node asks for read leases. */
-  readonly readLeases: boolean
+  readonly readLeases: ReadLeaseMode
   readonly sharedLease: SharedLease
   readonly scrubPosition: ScrubPosition
   /** Whether this node started with an empty directory, which cannot have been rolled back. */

@@ -63,6 +63,7 @@ const ROUTINE = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
   'cancel',
   'importChunk',
   'waitFor',
+  'checkTerm',
   'status',
   'metrics',
   'listDatabases',

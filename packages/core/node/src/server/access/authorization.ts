@@ -91,6 +91,7 @@ export function authorize(
     case 'status':
     case 'listDatabases':
     case 'waitFor':
+    case 'checkTerm':
       return undefined
     // `ActivityHandler` checks each entry with `maySee` and `mayCancel`.
     case 'activity':
