@@ -61,7 +61,7 @@ export const peers: Suite = {
     }
     await using owner = new Owner()
     const baselines = new Set(loads.flatMap((load) => baselinesOf(load, options)))
-    const contestants = await startContestants(baselines, owner, { ...options, addVersion })
+    const contestants = await startContestants(loads, baselines, owner, { ...options, addVersion })
 
     const comparisons: Comparison[] = []
     const services: Result[] = []
@@ -109,6 +109,11 @@ function baselinesOf({ bars }: Load, { base, without }: SuiteOptions): Baseline[
   return base === undefined || bars.base === false ? others : [...others, 'base']
 }
 
+/** The key of the contestant that runs this build for a load. */
+function clusterOf(load: Load | { readLeases: boolean }): string {
+  return 'readLeases' in load ? `readLeases: ${load.readLeases}` : 'quorumlite'
+}
+
 function runsIn(load: Load, { processes }: Circumstance): boolean {
   return 'takesCircumstances' in load && (processes === undefined || load.embedded === 'all')
 }
@@ -120,6 +125,7 @@ function sizesOf({ warehouses, circumstances }: SuiteOptions): Sizes {
 }
 
 async function startContestants(
+  loads: readonly Load[],
   baselines: ReadonlySet<Baseline>,
   owner: Owner,
   options: SuiteOptions,
@@ -149,6 +155,12 @@ async function startContestants(
     add('quorumlite', () => startQuorumlite(THIS_CHECKOUT, owner)),
     base !== undefined && add('base', () => startQuorumlite(resolve(base), owner)),
   ])
+  for (const readLeases of [true, false]) {
+    const name = clusterOf({ readLeases })
+    if (!loads.some((load) => clusterOf(load) === name)) continue
+    await add(name, () => startQuorumlite(THIS_CHECKOUT, owner, { readLeases }))
+    contestants.set(name, { ...contestants.get(name)!, name: 'quorumlite' })
+  }
   for (const circumstance of circumstances) {
     const settings = { ...circumstance, dataBytes: sizesOf(options).dataBytes }
     await add(
@@ -170,7 +182,7 @@ async function measure(
 ): Promise<Measured[]> {
   const circumstances = options.circumstances.filter((each) => runsIn(load, each))
   const names = [
-    'quorumlite',
+    clusterOf(load),
     ...baselinesOf(load, options),
     ...circumstances.map(({ name }) => name),
   ]

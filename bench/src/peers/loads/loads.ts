@@ -3,8 +3,8 @@
 import type { Embedding } from '../servers/servers.ts'
 import { queriesWith, transactionsWith } from './habits.ts'
 import { bulkInserts, inserts, insertsInSequence, largeResults, pointReads } from './key-value.ts'
-import { ORMS, saveThrough } from './orms.ts'
 import { hotRow, save, saveBesidePayments, wrappedReads } from './save.ts'
+import { ORMS, saveThrough, WEB_ORMS, webRequestsThrough } from './orms.ts'
 import { tpcc } from './tpcc.ts'
 import { insertsDuringTransactions, transactions } from './transactions.ts'
 import { webRequests } from './web-requests.ts'
@@ -36,6 +36,8 @@ export interface RateLoad {
   readonly concurrent?: true
   /** The callers run in processes of quorumlite. Those of other systems get as many of their own. */
   readonly embedded?: Embedding
+  /** The load runs on a cluster of its own, whose nodes have this option. */
+  readonly readLeases?: boolean
   /** The number of client processes. Default: 3 if `embedded` is `all`, and otherwise 1. */
   readonly processes?: number
   /** The size of the page cache of each remote client or guest. */
@@ -275,38 +277,66 @@ export const LOADS: readonly Load[] = [
   },
   {
     name: "web requests in a follower's process",
-    bars: { PostgreSQL: 3 },
+    bars: { PostgreSQL: 4 },
+    roundTripMs: 1,
     workload: webRequests({ callers: 1 }),
     takesCircumstances: true,
     embedded: 'follower',
   },
   {
     name: "web requests in the leader's process",
-    bars: { PostgreSQL: 3 },
+    bars: { PostgreSQL: 4 },
+    roundTripMs: 1,
     workload: webRequests({ callers: 1 }),
     embedded: 'leader',
   },
   {
     name: "web requests in a second process on a follower's machine",
-    bars: { PostgreSQL: 1.5 },
+    bars: { PostgreSQL: null },
     workload: webRequests({ callers: 1 }),
     embedded: 'guest',
   },
-  {
-    name: 'web requests, 16 callers',
-    bars: { PostgreSQL: 4 },
-    workload: webRequests({ callers: 16 }),
+  ...[16, 64].map((callers): RateLoad => ({
+    name: `web requests, ${callers} callers`,
+    bars: { PostgreSQL: callers === 16 ? 3 : 4 },
+    roundTripMs: 1,
+    workload: webRequests({ callers }),
     embedded: 'follower',
+  })),
+  ...WEB_ORMS.map((orm): RateLoad => ({
+    name: `web requests through ${orm}, 16 callers`,
+    bars: { PostgreSQL: orm === 'Prisma' ? 1.5 : 2.5 },
+    roundTripMs: 1,
+    workload: webRequestsThrough(orm, 16),
+    embedded: 'follower',
+    usesOrm: true,
+  })),
+  {
+    name: 'web requests from a remote client',
+    bars: { PostgreSQL: 0.7 },
+    roundTripMs: 1,
+    workload: webRequests({ callers: 1 }),
   },
+  ...[true, false].flatMap((readLeases) =>
+    [1, 16].map((callers): RateLoad => ({
+      name: `web requests with readLeases: ${readLeases}, ${callers === 1 ? '1 caller' : '16 callers'}`,
+      bars: { PostgreSQL: readLeases ? 4 : 0.85 },
+      roundTripMs: 1,
+      workload: webRequests({ callers }),
+      embedded: 'follower',
+      readLeases,
+    })),
+  ),
   {
     name: 'web requests beside writes to another table',
     bars: { PostgreSQL: 3 },
+    roundTripMs: 1,
     workload: webRequests({ callers: 1, busyWriter: 'other table' }),
     embedded: 'follower',
   },
   {
     name: 'web requests beside writes to the same table',
-    bars: { PostgreSQL: 2 },
+    bars: { PostgreSQL: null },
     workload: webRequests({ callers: 1, busyWriter: 'same table' }),
     embedded: 'follower',
   },

@@ -1,4 +1,4 @@
-// The load `save` through ORMs. They are not dependencies of the repository: the benchmark installs
+// `save` and web requests through ORMs. They are not dependencies of the repository: the benchmark installs
 // the project in bench/orms into the user's cache when it is needed.
 
 import { execFile } from 'node:child_process'
@@ -20,6 +20,7 @@ import type { Database } from 'quorumlite'
 import type { PostgresClient } from '../clients/postgres-client.ts'
 import { QuorumliteClient } from '../clients/quorumlite-client.ts'
 import { createOrderTables, CUSTOMERS, SavedOrders } from './save.ts'
+import { type PageQueries, Site } from './web-requests.ts'
 import { connectSql, ownCallers, type StartWorkload } from './workload.ts'
 
 export const ORMS = ['Knex', 'TypeORM', 'Prisma', 'Drizzle'] as const
@@ -63,6 +64,31 @@ export function saveThrough(orm: Orm, callers: number): StartWorkload {
     return {
       callers: ownCallers(context, callers, call),
       verify: () => close().then(() => orders.verify()),
+    }
+  }
+}
+
+export const WEB_ORMS = ['Kysely', 'Drizzle', 'Prisma'] as const
+const WEB_TABLES = ['sessions', 'users', 'teams', 'posts', 'log']
+
+/** What bench/orms/web.js exports for each ORM. */
+type ConnectSite = (target: Database | string) => Promise<PageQueries & { close(): Promise<void> }>
+
+export function webRequestsThrough(orm: (typeof WEB_ORMS)[number], callers: number): StartWorkload {
+  return async (context) => {
+    const client = await connectSql(context)
+    for (const name of WEB_TABLES) await client.execute(`DROP TABLE IF EXISTS ${PREFIX}_${name}`)
+    const site = new Site(client, PREFIX, undefined)
+    await site.create()
+    const project = context.contestant === 'base' ? BASE_PROJECT : PROJECT
+    const url = pathToFileURL(join(project, 'web.js')).href
+    const connect = ((await import(url)) as Record<string, ConnectSite>)[orm]!
+    const queries = await connect(
+      client instanceof QuorumliteClient ? client.database : (client as PostgresClient).url,
+    )
+    return {
+      callers: Array.from({ length: callers }, () => () => site.showPage(queries)),
+      verify: () => queries.close().then(() => site.verify()),
     }
   }
 }

@@ -1,7 +1,8 @@
 // A typical request of a web service: six queries, each of which needs the result of an earlier one.
-// Every twentieth request also writes.
+// Every twentieth request also writes. Each request starts from a new event, as a real one does.
 
 import { randomInt } from 'node:crypto'
+import { setImmediate as nextEvent } from 'node:timers/promises'
 import type { SqlClient } from '../clients/client.ts'
 import {
   connectSql,
@@ -26,13 +27,25 @@ export interface WebRequestOptions {
   readonly busyWriter?: 'same table' | 'other table'
 }
 
+/** The six queries of a request. */
+export interface PageQueries {
+  session(token: number): Promise<{ user_id: number } | undefined>
+  user(id: number): Promise<{ id: number; team_id: number } | undefined>
+  team(id: number): Promise<{ id: number } | undefined>
+  countMembers(team: number): Promise<number | string | undefined>
+  latestPosts(user: number, count: number): Promise<{ id: number }[]>
+  post(id: number): Promise<{ likes: number } | undefined>
+}
+
 export function webRequests({ callers, busyWriter }: WebRequestOptions): StartWorkload {
   return async (context) => {
-    const site = new Site(await connectSql(context), context.table, context.dataBytes)
+    const client = await connectSql(context)
+    const queries = plainQueries(client, context.table)
+    const site = new Site(client, context.table, context.dataBytes)
     await (createsTables(context) ? site.create() : site.resume())
     const write = busyWriter === 'same table' ? () => site.like() : () => site.log()
     return {
-      callers: Array.from({ length: callers }, () => () => site.showPage()),
+      callers: Array.from({ length: callers }, () => () => site.showPage(queries)),
       background: busyWriter ? [write] : [],
       // V8 needs thousands of writes to compile their path, as in a service that has run for a while.
       warmUp: [() => site.like()],
@@ -41,7 +54,25 @@ export function webRequests({ callers, busyWriter }: WebRequestOptions): StartWo
   }
 }
 
-class Site {
+function plainQueries({ query }: SqlClient, t: string): PageQueries {
+  const first = async <T>(sql: string, key: number): Promise<T | undefined> =>
+    (await query<T>(sql, [key]))[0]
+  return {
+    session: (token) => first(`SELECT user_id FROM ${t}_sessions WHERE token=?`, token),
+    user: (id) => first(`SELECT id, team_id, name FROM ${t}_users WHERE id=?`, id),
+    team: (id) => first(`SELECT id, name FROM ${t}_teams WHERE id=?`, id),
+    countMembers: async (team) =>
+      (await first<{ n: number }>(`SELECT count(*) AS n FROM ${t}_users WHERE team_id=?`, team))?.n,
+    latestPosts: (user, count) =>
+      query(
+        `SELECT p.id, p.title, u.name FROM ${t}_posts p JOIN ${t}_users u ON u.id=p.user_id WHERE p.user_id=? ORDER BY p.id DESC LIMIT ?`,
+        [user, count],
+      ),
+    post: (id) => first(`SELECT likes FROM ${t}_posts WHERE id=?`, id),
+  }
+}
+
+export class Site {
   readonly #client: SqlClient
   readonly #prefix: string
   readonly #teams: number
@@ -89,34 +120,17 @@ class Site {
     this.#likeCount = await this.#client.aggregate(`${this.#prefix}_posts`, 'sum(likes)')
   }
 
-  async showPage(): Promise<void> {
-    const t = this.#prefix
-    const { query } = this.#client
+  async showPage(queries: PageQueries): Promise<void> {
+    await nextEvent()
     const request = ++this.#requests
-    const [session] = await query<{ user_id: number }>(
-      `SELECT user_id FROM ${t}_sessions WHERE token=?`,
-      [randomInt(this.#users)],
-    )
-    const [user] = await query<{ id: number; team_id: number }>(
-      `SELECT id, team_id, name FROM ${t}_users WHERE id=?`,
-      [session!.user_id],
-    )
-    const [team] = await query<{ id: number }>(`SELECT id, name FROM ${t}_teams WHERE id=?`, [
-      user!.team_id,
-    ])
-    const [members] = await query<{ n: number | string }>(
-      `SELECT count(*) AS n FROM ${t}_users WHERE team_id=?`,
-      [team!.id],
-    )
-    const posts = await query<{ id: number }>(
-      `SELECT p.id, p.title, u.name FROM ${t}_posts p JOIN ${t}_users u ON u.id=p.user_id WHERE p.user_id=? ORDER BY p.id DESC LIMIT ?`,
-      [user!.id, PAGE_POSTS],
-    )
+    const session = await queries.session(randomInt(this.#users))
+    const user = await queries.user(session!.user_id)
+    const team = await queries.team(user!.team_id)
+    const members = await queries.countMembers(team!.id)
+    const posts = await queries.latestPosts(user!.id, PAGE_POSTS)
     const acknowledged = this.#likes[user!.id]!
-    const [post] = await query<{ likes: number }>(`SELECT likes FROM ${t}_posts WHERE id=?`, [
-      posts[0]!.id,
-    ])
-    expectEqual('the size of a team', Number(members!.n), USERS_PER_TEAM)
+    const post = await queries.post(posts[0]!.id)
+    expectEqual('the size of a team', Number(members), USERS_PER_TEAM)
     expectEqual('the number of posts', posts.length, PAGE_POSTS)
     if (post!.likes < acknowledged) throw new Error('a read has missed an acknowledged like')
     if (request % REQUESTS_PER_WRITE === 0) await this.like()

@@ -21,6 +21,7 @@ const UNUSED_COLUMNS = `id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE,
 interface Settings extends Conditions {
   /** The size of the data of each load, which `dataPerMemory` refers to. */
   readonly dataBytes?: number | undefined
+  readonly readLeases?: boolean
 }
 
 interface Machine {
@@ -185,7 +186,9 @@ class QuorumliteServers implements Servers {
     const { dataBytes, dataPerMemory } = this.#settings
     const limits =
       dataBytes && dataPerMemory ? { pageMemoryBytes: Math.floor(dataBytes / dataPerMemory) } : {}
-    const options = { dataDir, peers, secret, listen: [address], limits, client }
+    const { readLeases } = this.#settings
+    const leases = readLeases !== undefined && { readLeases }
+    const options = { dataDir, peers, secret, listen: [address], limits, client, ...leases }
     return service.call('embed', { checkout: this.#checkout, options })
   }
 
