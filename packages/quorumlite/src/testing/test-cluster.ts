@@ -161,7 +161,9 @@ class MemoryCluster implements TestCluster {
     while (!this.#closing && clock.nowMs() < leaseEndMs)
       await sleep(systemClock, leaseEndMs - clock.nowMs())
     for (;;) {
-      const { nodeId } = await this.db.query('select 1', [], { ...options, readFrom: 'leader' })
+      // The client can confirm a query itself, but for a stream, the leader has to reach a majority.
+      const stream = this.db.stream('select 1', [], { ...options, readFrom: 'leader' })
+      const { nodeId } = await stream.head().finally(() => stream.close())
       if (nodeId === this.db.leaderId) return this.#nodeIds.indexOf(nodeId)
     }
   }

@@ -1,6 +1,7 @@
 // When the calling thread blocks for a confirmation, and which reads may use the lease afterward. The
 // layer `pauses` of the simulator checks the resulting guarantee.
 
+import { nextTick } from 'node:process'
 import { systemClock } from '@quorumlite/runtime'
 import { createVirtualClock } from '@quorumlite/testing'
 import { describe, expect, test } from 'vitest'
@@ -85,11 +86,9 @@ test('a chain includes nextTick callbacks, and no other callback of the event lo
   const confirmed = confirmations.confirm()
   const later = after(setImmediate)
   await confirmed
-  const inChain = [process.nextTick, queueMicrotask, setImmediate, setTimeout].map(after)
-  expect(await Promise.all([earlier, later, ...inChain])).toEqual([
-    ...[false, false],
-    ...[true, true, false, false],
-  ])
+  const inChain = [nextTick, queueMicrotask, setImmediate, setTimeout].map(after)
+  expect(await Promise.all([earlier, later])).toEqual([false, false])
+  expect(await Promise.all(inChain)).toEqual([true, true, false, false])
 })
 
 test('a blocked thread gets its own answer, and not an answer to another round', () => {

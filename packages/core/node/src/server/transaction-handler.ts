@@ -232,7 +232,8 @@ export class TransactionHandler {
     if (!readsSnapshot) return start()
     if (!readOnly) this.#assertCanWrite(request)
     const fail = (error: unknown): void => responder.fail(error)
-    const requirement = readOnly ? request : LINEARIZABLE
+    const { distrustsClocks } = request
+    const requirement = readOnly ? request : { ...LINEARIZABLE, distrustsClocks }
     reads.wait(requirement, timeoutMs, start, fail, responder.stream.tasks.schedule)
   }
 
