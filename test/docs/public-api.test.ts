@@ -95,6 +95,8 @@ test('an option has an internal rule if and only if it has the internal tag', ()
   const tagged = namesIn(/@internal\s+\*\/\s+readonly (\w+)\??:/g)
   // This is a field of a storage backend, not an option.
   tagged.delete('allowsTakeover')
+  // This is a field of `NodeInfo`, not an option.
+  tagged.delete('trustsClocks')
   expect(tagged).toContain('clock')
   expect(namesIn(/(\w+): rule\.internal\(/g)).toEqual(tagged)
 })
