@@ -17,6 +17,7 @@ import { features } from './suites/features.ts'
 import { footprint } from './suites/footprint.ts'
 import { hostile } from './suites/hostile.ts'
 import { memory } from './suites/memory.ts'
+import { overload } from './suites/overload.ts'
 import { peers } from './suites/peers.ts'
 import { restart } from './suites/restart.ts'
 import { runSuite } from './suites/run.ts'
@@ -29,6 +30,7 @@ const SUITES: readonly Suite[] = [
   peers,
   features,
   failover,
+  overload,
   restart,
   footprint,
   memory,

@@ -89,6 +89,10 @@ export const SMOKE_TESTS: Readonly<Record<string, SmokeTest>> = {
       'read replicas of 10 databases': ['kibEach'],
     },
   },
+  overload: {
+    only: ['writes, HTTP, 2x'],
+    results: { 'writes, HTTP, 2x': ['opsPerSecond', 'goodputPercent', 'recoverySeconds'] },
+  },
   peers: {
     requires: ['PostgreSQL', 'etcd'],
     only: PEER_LOADS.map((name) => name.replace(/ \(.*/, '')),
