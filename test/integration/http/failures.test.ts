@@ -3,6 +3,7 @@
 import { once } from 'node:events'
 import { Server } from 'node:http'
 import { connect, type Socket } from 'node:net'
+import { Admission } from '@quorumlite/runtime'
 import { QuorumliteError, SQL_TEXT_BYTES_MAX } from '@quorumlite/wire'
 import { afterAll, afterEach, expect, test, vi } from 'vitest'
 import { send, startGateway } from './gateway-fixture.ts'
@@ -59,4 +60,31 @@ test('a status that fails is answered with its error, or with the revocation beh
     throw failure
   })
   expect((await send(`${fixture.url}/api/cluster`, revoked.token)).status).toBe(401)
+})
+
+test('a request that is shed gets 429 or 503 with Retry-After, unless part of it has committed', async () => {
+  const writer = await fixture.tokenFor('write', 'main')
+  await fixture.ql.db.execute('create table shed(v)')
+  const post = async (path, body) => {
+    const response = await send(`${fixture.url}${path}`, writer, body)
+    await response.text()
+    return `${response.status} ${response.headers.get('retry-after')}`
+  }
+  const requestsOf = (...texts) => [
+    ['/db/request', texts],
+    ['/v2/pipeline', { requests: texts.map((sql) => ({ type: 'execute', stmt: { sql } })) }],
+    ['/v1/batch', { batch: { steps: texts.map((sql) => ({ stmt: { sql } })) } }],
+  ]
+  const insert = 'insert into shed values (1)'
+  const enter = Reflect.get(Admission.prototype, 'enter')
+  let refused = /^(query|write) /
+  vi.spyOn(Admission.prototype, 'enter').mockImplementation(function (key, ...rest) {
+    return refused.test(key) ? undefined : enter.call(this, key, ...rest)
+  })
+  for (const request of requestsOf('select * from shed'))
+    expect(await post(...request)).toBe('429 1')
+  for (const request of requestsOf(insert)) expect(await post(...request)).toBe('503 1')
+  refused = /^query /
+  for (const request of requestsOf('select * from shed', insert))
+    expect(await post(...request)).toBe('200 null')
 })

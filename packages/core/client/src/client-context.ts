@@ -6,6 +6,7 @@ import type { IntegerMode, PageCache, QuorumliteError } from '@quorumlite/wire'
 import type { Database } from './api/database.ts'
 import type { AttachOptions, ReadOptions } from './api/options.ts'
 import { WriteError } from './api/write-error.ts'
+import type { CallAdmission } from './connections/call-admission.ts'
 import type { ResultMeter } from './gateway-hooks.ts'
 import type { OpenCalls } from './open-calls.ts'
 import type { EmbeddedReads } from './reads/embedded-reads.ts'
@@ -30,6 +31,7 @@ export interface ClientContext {
   readonly writes: ExactlyOnceRequests
   readonly transactions: TransactionRunner
   readonly calls: OpenCalls
+  readonly admission: CallAdmission
   readonly timeoutMs: number
   readonly integers: IntegerMode
   readonly rowsBytesMax: number

@@ -4,6 +4,7 @@ import { QuorumliteError, checkOptions, OptionError, type PageCache } from '@quo
 import { CONNECT_RULE } from './api/check-options.ts'
 import type { Client } from './api/client.ts'
 import type { ConnectOptions } from './api/options.ts'
+import { CallAdmission } from './connections/call-admission.ts'
 import { ClusterTopology } from './connections/cluster-topology.ts'
 import { ConnectionPool } from './connections/connection-pool.ts'
 import { LeaderSearch } from './connections/leader-search.ts'
@@ -129,7 +130,9 @@ async function createClient(
   const commits = createWrites()
   const witnesses = new TermWitnesses({ pool, topology, clock, random, lifetime })
   const reads = new ReadRequests(router, positions, topology, witnesses, hooks?.meter)
+  const admission = new CallAdmission(clock)
   const transactions = new TransactionRunner({
+    admission,
     router,
     pool,
     reads,
@@ -149,6 +152,7 @@ async function createClient(
     writes: writes.requests,
     transactions,
     calls: new OpenCalls(operations, majority),
+    admission,
     timeoutMs,
     integers: options.integers ?? 'number',
     rowsBytesMax: options.rowsBytesMax ?? ROWS_BYTES_MAX,

@@ -45,6 +45,7 @@ import type {
 import type { RowSource, StatementInput } from './api/sql-template.ts'
 import type { ExportStream, RowStream } from './api/stream-types.ts'
 import type { OpenTransaction, Transaction } from './api/transaction.ts'
+import { NEVER_SHED } from './connections/call-admission.ts'
 import { type ClientContext, routeCall, type RoutedOptions, routeWrite } from './client-context.ts'
 import { expectAnswer } from './connections/node-connection.ts'
 import { type RowFormat, toDescription } from './encoding/decode-result.ts'
@@ -405,7 +406,8 @@ export class RemoteDatabase implements Database {
       span?.setSlowPath(result)
       if (result && !isBackground) embedded?.countPath('query', result)
       const requested = typeof answer === 'object' ? toWorkerOptions(options, answer) : options
-      return await this.#sendQuery(statement, requested, format, deadline)
+      const send = (): Promise<Rows> => this.#sendQuery(statement, requested, format, deadline)
+      return await this.context.admission.run('query', this.name, deadline, send)
     } finally {
       deadline[Symbol.dispose]()
     }
@@ -440,7 +442,10 @@ export class RemoteDatabase implements Database {
     const { rowsBytesMax = this.context.rowsBytesMax } = options
     const limited = statements.map((each, i) => (i > 0 ? each : withRowsLimit(each, rowsBytesMax)))
     const batch = { database: this.name, statements: limited, foreignKeysOff, migration }
-    const deadline = this.createDeadline(options)
+    const timed = this.createDeadline(options)
+    // Neither the driver nor a node sheds a request without a timeout. It still ends with its parent.
+    const deadline =
+      NEVER_SHED in options ? new Deadline({ clock: timed.clock, parent: timed }) : timed
     let executed: ExecutedWrite
     // The deadline is disposed by hand, because `using` is slower.
     try {
@@ -452,13 +457,16 @@ export class RemoteDatabase implements Database {
         return until.race(earlier).then(() => sendBatch(to, number, until, onSent))
       }
       executed = await queue.write(deadline, () =>
-        routeWrite(this.context, this.name, deadline, (writes) =>
-          writes.run(send, deadline, this.name),
+        this.context.admission.run('write', this.name, deadline, () =>
+          routeWrite(this.context, this.name, deadline, (writes) =>
+            writes.run(send, deadline, this.name),
+          ),
         ),
       )
       if (executed.results.some(({ columns }) => columns.length > 0)) queue.onRows(undefined)
     } finally {
       deadline[Symbol.dispose]()
+      if (timed !== deadline) timed[Symbol.dispose]()
     }
     settings.remember(changes)
     return decodeWriteResults(executed, statements.length, this.#format(options))

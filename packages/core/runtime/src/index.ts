@@ -4,6 +4,7 @@
 import './dispose-symbols.ts'
 
 export { AbortScope, onAbort, whenAborted } from './abort.ts'
+export { Admission } from './admission.ts'
 export type { Holder } from './budget/account.ts'
 export { Budget, type Holding, UNAUTHENTICATED } from './budget/budget.ts'
 export type { ThreadScheduler } from './budget/thread-scheduler.ts'

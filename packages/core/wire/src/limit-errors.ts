@@ -11,6 +11,8 @@ import {
 } from './options/node-limits.ts'
 
 const MIB = 1024 * 1024
+const OVERLOAD_HINT =
+  'The request had no effect. Retry it after a delay, and reduce the request rate.'
 
 export function limitExceeded(
   code: ErrorCode,
@@ -36,6 +38,20 @@ export function rowsTooLarge(bytesMax: number): QuorumliteError {
   return new QuorumliteError('RESULT_TOO_LARGE', `the result rows exceed ${bytesMax} bytes`, {
     hint: 'Use LIMIT to return fewer rows at a time, or increase rowsBytesMax.',
   })
+}
+
+/**
+ * Creates the error for a call that admission control has refused. A node sends it as not
+ * retryable, so that no driver adds to the load by sending the request again.
+ */
+export function overloaded(database: string, retryable: boolean): QuorumliteError {
+  const message = `database '${database}' is overloaded: requests are arriving faster than they can be served`
+  return new QuorumliteError('TOO_MANY_REQUESTS', message, { hint: OVERLOAD_HINT, retryable })
+}
+
+/** Whether this is the error of `overloaded`, or the NOT_EXECUTED that it causes for a write. */
+export function isOverloaded({ hint }: { readonly hint: string }): boolean {
+  return hint === OVERLOAD_HINT
 }
 
 export function sizeOf(pages: number): string {

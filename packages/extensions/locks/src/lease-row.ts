@@ -1,6 +1,7 @@
 // The statements on one row of the table of leases. Each change is a compare-and-set.
 
 import type { Database, OperationOptions, SqlStatement } from '@quorumlite/client'
+import { NEVER_SHED } from '@quorumlite/client/internal'
 import { LEASE_DEFINITION, LEASE_TABLE, QuorumliteError } from '@quorumlite/wire'
 
 /** What a contender has read of a lease. */
@@ -89,6 +90,7 @@ export class LeaseRow {
 
   async #update(assignment: string, options: OperationOptions): Promise<number> {
     const statement = `update ${LEASE_TABLE} set ${assignment} where name = ? and holder = ?`
-    return (await this.#db.execute(statement, [this.#name, this.#holder], options)).changes
+    const urgent = { ...options, [NEVER_SHED]: true }
+    return (await this.#db.execute(statement, [this.#name, this.#holder], urgent)).changes
   }
 }

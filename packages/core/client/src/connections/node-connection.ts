@@ -1,5 +1,5 @@
 import type { Channel } from '@quorumlite/transport'
-import type { Clock, Timer } from '@quorumlite/runtime'
+import { type Clock, FairQueue, type Timer } from '@quorumlite/runtime'
 import {
   type ClientRequestBody,
   type ClientResponse,
@@ -135,7 +135,11 @@ export class NodeConnection {
   #limitedCount = 0
   /** The channel's send buffer is full. */
   #isCongested = false
-  #capacityWaiters: (() => void)[] = []
+  /**
+   * Each function wakes a request, or returns false if that has stopped waiting. Queries take turns
+   * by database, and all other requests stay in order.
+   */
+  readonly #capacityWaiters = new FairQueue<() => boolean>(false)
 
   readonly #silence: SilenceTimer
   /** The unreleased holds of `keepAlive`, one for each open transaction that can write. */
@@ -311,7 +315,7 @@ export class NodeConnection {
       this.#lastPeakCount = this.#peakCount
       this.#peakCount = 0
     }
-    this.#capacityWaiters.shift()?.()
+    this.#wakeOne()
     return pending
   }
 
@@ -327,24 +331,24 @@ export class NodeConnection {
     read: AnswerReader<Answer>,
     options: RequestOptions,
   ): Promise<Answer> {
-    while (!this.#hasCapacity(body)) await this.#waitForCapacity(deadline)
+    while (!this.#hasCapacity(body)) await this.#waitForCapacity(body, deadline)
     return this.#request(body, deadline, read, options)
   }
 
-  async #waitForCapacity(deadline: Deadline): Promise<void> {
-    let wake!: () => void
+  async #waitForCapacity({ kind, value }: ClientRequestBody, deadline: Deadline): Promise<void> {
+    let isWoken = false
     const woken = new Promise<void>((resolve) => {
-      wake = resolve
+      this.#capacityWaiters.add([kind === 'query' ? value.database : ''], () => {
+        resolve()
+        return (isWoken = !deadline.reason)
+      })
     })
-    this.#capacityWaiters.push(wake)
     try {
       await deadline.race(woken)
     } catch (error) {
-      const index = this.#capacityWaiters.indexOf(wake)
-      // Each answer wakes one waiter. If this one was woken when its deadline had ended, the next
+      // Each answer wakes one waiter. If this one was woken just before its deadline ended, the next
       // one takes its place.
-      if (index < 0) this.#capacityWaiters.shift()?.()
-      else this.#capacityWaiters.splice(index, 1)
+      if (isWoken) this.#wakeOne()
       throw error
     }
   }
@@ -394,10 +398,12 @@ export class NodeConnection {
     this.#channel.drained().then(resume, resume)
   }
 
+  #wakeOne(): void {
+    while (this.#capacityWaiters.size > 0) if (this.#capacityWaiters.take()!()) return
+  }
+
   #wakeAll(): void {
-    const waiters = this.#capacityWaiters
-    this.#capacityWaiters = []
-    for (const wake of waiters) wake()
+    while (this.#capacityWaiters.size > 0) this.#wakeOne()
   }
 
   #onFrame(frame: Uint8Array): void {

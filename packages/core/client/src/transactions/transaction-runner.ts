@@ -14,6 +14,7 @@ import type { BeginOptions, TransactionOptions } from '../api/options.ts'
 import type { OpenTransaction, Transaction } from '../api/transaction.ts'
 import { rolledBack } from '../api/write-error.ts'
 import type { RowFormat } from '../encoding/decode-result.ts'
+import type { CallAdmission } from '../connections/call-admission.ts'
 import { toAttachments } from '../reads/attachments.ts'
 import type { EmbeddedReads } from '../reads/embedded-reads.ts'
 import type { ReadRequests } from '../reads/read-requests.ts'
@@ -62,6 +63,7 @@ export interface InternalBeginOptions extends BeginOptions {
 }
 
 export interface TransactionRunnerOptions extends ClusterAccess {
+  readonly admission: CallAdmission
   readonly clock: Clock
 }
 
@@ -185,6 +187,14 @@ export class TransactionRunner {
     return Promise.all(names.flatMap((name) => this.queues.find(name)?.beforeRead() ?? []))
   }
 
+  /** A transaction is admitted once, at its first BEGIN. */
+  #admit(plan: Plan, deadline: Deadline): Promise<Beginning> {
+    const begin = (): Promise<Beginning> => this.#begin(plan, deadline)
+    const { database, readOnly, concurrent } = plan.mode
+    if (concurrent || plan.options[DEFERRED]?.ticket) return begin()
+    return this.#options.admission.run(readOnly ? 'query' : 'begin', database, deadline, begin)
+  }
+
   #contextOf(
     database: string,
     kind: TicketKind,
@@ -226,7 +236,7 @@ export class TransactionRunner {
       pragmas,
       concurrent,
       database,
-      begin: (deadline) => traced(tracer.startStatement('BEGIN'), this.#begin(plan, deadline)),
+      begin: (deadline) => traced(tracer.startStatement('BEGIN'), this.#admit(plan, deadline)),
       beginAgain: (deadline, leftMs, isConcurrent) => {
         const again = { ...mode, durationMs: leftMs, concurrent: isConcurrent }
         return this.#beginOnNode(plan, { mode: again, deadline, isMove: true })

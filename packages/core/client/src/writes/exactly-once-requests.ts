@@ -221,7 +221,9 @@ export class ExactlyOnceRequests {
         error = mayExecute ? toResendError(cause) : toSendError(cause, number)
       }
       const mightHaveExecuted = mayExecute
-      mayExecute ||= isSent && !isRejected(error)
+      // When the driver sheds a write that it has sent, the error is no rejection by the leader.
+      const isShed = deadline.reason?.code === 'TOO_MANY_REQUESTS'
+      mayExecute ||= isSent && (isShed || !isRejected(error))
       if (deadline.reason) {
         return this.#stop(number, deadline, mayExecute, lastError, deadline.reason)
       }

@@ -204,9 +204,13 @@ type UnknownCode = 'OUTCOME_UNKNOWN' | 'ABORTED' | 'CLOSED'
 
 /**
  * The codes with which a deadline ends if neither the caller nor the closing client ends it.
- * NO_LEADER comes from `MajorityWatch`.
+ * NO_LEADER comes from `MajorityWatch`, and TOO_MANY_REQUESTS from `CallAdmission`.
  */
-const TIME_LIMIT_CODES: ReadonlySet<ErrorCode> = new Set(['TIMEOUT', 'NO_LEADER'])
+const TIME_LIMIT_CODES: ReadonlySet<ErrorCode> = new Set([
+  'TIMEOUT',
+  'NO_LEADER',
+  'TOO_MANY_REQUESTS',
+])
 
 /**
  * Shorter grace periods, by the reason why the deadline ended. NO_LEADER gets none, because without
@@ -244,5 +248,6 @@ export function endedWrite(
       : 'the write was not executed, and never will be'
   const code = TIME_LIMIT_CODES.has(reason.code) ? 'NOT_EXECUTED' : reason.code
   const hint = reason.code === 'TIMEOUT' && { hint: TOO_SLOW_HINT }
-  return new WriteError(code, outcome, `${message} (${explanation})`, { cause, ...hint })
+  const shed = reason.code === 'TOO_MANY_REQUESTS' && { cause: reason, hint: reason.hint }
+  return new WriteError(code, outcome, `${message} (${explanation})`, { cause, ...hint, ...shed })
 }

@@ -153,14 +153,7 @@ export class ClientConnection implements ActiveClient {
       replica.limits,
       replica.clock,
     )
-    this.#writes = new WriteHandler(
-      replica,
-      this.#uploads,
-      quotas.sessions,
-      login,
-      tokenClock,
-      cascades,
-    )
+    this.#writes = new WriteHandler(replica, this.#uploads, quotas, login, tokenClock, cascades)
     this.#reads = new ReadHandler(replica, quotas, login, fleet)
     this.#transactions = new TransactionHandler(
       replica,

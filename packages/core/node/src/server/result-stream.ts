@@ -170,6 +170,7 @@ export class ResultStream {
       this.#countAsOpen(database)
       return this.#queryWorker(database, statement, attach)
     }
+    this.#quotas.admission.admit('query', request.database, this.#timeoutMs, this.#responder)
     this.#startInSlot = () => {
       const release = (): void => this.#slots.release(database)
       this.#responder.whenAnswered(() => this.#responder.stream.whenDrained(release))

@@ -18,7 +18,7 @@ import type { Login } from './access/login-identity.ts'
 import { peekBatch } from './activity-sql.ts'
 import type { CascadeGuard } from './cascade-guard.ts'
 import { ImportHandler } from './import-handler.ts'
-import type { SessionOpener } from './quotas/session-opener.ts'
+import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { Uploads } from './quotas/uploads.ts'
 import { checkedFleetChange } from './fleet-handler.ts'
 import {
@@ -44,7 +44,7 @@ const SESSION_TTL_MS_DEFAULT = 10 * 60_000
 export class WriteHandler {
   readonly #replica: Replica
   readonly #uploads: Uploads
-  readonly #sessions: SessionOpener
+  readonly #quotas: ClientQuotas
   readonly #login: Login
   readonly #tokenClock: TokenClock
   readonly #imports: ImportHandler
@@ -53,7 +53,7 @@ export class WriteHandler {
   constructor(
     replica: Replica,
     uploads: Uploads,
-    sessions: SessionOpener,
+    quotas: ClientQuotas,
     login: Login,
     tokenClock: TokenClock,
     cascades: CascadeGuard,
@@ -61,7 +61,7 @@ export class WriteHandler {
     this.#cascades = cascades
     this.#replica = replica
     this.#uploads = uploads
-    this.#sessions = sessions
+    this.#quotas = quotas
     this.#login = login
     this.#tokenClock = tokenClock
     this.#imports = new ImportHandler(replica, uploads)
@@ -156,6 +156,12 @@ export class WriteHandler {
 
   #submit(request: RequestKey, operation: WriteOperation, responder: Responder): void {
     checkRequestKey(request, operation.kind === 'execute' ? operation.writes.count : 1)
+    if (operation.kind === 'execute' && !operation.capture) {
+      const { database, count } = operation.writes
+      // A repeated request gets the outcome of its first copy, and adds no work.
+      if (this.#replica.writes.areNew(request, count))
+        this.#quotas.admission.admit('write', database, operation.timeoutMs ?? 0, responder)
+    }
     this.#replica.writes.submit(request, operation, respondWith(this.#replica, responder))
   }
 
@@ -163,7 +169,7 @@ export class WriteHandler {
     const { reads } = this.#replica
     const wanted = requestedTtlMs === 0 ? SESSION_TTL_MS_DEFAULT : requestedTtlMs
     const ttlMs = Math.min(SESSION_TTL_MS_MAX, Math.max(SESSION_TTL_MS_MIN, wanted))
-    this.#sessions.open(this.#login.peer, this.#login.principal.id, ttlMs).then(
+    this.#quotas.sessions.open(this.#login.peer, this.#login.principal.id, ttlMs).then(
       ({ session, index }) => {
         const position = reads.positionAt(index)
         responder.send({ kind: 'sessionOpened', value: { session, ttlMs, position } })

@@ -142,7 +142,9 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
         failure: toStatementFailure(error, {}),
       })
     }
-    this.enqueue({ kind: 'execute', requestId, writes, stream, principal, timeoutMs })
+    const { clock } = this.services.scheduler
+    const expiresAtMs = timeoutMs && this.isBusy ? clock.nowMs() + timeoutMs : undefined
+    this.enqueue({ kind: 'execute', requestId, writes, stream, principal, timeoutMs, expiresAtMs })
   }
 
   begin(command: BeginCommand): void {
@@ -181,14 +183,15 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
   }
 
   /**
-   * Called when the caller of a request has stopped waiting. Refuses the request if it is held up
-   * by a long write, the check of a file or a deficit.
+   * Called when the caller of a request has stopped waiting. Refuses the request if it is a queued
+   * write, or is held up by a long write, the check of a file or a deficit.
    */
   withdrawBlocked(requestId: number): void {
     this.importChecks.withdrawBlocked(requestId)
     this.long?.withdrawBlocked(requestId)
     const task = this.#queue.find(requestId)
     if (task && this.#queue.hasDeficit(task)) this.cancel(requestId, HELD_BACK)
+    else if (task?.kind === 'execute' && task.expiresAtMs) this.cancel(requestId, ABANDONED)
   }
 
   /** Runs queued tasks until the time slice is over, or until a task has to wait. */
@@ -201,6 +204,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
       const task = this.#queue.first
       if (!task || !this.#mayRun(task)) return
       if (this.services.scheduler.isSliceOver) return this.#runNextSlice()
+      if (this.#dropIfExpired(task)) continue
       // The write has to wait for a checkpoint. The queue runs again after that.
       if (!this.growth.apply(task.kind === 'execute')) return
       if (this.reservedKeys.source) this.reservedKeys.expire(this.services.scheduler.clock.nowMs())
@@ -403,6 +407,14 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
   readonly #connectReader = (): Connection =>
     connectOrRefuse(() => this.store.connect({ view: 'speculative', profile: 'reader' }))
 
+  #dropIfExpired(first: WriterTask): boolean {
+    if (first.kind !== 'execute' || first.expiresAtMs === undefined) return false
+    if (this.services.scheduler.clock.nowMs() < first.expiresAtMs) return false
+    this.#queue.shift()
+    this.#refuse(first, EXPIRED)
+    return true
+  }
+
   #mayRun(task: WriterTask): boolean {
     if (this.services.leadership.term === 0) return false
     // Only work whose results wait for its commit may run on top of speculative commits. A
@@ -547,5 +559,7 @@ const HELD_BACK = failure(
   'NOT_EXECUTED',
   'the request was throttled in favor of other clients because earlier writes were slow or large, or crashed SQLite; increase `timeoutMs`',
 )
+const ABANDONED = failure('NOT_EXECUTED', 'the write was still waiting for earlier writes')
+const EXPIRED = failure('TOO_MANY_REQUESTS', 'the write timed out while waiting for earlier writes')
 const NO_PAGES = new Uint8Array(0)
 const ALONE: readonly ExecutedAnswer[] = []

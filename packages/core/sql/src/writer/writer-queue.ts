@@ -23,6 +23,8 @@ export type WriterTask = (
       /** True if the write has used up its time in the SQL worker. */
       needsThread?: boolean
       readonly timeoutMs?: number | undefined
+      /** Set if the write has to wait: its caller gives up at this time, so it must not start later. */
+      readonly expiresAtMs?: number | undefined
     }
   | {
       readonly kind: 'import'
@@ -156,6 +158,7 @@ export class WriterQueue {
       kind: 'execute' as const,
       requestId: task.requestId + position,
       timeoutMs: task.timeoutMs,
+      expiresAtMs: task.expiresAtMs,
       writes: [write],
       stream: task.stream,
       principal: task.principal,

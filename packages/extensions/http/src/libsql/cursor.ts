@@ -64,6 +64,11 @@ export class Cursor {
     }
   }
 
+  /** The error of the first step, if `start` has run that step. */
+  get firstError(): SqlError | undefined {
+    return this.#runner.outcomes[0]?.error
+  }
+
   /**
    * Yields the lines for the steps that have run, and then streams the remaining queries.
    *

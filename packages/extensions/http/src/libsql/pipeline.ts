@@ -98,6 +98,16 @@ export class Pipeline {
     return this.#answers[0]!
   }
 
+  /** The error of the first statement, after `run`. */
+  get firstError(): SqlError | undefined {
+    for (const answer of this.#answers) {
+      if ('error' in answer) return answer.error
+      const { fields } = answer
+      if (typeof fields !== 'string') return 'rows' in fields ? undefined : fields[0]?.error
+    }
+    return undefined
+  }
+
   /** Encodes the response, after `run`. `head` is the JSON text of the fields before `results`. */
   *encode(head: string): Pieces {
     yield `{${head},"results":[`

@@ -1,7 +1,8 @@
 import { Hono } from 'hono'
 import type { ContentfulStatusCode } from 'hono/utils/http-status'
+import { isOverloaded } from '@quorumlite/wire'
 import type { GenericSchema } from 'valibot'
-import { describeError } from '../exchange/http-error.ts'
+import { describeError, type SqlError } from '../exchange/http-error.ts'
 import {
   authorizedDatabase,
   type GatewayContext,
@@ -48,6 +49,14 @@ export function createHranaRoutes(context: GatewayContext): Hono<GatewayEnv> {
   )
 }
 
+/**
+ * Gives a request that was refused under load the status 429 or 503, unless it has written
+ * something. That ends its stream, so a stream that has state from earlier requests keeps status 200.
+ */
+function throwIfRefused(error: SqlError | undefined, scope: RequestScope): void {
+  if (error && isOverloaded(error) && !scope.hasWritten) throw error
+}
+
 /** One HTTP request on a Hrana stream. */
 interface StreamCall {
   readonly stream: Stream
@@ -77,6 +86,7 @@ class HranaEndpoints {
       const pipeline = await c.env.exchange.run(Pipeline.plan(requests, call.stream, call.scope))
       if (!pipeline.closesStream) call.prepare(pipeline.steps)
       await pipeline.run(call.scope)
+      if (!baton) throwIfRefused(pipeline.firstError, call.scope)
       const next = pipeline.closesStream ? '"baton":null,"base_url":null' : call.keepStream()
       return respondPieces(c, pipeline.encode(next))
     })
@@ -92,6 +102,7 @@ class HranaEndpoints {
     return this.#withStream(c, database, null, async ({ stream, scope }) => {
       const pipeline = await c.env.exchange.run(Pipeline.plan(requests, stream, scope))
       await pipeline.run(scope)
+      throwIfRefused(pipeline.firstError, scope)
       const answer = pipeline.firstAnswer
       if (!('error' in answer)) return respondPieces(c, encodeResponse(answer, '', ''))
       // Any other status would say that nothing of the request was committed.
@@ -109,6 +120,7 @@ class HranaEndpoints {
       call.prepare(steps)
       const cursor = new Cursor(steps, call.stream.session, call.scope)
       await cursor.start()
+      if (!baton) throwIfRefused(cursor.firstError, call.scope)
       return respondChunks(c, `{${call.keepStream()}}\n`, cursor.lines())
     })
   }

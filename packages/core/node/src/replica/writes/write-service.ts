@@ -171,6 +171,16 @@ export class WriteService {
     return true
   }
 
+  /** Whether this leader knows that none of these consecutive writes is recorded or in progress. */
+  areNew(request: RequestKey, count: number): boolean {
+    const { state, pending } = this.#options
+    return (
+      this.isOpen &&
+      state.sessions.areNew(request.session, request.sequenceNumber, count) &&
+      pending.areFree(request, count)
+    )
+  }
+
   /** Returns where the write with this sequence number is; undefined if it is not in progress. */
   progressOf(request: RequestKey): WriteProgress | undefined {
     const { pending, sql } = this.#options

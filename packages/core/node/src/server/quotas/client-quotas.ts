@@ -2,6 +2,7 @@ import type { LimitUsage } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { Quota } from './quota.ts'
+import { RequestAdmission } from './request-admission.ts'
 import { SessionOpener } from './session-opener.ts'
 import type { UploadDisk } from './upload-disk.ts'
 import { UploadMemory } from './uploads.ts'
@@ -20,6 +21,7 @@ export class ClientQuotas {
   readonly uploads: UploadMemory
   readonly files: UploadDisk
   readonly sessions: SessionOpener
+  readonly admission: RequestAdmission
   readonly #replica: Replica
 
   constructor(replica: Replica, files: UploadDisk) {
@@ -39,6 +41,7 @@ export class ClientQuotas {
     this.uploads = new UploadMemory(limits)
     this.files = files
     this.sessions = new SessionOpener(replica)
+    this.admission = new RequestAdmission(replica.clock)
   }
 
   usage(): LimitUsage[] {
