@@ -28,15 +28,6 @@ export const CONFIRMED_READ_MUTANTS: readonly Mutant[] = [
       'this.#clock.setImmediate(() => (this.#chainStartMs = undefined))',
       '',
     ],
-    'B: an answer that arrives as an event starts a chain': [
-      CONFIRMATIONS,
-      '    this.#finish(number, index)\n',
-      `    this.#clock.setImmediate(() => {
-        if (index > 0 && this.#mode === 'confirmed') this.#chainStartMs = 0
-        this.#finish(number, index)
-      })
-      this.#clock.setImmediate(() => (this.#chainStartMs = undefined))\n`,
-    ],
     'C: the required indexes do not cover a confirmation': [
       'node/src/replica/leases/read-leases.ts',
       'this.holder.cover(index)',
@@ -67,6 +58,15 @@ export const CONFIRMED_READ_MUTANTS: readonly Mutant[] = [
       ],
     },
     'blocks once': {
+      'B: an answer that arrives as an event starts a chain': [
+        CONFIRMATIONS,
+        '    this.#finish(number, index)\n',
+        `    this.#clock.setImmediate(() => {
+        if (index > 0 && this.#mode === 'confirmed') this.#chainStartMs = 0
+        this.#finish(number, index)
+      })
+      this.#clock.setImmediate(() => (this.#chainStartMs = undefined))\n`,
+      ],
       'D: the thread blocks while confirmations are slow': [
         CONFIRMATIONS,
         'index > 0 && tookMs <= FAST_MS',
