@@ -99,13 +99,6 @@ const COMMANDS: readonly SqlCommand[] = [
   },
   { kind: 'step', requestId: 8, transaction: 3, statement: bytes(40) },
   { kind: 'step', requestId: 9, transaction: 4, statement: bytes(17_000) },
-  {
-    kind: 'step',
-    requestId: 11,
-    transaction: 5,
-    statement: bytes(40),
-    begin: { database: 2, requestId: 10 },
-  },
   { kind: 'commit', requestId: 12, transaction: 3 },
   { kind: 'setLeadership', term: 4, epochs: [{ database: 1, epoch: 2 }] },
 ]
@@ -124,8 +117,8 @@ const EXECUTED = {
 } as const
 
 const REPORTS: readonly SqlReport[] = [
-  { kind: 'stepped', requestId: 3, result: bytes(20), yields: true },
-  { kind: 'stepped', requestId: 4, result: bytes(20), yields: false },
+  { kind: 'stepped', requestId: 3, result: bytes(20), isUnlocked: true },
+  { kind: 'stepped', requestId: 4, result: bytes(20), isUnlocked: false },
   { kind: 'stepped', requestId: 5, result: bytes(17_000) },
   EXECUTED,
   { ...EXECUTED, pages: bytes(17_000) },

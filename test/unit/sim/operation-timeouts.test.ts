@@ -12,6 +12,6 @@ test('a read may take as long as the timeouts of its requests', () => {
 test('a write may take as long as its timeouts, and the time to find out its outcome', () => {
   expect(checkWriteDuration('increment', 5_000, 2_000)).toBeUndefined()
   expect(checkWriteDuration('increment', 7_000, 2_000)).toContain('at most 5000 ms')
-  expect(checkWriteDuration('transfer', 17_000, 2_000)).toBeUndefined()
-  expect(checkWriteDuration('transfer', 19_000, 2_000)).toContain('at most 17000 ms')
+  expect(checkWriteDuration('transfer', 19_000, 2_000)).toBeUndefined()
+  expect(checkWriteDuration('transfer', 21_000, 2_000)).toContain('at most 19000 ms')
 })
