@@ -1,6 +1,7 @@
 // The service in a node's process, in the layer `pauses`. Each request takes a connection from a pool
 // and makes several queries, so the end of one request can wake another that has arrived since.
 
+import { LEASE_MS } from '@quorumlite/wire'
 import type { History, Query } from './history.ts'
 import type { LeaseNode } from './lease-node.ts'
 
@@ -13,6 +14,8 @@ export class Application {
   /** What had been seen anywhere when the thread last handled an event. */
   #seenAtEvent = 0
   #wasPausedSinceEvent = false
+  /** Until this time of the node's clock, a lease from before the last pause may seem valid. */
+  #doubtEndMs = -Infinity
 
   constructor(node: LeaseNode, history: History, poolSize: number, count: (what: string) => void) {
     this.#node = node
@@ -27,6 +30,7 @@ export class Application {
 
   notePause(): void {
     this.#wasPausedSinceEvent = true
+    this.#doubtEndMs = this.#node.clock.nowMs() + LEASE_MS
   }
 
   request(queries: readonly Query[]): void {
@@ -48,7 +52,7 @@ export class Application {
   /** Only the default setting may miss anything, and only what was seen since the last event. */
   async #read(query: Query): Promise<boolean> {
     const node = this.#node
-    const mayMiss = node.mode === 'confirmed' && this.#wasPausedSinceEvent
+    const mayMiss = node.mode === 'confirmed' && node.clock.nowMs() < this.#doubtEndMs
     if (node.confirmations.chainStartMs !== undefined)
       this.#count(this.#wasPausedSinceEvent ? 'read in a paused chain' : 'read in a chain')
     const isAnswered = await node.read(query, mayMiss ? this.#seenAtEvent : this.#history.seenIndex)
