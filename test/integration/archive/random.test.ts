@@ -13,6 +13,7 @@ import { SeededRandom } from '../../sim/random.ts'
 import { S3_FAULTS, type FakeS3 } from '../../support/fake-s3.ts'
 import type { ClusterObserver } from '../../support/inline-cluster.ts'
 import { scaled } from '../../support/scale.mjs'
+import { scrubbed } from '../../support/scrubbed-file.ts'
 import { seeds } from '../../support/seed.ts'
 import { ArchivedCluster, sample, sha256Of, type Sample } from './archived-cluster.ts'
 import { packArchive } from './pack-archive.ts'
@@ -192,7 +193,7 @@ async function expectCluster(archive: Archive, { name, position, sha256 }: Sampl
     const file = Buffer.alloc(database.pageCount * PAGE_BYTES)
     for await (const pages of state.readPages(database.id))
       for (const { pgno, data } of pages) file.set(data, (pgno - 1) * PAGE_BYTES)
-    if (database.name === name) expect(sha256Of(file.fill(1, 18, 20))).toBe(sha256)
+    if (database.name === name) expect(sha256Of(scrubbed(file).fill(1, 18, 20))).toBe(sha256)
   }
   expect(state.databases.map((each) => each.name)).toContain(name)
 }
