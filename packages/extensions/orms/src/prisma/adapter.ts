@@ -105,7 +105,7 @@ class Queryable<Target extends Database | OpenTransaction> implements SqlQueryab
   }
 
   async queryRaw(query: SqlQuery): Promise<SqlResultSet> {
-    return toResultSet(await this.#run(query))
+    return toResultSet(query.sql, await this.#run(query))
   }
 
   async executeRaw(query: SqlQuery): Promise<number> {

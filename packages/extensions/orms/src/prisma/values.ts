@@ -51,11 +51,17 @@ export function toParameter(
  * Converts a result for Prisma. The integers in the rows have to be bigints, because that
  * distinguishes them from REALs with a whole value.
  */
-export function toResultSet({ columns, columnTypes, rows }: RunResult<SqlValue[]>): SqlResultSet {
+export function toResultSet(
+  sql: string,
+  { columns, columnTypes, rows }: RunResult<SqlValue[]>,
+): SqlResultSet {
   const types = columns.map((_, i) => {
     const declared = DECLARED_TYPES.get(columnTypes?.[i]?.toUpperCase())
     const type = declared ?? typeOfValue(rows.find((row) => row[i] !== null)?.[i])
-    return widened(type, rows, i)
+    // Prisma's `divide` stores a fraction in a BigInt field, and relies on reading it truncated.
+    return declared === ColumnTypeEnum.Int64 && sql.includes(MODEL_TABLE_PREFIX)
+      ? type
+      : widened(type, rows, i)
   })
   return {
     columnNames: [...columns],
@@ -63,6 +69,9 @@ export function toResultSet({ columns, columnTypes, rows }: RunResult<SqlValue[]
     rows: rows.map((row) => row.map((value, i) => toResultValue(value, types[i]!))),
   }
 }
+
+/** Prisma qualifies the tables of its models like this, which tells their queries from raw ones. */
+const MODEL_TABLE_PREFIX = '`main`.`'
 
 const NAMES_OF_TYPES: readonly (readonly [ColumnType, ...string[]])[] = [
   [ColumnTypeEnum.Int32, 'INTEGER', 'INT', 'INT2', 'TINYINT', 'SMALLINT', 'MEDIUMINT', 'SERIAL'],
@@ -112,7 +121,8 @@ function toResultValue(value: SqlValue, type: ColumnType): unknown {
   if (typeof value !== 'number' && typeof value !== 'bigint') return value
   const number = Number(value)
   if (type === ColumnTypeEnum.DateTime) return new Date(number).toISOString()
-  return typeof value === 'bigint' && !Number.isSafeInteger(number) ? String(value) : number
+  if (typeof value === 'bigint') return Number.isSafeInteger(number) ? number : String(value)
+  return type === ColumnTypeEnum.Int64 ? Math.trunc(value) : value
 }
 
 /** Returns the integer in `text` if SQLite can store it exactly, but a number cannot. */
