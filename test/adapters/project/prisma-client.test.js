@@ -320,13 +320,16 @@ await check('concurrent transactions let other writes pass, and conflict with P2
 await check(
   'a transaction that cannot go on after a failover fails with P2034, and later writes succeed',
   async () => {
-    const lost = prisma.$transaction(async (tx) => {
+    // With a page cache, the random value would be recorded, and the transaction would resume.
+    const uncached = await connect({ addresses: peers, secret, ...waitOptions, pageCacheBytes: 0 })
+    const lost = prismaOf(uncached).$transaction(async (tx) => {
       await addPort(tx, 'Oslo')
       await tx.$queryRaw`select hex(randomblob(16))`
       await nodes.find(({ node }) => node.nodeId === client.leaderId).close()
       await assert.rejects(addPort(tx, 'Kiel'), { code: 'P2034' })
     })
     await assert.rejects(lost, { code: 'P2034' })
+    await uncached.close()
     await addPort(prisma, 'Riga')
     assert.deepEqual(await portNames(), ['Riga'])
   },

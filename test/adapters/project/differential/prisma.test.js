@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { PrismaBetterSqlite3 } from '@prisma/adapter-better-sqlite3'
 import { Prisma, PrismaClient } from '@prisma/client'
@@ -10,7 +11,7 @@ import * as draw from './values.js'
 const SCHEMA = `create table Cargo (
   id INTEGER not null primary key autoincrement, crates INTEGER, serial BIGINT, tons REAL, price DECIMAL,
   insured BOOLEAN, loadedAt DATETIME, seal BLOB, papers JSONB, state TEXT, label TEXT unique check (label is not 'Oslo'),
-  ratio float default 0.1, due date default '2026-03-01', cost decimal(9, 2) default 3, rank smallint default 2.5,
+  ratio float default 0.1, due date default '2026-03-01', cost decimal(9, 2) default 3, rank smallint default 2,
   seen timestamp default 1500, total numeric default 4, untyped default 5)`
 
 const decimal = () => new Prisma.Decimal(draw.anyOf(draw.whole, draw.fraction))
@@ -111,7 +112,9 @@ const operations = {
   aggregate() {
     const [number, any] = [{ [keyOf(NUMBERS)]: true }, { [keyOf(COMPARABLE)]: true }]
     const args = { _sum: number, _avg: number, _min: any, _max: any, _count: true }
-    const by = draw.oneOf(undefined, keyOf(FIELDS))
+    // If the first group has an integer, Prisma's own adapter truncates the fractions of the others.
+    const mayMix = ['crates', 'serial', 'price'].some((field) => field in number || field in any)
+    const by = mayMix ? undefined : draw.oneOf(undefined, keyOf(FIELDS))
     return (db) => (by ? db.cargo.groupBy({ ...args, by }) : db.cargo.aggregate(args))
   },
   'raw rows'() {
@@ -161,3 +164,11 @@ for (const timestampFormat of ['iso8601', 'unixepoch-ms']) {
     })
   })
 }
+
+await test('a raw query keeps a fraction in an integer column, unlike on better-sqlite3', async (t) => {
+  const database = await openDatabase()
+  t.after(() => database.close())
+  await database.execute('create table t (rank smallint); insert into t values (2), (2.5)')
+  const prisma = new PrismaClient({ adapter: new PrismaQuorumlite(database) })
+  assert.deepEqual(await prisma.$queryRaw`select rank from t`, [{ rank: 2 }, { rank: 2.5 }])
+})
