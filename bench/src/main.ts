@@ -12,6 +12,7 @@ import { formatTable, writeReport } from './report.ts'
 import { HAS_ROUND_TRIP, runWithRoundTrip } from './round-trip.ts'
 import type { Suite } from './suite.ts'
 import { archive } from './suites/archive.ts'
+import { eventLoop } from './suites/event-loop.ts'
 import { failover } from './suites/failover.ts'
 import { features } from './suites/features.ts'
 import { footprint } from './suites/footprint.ts'
@@ -31,6 +32,7 @@ const SUITES: readonly Suite[] = [
   features,
   failover,
   overload,
+  eventLoop,
   restart,
   footprint,
   memory,

@@ -41,6 +41,10 @@ export const SMOKE_TESTS: Readonly<Record<string, SmokeTest>> = {
     requires: ['MinIO'],
     results: { 'backup lag': [...RATE, 'lagP99Ms', 'lagMaxMs', 'commits'] },
   },
+  'event-loop': {
+    only: ['default'],
+    results: each(['default, busy', 'default, partitioned'], ['p50Ms', 'p99Ms']),
+  },
   failover: { results: { failover: ['medianMs', 'worstMs', 'rounds'] } },
   features: {
     only: ['bulk inserts: http', 'pipe a dump', 'migrations: embedded'],
