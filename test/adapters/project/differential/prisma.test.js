@@ -24,7 +24,10 @@ const FIELDS = {
   state: () => draw.oneOf('SOLID', 'LIQUID'),
 }
 
-/** In a raw query, Prisma's own adapter rounds any other value of an integer column. */
+/**
+ * In a raw query, Prisma's own adapter rounds any other value of an integer column. It does the same
+ * if a column's first value is an integer, so the raw queries return one row.
+ */
 const IS_WHOLE = Prisma.raw(
   `typeof(crates) <> 'real' and typeof(serial) <> 'real' and ifnull(crates, 0) between ${-Number.MAX_SAFE_INTEGER} and ${Number.MAX_SAFE_INTEGER}`,
 )
@@ -118,16 +121,16 @@ const operations = {
     return (db) => (by ? db.cargo.groupBy({ ...args, by }) : db.cargo.aggregate(args))
   },
   'raw rows'() {
-    const query = Prisma.sql`select * from Cargo where (id = ${id()} or seal = ${FIELDS.seal()}) and ${IS_WHOLE}`
+    const query = Prisma.sql`select * from Cargo where (id = ${id()} or seal = ${FIELDS.seal()}) and ${IS_WHOLE} limit 1`
     return (db) => db.$queryRaw(query)
   },
   'raw expressions'() {
     const query = Prisma.sql`select ${expression()} as a, ${expression(parameter())} as b, ${parameter()} as bound,
-      count(*) over () as count from Cargo where id > ${id()}`
+      count(*) over () as count from Cargo where id > ${id()} limit 1`
     return (db) => db.$queryRaw(query)
   },
   'raw update'() {
-    const query = Prisma.sql`update Cargo set untyped = ${expression()}, cost = cost / ${draw.small()} where id > ${id()} and ${IS_WHOLE}`
+    const query = Prisma.sql`update Cargo set untyped = ${expression()}, cost = cost / ${draw.small()} where id = ${id()} and ${IS_WHOLE}`
     const returning = draw.boolean() && Prisma.sql`${query} returning *`
     return (db) => (returning ? db.$queryRaw(returning) : db.$executeRaw(query))
   },
@@ -170,5 +173,9 @@ await test('a raw query keeps a fraction in an integer column, unlike on better-
   t.after(() => database.close())
   await database.execute('create table t (rank smallint); insert into t values (2), (2.5)')
   const prisma = new PrismaClient({ adapter: new PrismaQuorumlite(database) })
-  assert.deepEqual(await prisma.$queryRaw`select rank from t`, [{ rank: 2 }, { rank: 2.5 }])
+  const rows = await prisma.$queryRaw`select rank, rank + 0 as computed from t order by rank`
+  assert.deepEqual(rows, [
+    { rank: 2, computed: 2 },
+    { rank: 2.5, computed: 2.5 },
+  ])
 })
