@@ -234,6 +234,7 @@ const UNRESTRICTED = [
   '@quorumlite/archive',
   '@quorumlite/console',
   '@quorumlite/http',
+  '@quorumlite/load',
   '@quorumlite/run',
   '@quorumlite/sync',
   'quorumlite',

@@ -11,6 +11,8 @@ const FEATURES = {
   duckdb: /duckdb\/(dist|node-api)\//,
   fleet: /\/(fleet\/|quorumlite\/dist\/(open-in-)?fleet)/,
   http: /\/(http\/|quorumlite\/dist\/(node-)?gateway)/,
+  load: /\/packages\/extensions\/load\//,
+  postgres: /\/load\/bundle\//,
   testing: /\/(quorumlite\/dist\/)?testing\//,
 }
 
@@ -35,6 +37,7 @@ test.each([
   ['quorumlite/archive', ['archive']],
   ['quorumlite/changes', ['changes']],
   ['quorumlite/fleet', ['changes', 'fleet']],
+  ['quorumlite/load', ['load']],
   ['quorumlite/duckdb', ['changes', 'duckdb']],
 ])("importing '%s' loads only %j", async (entryPoint, features) => {
   expect(await featuresLoadedBy(`import '${entryPoint}'`)).toEqual(features)
