@@ -147,12 +147,19 @@ test('@quorumlite/raft has no dependencies and imports nothing, not even from No
   expect(imports.filter(({ from }) => !from.startsWith('.'))).toEqual([])
 })
 
+test('@quorumlite/wire/browser imports only its own files', () => {
+  const imports = filesBelow('packages/core/wire/src/browser', '.ts').flatMap(importsOf)
+  expect(imports.length).toBeGreaterThan(0)
+  expect(imports.filter(({ from }) => !from.startsWith('./'))).toEqual([])
+})
+
 test('what a browser loads of @quorumlite/sync imports nothing from Node or from the driver', () => {
   const shared = sourcesOf('@quorumlite/sync').filter(
     (path) => !/\/src\/(server|node)\//.test(path),
   )
   const wrong = shared.flatMap((path) =>
     importsOf(path)
+      .filter(({ from }) => from !== '@quorumlite/wire/browser')
       .filter(({ from }) => /^(node:|@?quorumlite)|\/(server|node)\//.test(from))
       .map(({ from }) => `${path} imports ${from}`),
   )

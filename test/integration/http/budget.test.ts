@@ -4,12 +4,12 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { type AddressInfo, connect, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { StatementSplitter } from '@quorumlite/client/internal'
 import { Budget, type Holding } from '@quorumlite/runtime'
 import { generateToken } from '@quorumlite/transport'
 import { enableChanges } from 'quorumlite/changes'
 import { createGateway, type GatewayLimits, serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { StatementSplitter } from '@quorumlite/wire'
 import {
   CLOSE,
   type GatewayFixture,

@@ -2,8 +2,8 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { splitStatements } from '@quorumlite/client/internal'
 import { describe, expect, test } from 'vitest'
+import { splitStatements } from '@quorumlite/wire'
 import { scriptToFile } from '../../../packages/cli/src/load/script-to-file.ts'
 import { useCluster } from './support.ts'
 

@@ -1,8 +1,8 @@
 // Scripts with temporary objects leave the same database as in the sqlite3 shell, however they are run.
 import { execFileSync, spawnSync } from 'node:child_process'
-import { splitStatements } from '@quorumlite/client/internal'
 import { dryRunMigrations } from 'quorumlite/admin'
 import { describe, expect, test } from 'vitest'
+import { splitStatements } from '@quorumlite/wire'
 import { scriptToFile } from '../../../packages/cli/src/load/script-to-file.ts'
 import { EXPECTED, IN_BLOCKS, SCRIPT, STATE } from '../../support/temporary-script.ts'
 import { useCluster } from './support.ts'

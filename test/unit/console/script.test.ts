@@ -1,5 +1,3 @@
-import { splitStatements } from '@quorumlite/client/internal'
-import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createCsvWriter, needsEscaping } from '../../../packages/extensions/console/src/sql/csv.ts'
 import {
@@ -8,32 +6,6 @@ import {
   splitScript,
   verbOf,
 } from '../../../packages/extensions/console/src/sql/script.ts'
-import { SEED } from '../../support/seed.ts'
-
-const PARTS = [
-  ...'; ; ; select delete end END begin x create trigger temp explain'.split(' '),
-  "'a;''b'",
-  '"c;"',
-  '`d;`',
-  '[e;]',
-  '-- f;\n',
-  '/* g; */',
-  '(1)',
-  'create trigger t',
-  '; end;',
-]
-
-test('the editor splits a script as the driver does', () => {
-  const scripts = fc.array(fc.constantFrom(...PARTS), { maxLength: 30, size: 'max' })
-  fc.assert(
-    fc.property(scripts, (parts) => {
-      const text = parts.join(' ')
-      const expected = splitStatements(text).map((statement) => statement.text)
-      expect(splitScript(text).map(({ sql }) => sql)).toEqual(expected)
-    }),
-    { seed: SEED, numRuns: 2_000 },
-  )
-})
 
 test.each([
   ['DELETE FROM t', 'delete', true],

@@ -1,14 +1,17 @@
 // Runs an SQL script of any size in this process, to create the database file that `load` sends.
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { ImportFile } from '@quorumlite/client'
-import {
-  type SplitStatement,
-  splitStatements,
-  StatementSplitter,
-} from '@quorumlite/client/internal'
 import { importFunctions, inspectFunctions } from '@quorumlite/node'
 import { type Connection, createEngine } from '@quorumlite/sqlite'
-import { PAGE_BYTES, parseOnOff, parsePragma, type Pragma, QuorumliteError } from '@quorumlite/wire'
+import {
+  PAGE_BYTES,
+  parseOnOff,
+  parsePragma,
+  type Pragma,
+  QuorumliteError,
+  type SplitStatement,
+  StatementSplitter,
+} from '@quorumlite/wire'
 import { TemporaryFile, toImportable } from '@quorumlite/sqlite-files'
 
 /**
@@ -90,7 +93,7 @@ class LocalScript {
       // The event loop gets a turn, so that signals such as SIGINT are handled.
       await nextTurn()
     }
-    for (const statement of splitStatements(splitter.pending)) this.#run(statement)
+    for (const statement of splitter.finish()) this.#run(statement)
     if (!connection.autocommit)
       throw new QuorumliteError('SQL_ERROR', 'the script ends inside a transaction')
     // A script that creates nothing is refused: a failed backup leaves such a file, and loading it

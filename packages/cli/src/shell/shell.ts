@@ -1,5 +1,5 @@
-import { parseStatement, type SplitStatement, StatementSplitter } from '@quorumlite/client/internal'
-import { QuorumliteError } from '@quorumlite/wire'
+import { parseStatement } from '@quorumlite/client/internal'
+import { QuorumliteError, type SplitStatement, StatementSplitter } from '@quorumlite/wire'
 import type { CommandStreams } from '../command-types.ts'
 import { describeError } from './describe-error.ts'
 import { runDotCommand } from './dot-commands.ts'

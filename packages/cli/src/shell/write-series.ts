@@ -1,4 +1,5 @@
-import { MENTIONS_COUNTER, type SplitStatement } from '@quorumlite/client/internal'
+import { type SplitStatement } from '@quorumlite/wire'
+import { MENTIONS_COUNTER } from '@quorumlite/client/internal'
 
 const CHANGING_VERBS: ReadonlySet<string> = new Set(['insert', 'replace', 'update', 'delete'])
 /** Comments and quoted names are matched too, and kept, because they may contain an apostrophe. */

@@ -1,3 +1,4 @@
+import { describeBytes } from '@quorumlite/wire'
 import { counted, printable } from '../output.ts'
 import { displayWidth, fit, pad } from '../rendering/display-width.ts'
 import type { Figures, NodeFigures } from '@quorumlite/cluster'
@@ -110,8 +111,8 @@ function formatDuration(ms: number): string {
 }
 
 function formatBytes(bytes: number): string {
-  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10))
-  return power === 0 ? bytes.toFixed(0) : `${round(bytes / 1_024 ** power)}${' KMGT'[power]}`
+  const [amount, unit] = describeBytes(bytes).split(' ') as [string, string]
+  return unit === 'B' ? amount : `${round(Number(amount))}${unit[0]}`
 }
 
 function round(value: number): string {

@@ -49,11 +49,6 @@ export {
 } from './remote-client.ts'
 export type { ClientContext, DatabaseRouter, RoutedOptions } from './client-context.ts'
 export { RemoteDatabase, sendCaptureRequest } from './remote-database.ts'
-export {
-  type SplitStatement,
-  splitStatements,
-  StatementSplitter,
-} from './sql-text/statement-splitter.ts'
 export { Deadline } from './timing/deadline.ts'
 export { Semaphore } from './timing/semaphore.ts'
 export { trackAsyncContext } from '@quorumlite/runtime'

@@ -1,3 +1,5 @@
+import { quoteText } from '@quorumlite/wire/browser'
+
 /** A value of SQLite. An INTEGER is a bigint and a REAL a number, so that both stay exact. */
 export type Value = null | bigint | number | string | Uint8Array
 
@@ -37,12 +39,8 @@ export function toText(value: Value): string {
 export function toLiteral(value: Value): string {
   if (value === null) return 'NULL'
   if (value === Infinity || value === -Infinity) return value > 0 ? '9e999' : '-9e999'
-  if (typeof value === 'string') return `'${value.replaceAll("'", "''")}'`
+  if (typeof value === 'string') return quoteText(value)
   return typeof value === 'object' ? `x'${toHex(value)}'` : toText(value)
-}
-
-export function quoteName(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`
 }
 
 export function isSame(a: Cell, b: Cell): boolean {

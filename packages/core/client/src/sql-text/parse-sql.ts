@@ -9,10 +9,11 @@ import {
   parseOnOff,
   parsePragma,
   READING_VERBS,
+  type SplitStatement,
+  splitStatements,
   type SqlToken,
   unquoteName,
 } from '@quorumlite/wire'
-import { type SplitStatement, splitStatements } from './statement-splitter.ts'
 
 /** `immediate` also stands for EXCLUSIVE. */
 export type BeginMode = 'deferred' | 'immediate' | 'concurrent' | 'readOnly'

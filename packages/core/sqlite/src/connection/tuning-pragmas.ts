@@ -2,6 +2,8 @@
 // None of them can change a result here. The authorizer refuses them, because they would change a
 // shared connection, so a statement without effect is compiled in their place.
 
+import { parsePragma } from '@quorumlite/wire/browser'
+
 interface TuningPragma {
   /**
    * The row that the pragma returns when it is read, as the column list of a SELECT. It states the
@@ -71,13 +73,6 @@ const TUNING_PRAGMAS: ReadonlyMap<string, TuningPragma> = new Map(
 /** A statement that has no columns and changes nothing. */
 const NO_OPERATION = 'PRAGMA page_size = 4096'
 
-const QUOTED_OR_COMMENT = /'[^']*'|"[^"]*"|--.*|\/\*[^]*?\*\//g
-/**
- * The syntax of a PRAGMA (https://sqlite.org/syntax/pragma-stmt.html) after blanks and quotes were
- * removed.
- */
-const SYNTAX = /^;*pragma[\w.[\]`]+(==?[+-]?[\w.]+|\([+-]?[\w.]+\))?;?$/i
-
 /**
  * Returns the SQL to run in place of a refused statement, or undefined unless that statement is a
  * complete tuning pragma with an accepted value.
@@ -89,14 +84,9 @@ export function replaceTuningPragma(sql: string, deniedReason: string): string |
   const [verb, name = ''] = deniedReason.toLowerCase().split(' ')
   const pragma = verb === 'pragma' && TUNING_PRAGMAS.get(name)
   if (!pragma) return undefined
-  // Removes comments and quotes. Quoted text other than a single word becomes `x`, so that its
-  // characters are not taken for syntax.
-  const bare = sql.replace(QUOTED_OR_COMMENT, (match) =>
-    /^['"]/.test(match) ? (/^.(\w+).$/.exec(match)?.[1] ?? 'x') : '',
-  )
-  const syntax = SYNTAX.exec(bare.replace(/\s/g, ''))
-  if (!syntax) return undefined
-  const value = syntax[1]?.replace(/[=()]/g, '')
+  const parsed = parsePragma(sql)
+  if (!parsed) return undefined
+  const { value } = parsed
   if (value !== undefined && pragma.values?.test(value) === false) return undefined
   const hasRow = pragma.row && (value === undefined || pragma.answersChange)
   return hasRow ? `SELECT ${pragma.row}` : NO_OPERATION

@@ -1,5 +1,6 @@
 // Copies a database file into one that a page store can hold. VACUUM cannot do that: it keeps the
 // text encoding and the reserved bytes, and renumbers rows.
+import { quoteName } from '@quorumlite/wire/browser'
 import type { ScratchFile } from '../module/scratch-handles.ts'
 import { SqliteError } from '../errors.ts'
 import { PAGE_BYTES } from '../module/abi.ts'
@@ -153,10 +154,12 @@ function copyTables(
 }
 
 function copyRows(source: FileDatabase, target: FileDatabase, table: SchemaEntry): void {
-  const name = quote(table.name)
+  const name = quoteName(table.name)
   const all = source.run(`PRAGMA table_xinfo(${name})`)
   // The last field is not 0 for generated columns.
-  const columns = all.filter((column) => column.at(-1) === '0').map((column) => quote(column[1]!))
+  const columns = all
+    .filter((column) => column.at(-1) === '0')
+    .map((column) => quoteName(column[1]!))
   const rowid = ROWID_NAMES.find((it) => !all.some((column) => column[1]!.toLowerCase() === it))
   if (table.tree === 'table' && rowid) columns.push(rowid)
   target.copyFrom(
@@ -164,8 +167,4 @@ function copyRows(source: FileDatabase, target: FileDatabase, table: SchemaEntry
     `SELECT ${columns.join()} FROM ${name} NOT INDEXED`,
     `INSERT OR ABORT INTO ${name} (${columns.join()}) VALUES (${columns.map(() => '?').join()})`,
   )
-}
-
-function quote(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`
 }

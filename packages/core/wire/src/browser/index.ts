@@ -2,3 +2,8 @@
 // rest of this package.
 
 export { type CsvFormat, type CsvOptions, CsvWriter } from './csv-writer.ts'
+export * from './describe-bytes.ts'
+export * from './parse-pragma.ts'
+export * from './quoting.ts'
+export * from './statement-splitter.ts'
+export * from './tokenizer.ts'

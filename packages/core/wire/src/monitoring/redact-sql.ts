@@ -1,4 +1,4 @@
-import { tokenize } from '../sql/tokenizer.ts'
+import { tokenize } from '../browser/tokenizer.ts'
 
 const LENGTH_MAX = 2_000
 

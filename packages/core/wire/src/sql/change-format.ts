@@ -4,7 +4,7 @@
 import type * as pb from '../../generated/messages.js'
 import type { SqlValue } from './sql-value.ts'
 import { integer } from '../options/option-rules.ts'
-import { foldName } from './quoting.ts'
+import { foldName } from '../browser/quoting.ts'
 
 export type { CaptureSettings, StoreCursorRequest } from '../../generated/messages.js'
 

@@ -1,7 +1,7 @@
 // Finds the violations of foreign keys that a migration has caused: step 10 of
 // https://sqlite.org/lang_altertable.html#otheralter, without the faults that were there before.
 import { QuorumliteError } from '../errors.ts'
-import { foldName, quoteName, quoteText } from './quoting.ts'
+import { foldName, quoteName, quoteText } from '../browser/quoting.ts'
 
 /**
  * A generator that yields SQL queries and receives their rows as arrays, or their errors through

@@ -5,7 +5,7 @@
 // in a row of sqlite_schema, and in the version of release 0.3 whatever follows the first statement.
 
 import { QuorumliteError } from '../errors.ts'
-import { type SqlToken, tokenize } from './tokenizer.ts'
+import { type SqlToken, tokenize } from '../browser/tokenizer.ts'
 
 const DEFINITION = /^create (table|virtual table|(unique )?index|view|trigger) /
 const OTHER_CHANGE = /^(alter table|drop (table|index|view|trigger)) /

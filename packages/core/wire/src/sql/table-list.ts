@@ -1,7 +1,7 @@
 // Encodes the names of the tables that a commit has written as one string, which costs less in each
 // commit than an array. NUL can separate the names, because no name contains one.
 
-import { foldName } from './quoting.ts'
+import { foldName } from '../browser/quoting.ts'
 
 /**
  * Table names, each followed by a NUL. Undefined means that anything may have changed: any table,

@@ -1,4 +1,4 @@
-import { firstWord, firstWords } from './tokenizer.ts'
+import { firstWord, firstWords } from '../browser/tokenizer.ts'
 
 const CREATE_TEMPORARY =
   /^create (temp |temporary |(virtual |unique )?\w+ (if not exists )?\W?temp\W? \. )/

@@ -1,5 +1,5 @@
+import { describeBytes } from '@quorumlite/wire/browser'
 import { type Cell, Excerpt, toText, typeOf } from '../values.ts'
-import { formatBytes } from '../ui/format.ts'
 
 const CHARS_MAX = 200
 
@@ -9,7 +9,7 @@ export function summarize(cell: Cell): string {
   const value = cell instanceof Excerpt ? cell.start : cell
   if (typeof value === 'object') {
     const bytes = cell instanceof Excerpt ? cell.bytes : value.length
-    return `x'${toText(value.subarray(0, 8))}${bytes > 8 ? '…' : ''}' ${formatBytes(bytes)}`
+    return `x'${toText(value.subarray(0, 8))}${bytes > 8 ? '…' : ''}' ${describeBytes(bytes)}`
   }
   const text = toText(value)
   const isCut = cell instanceof Excerpt || text.length > CHARS_MAX

@@ -1,5 +1,6 @@
 import { Download } from 'lucide'
 import { useState } from 'preact/hooks'
+import { describeBytes } from '@quorumlite/wire/browser'
 import { saveFile } from '../api/file-transfer.ts'
 import {
   conversionOf,
@@ -12,7 +13,6 @@ import {
 } from '../values.ts'
 import { Button, Choice, Field } from '../ui/controls.tsx'
 import { Dialog } from '../ui/dialogs.tsx'
-import { formatBytes } from '../ui/format.ts'
 import { Notice } from '../ui/states.tsx'
 import { EditedText } from './edited-text.ts'
 
@@ -94,7 +94,7 @@ export function ValueDialog(props: ValueDialogProps) {
         label={onChange ? 'Value' : `Value (${type})`}
         help={
           isLarge
-            ? `Showing the first 1 KiB of ${formatBytes(loaded.length)}.`
+            ? `Showing the first 1 KiB of ${describeBytes(loaded.length)}.`
             : onChange && type
               ? FORMS[type]
               : ''

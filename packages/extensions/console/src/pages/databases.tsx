@@ -9,6 +9,7 @@ import {
   Upload,
 } from 'lucide'
 import { useState } from 'preact/hooks'
+import { describeBytes } from '@quorumlite/wire/browser'
 import { exportDatabase, importDatabase, isInWalMode, saveFile } from '../api/file-transfer.ts'
 import type { Gateway } from '../api/gateway.ts'
 import type { Database } from '../api/types.ts'
@@ -16,7 +17,7 @@ import { linkTo } from '../route.ts'
 import { hasRole, useSession } from '../session.ts'
 import { Button, Field, Icon, ListTable, NameInput, PageHeader } from '../ui/controls.tsx'
 import { Dialog, showDialog, toast } from '../ui/dialogs.tsx'
-import { formatBytes, formatCount } from '../ui/format.ts'
+import { formatCount } from '../ui/format.ts'
 import { useSearch } from '../ui/search.tsx'
 import { Empty, Loaded, Notice } from '../ui/states.tsx'
 import { useResource } from '../ui/use-resource.ts'
@@ -108,12 +109,12 @@ function DatabaseRow(props: Change & { database: Database; largest: number }) {
       </th>
       {me.fleet && <td class="muted">{cluster}</td>}
       <td class="number">
-        {formatBytes(bytes)}
+        {describeBytes(bytes)}
         <span class="meter">
           <i style={{ width: `${(100 * bytes) / largest}%` }} />
         </span>
       </td>
-      <td class="number muted">{formatBytes(bytesMax)}</td>
+      <td class="number muted">{describeBytes(bytesMax)}</td>
       <td class="number">{formatCount(commits)}</td>
       <td class="row-actions">
         <a class="button quiet square" href={linkTo('query', name)} title={`Query ${name}`}>
@@ -185,7 +186,7 @@ function MoveDialog(props: Change & { database: Database; clusters: readonly str
       }}
     >
       <p>
-        The database's {formatBytes(bytes)} of data will be copied from {cluster} while it stays
+        The database's {describeBytes(bytes)} of data will be copied from {cluster} while it stays
         online. At the end of the move, writes pause for the duration of a few commits.
       </p>
       <Field label="Destination cluster">
@@ -207,7 +208,7 @@ function ExportDialog({ gateway, database: { name, bytes } }: Change & { databas
       }
     >
       <p>
-        Download a snapshot as an SQLite file of {formatBytes(bytes)}. Writes can continue during
+        Download a snapshot as an SQLite file of {describeBytes(bytes)}. Writes can continue during
         the export.
       </p>
     </Dialog>
@@ -282,8 +283,8 @@ function DropDialog({
       }}
     >
       <p>
-        This deletes the database's grants and its {formatBytes(bytes)} of data on all members. You
-        can recover the database only from an archive or an export.
+        This deletes the database's grants and its {describeBytes(bytes)} of data on all members.
+        You can recover the database only from an archive or an export.
       </p>
     </Dialog>
   )

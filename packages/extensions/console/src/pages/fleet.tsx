@@ -1,11 +1,12 @@
 import { ArrowRight, ArrowRightLeft, Database, Network, Scale } from 'lucide'
 import { useEffect } from 'preact/hooks'
+import { describeBytes } from '@quorumlite/wire/browser'
 import type { Fleet, FleetCluster, Move, PlannedMove } from '../api/types.ts'
 import { linkTo } from '../route.ts'
 import { hasRole, useSession } from '../session.ts'
 import { Badge, Button, Card, Icon, ListTable, PageHeader, type Tone } from '../ui/controls.tsx'
 import { Dialog, showDialog, toast } from '../ui/dialogs.tsx'
-import { formatBytes, formatCount, plural } from '../ui/format.ts'
+import { formatCount, plural } from '../ui/format.ts'
 import { Empty, Loaded, Notice } from '../ui/states.tsx'
 import { useResource } from '../ui/use-resource.ts'
 
@@ -80,7 +81,7 @@ function Facts({ fleet: { clusters, balance, globals } }: { fleet: Fleet }) {
     clusters.reduce((all, { usage }) => all + (usage?.[part] ?? 0), 0)
   const facts = {
     Databases: formatCount(sum('databases')),
-    Size: formatBytes(sum('bytes')),
+    Size: describeBytes(sum('bytes')),
     'Global databases': globals.join(', ') || 'None',
     Balancer: BALANCER[balance],
   }
@@ -153,7 +154,7 @@ function ClusterRow({ cluster, isHome }: { cluster: FleetCluster; isHome: boolea
       <td class="number muted">{toPercent(usage?.disk)}</td>
       <td class="number muted">{toPercent(usage?.busy)}</td>
       <td class="number">{usage ? formatCount(usage.databases) : '–'}</td>
-      <td class="number">{usage ? formatBytes(usage.bytes) : '–'}</td>
+      <td class="number">{usage ? describeBytes(usage.bytes) : '–'}</td>
       <td class="row-actions">
         {hasRole(me, 'admin') && (
           <Button label={`${action} ${name}`} onClick={ask}>
@@ -179,7 +180,7 @@ function Moves({ moves }: { moves: readonly Move[] }) {
                   <Badge tone={TONES[move.phase]}>{move.phase}</Badge>
                 </td>
                 <td class="number">
-                  {formatBytes(move.bytes)} of {formatBytes(move.bytesTotal)}
+                  {describeBytes(move.bytes)} of {describeBytes(move.bytesTotal)}
                   <Meter share={move.bytes / move.bytesTotal} />
                 </td>
               </MoveRow>

@@ -1,5 +1,6 @@
+import { quoteName } from '@quorumlite/wire/browser'
 import type { SqlClient } from '../api/sql-client.ts'
-import { quoteName, type Value } from '../values.ts'
+import { type Value } from '../values.ts'
 import { type Bind, countOf, withArgs } from './row-conditions.ts'
 import type { RowEdit } from './row-edit.ts'
 import type { Table } from './schema.ts'

@@ -1,7 +1,8 @@
 // SQL conditions that find a loaded row again, and compare it with what the user has seen.
 
+import { quoteName } from '@quorumlite/wire/browser'
 import type { Statement } from '../api/sql-client.ts'
-import { Excerpt, quoteName, toLiteral, type Value } from '../values.ts'
+import { Excerpt, toLiteral, type Value } from '../values.ts'
 import type { Table } from './schema.ts'
 import type { TableRow } from './table-row.ts'
 

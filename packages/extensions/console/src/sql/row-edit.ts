@@ -1,4 +1,5 @@
-import { quoteName, type Value } from '../values.ts'
+import { quoteName } from '@quorumlite/wire/browser'
+import { type Value } from '../values.ts'
 import { type Bind, countOf, isAsLoaded, isAsShown, isExactly, isRow } from './row-conditions.ts'
 import type { Table } from './schema.ts'
 import type { Action } from './side-effects.ts'

@@ -1,4 +1,6 @@
-// Splits the text of the query editor into statements and classifies them, with a simple tokenizer.
+// Splits the text of the query editor into statements and classifies them.
+
+import { splitStatements, tokenize } from '@quorumlite/wire/browser'
 
 export interface ScriptStatement {
   readonly sql: string
@@ -9,41 +11,22 @@ export interface ScriptStatement {
   readonly words: readonly string[]
 }
 
-/** A comment, a string, a quoted name, a word, or any other character. */
-const TOKEN =
-  /(--[^\n]*|\/\*[^]*?(?:\*\/|$))|'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|([\w$\u0080-\uffff]+)|\S/g
+export function splitScript(script: string): ScriptStatement[] {
+  return splitStatements(script)
+    .map(({ text }) => ({ sql: text, words: outerWords(text) }))
+    .filter(({ words }) => words.length > 0)
+}
 
-const CREATE_TRIGGER = /^(explain (query plan )?)?create (temp |temporary )?trigger( |$)/
-
-/**
- * Splits a script into statements as sqlite3_complete() does: the body of a trigger ends only with
- * `; END ;`.
- */
-export function splitScript(text: string): ScriptStatement[] {
-  const statements: ScriptStatement[] = []
-  let [start, depth] = [0, 0]
-  let words: string[] = []
-  let lastTwo = ['', '']
-  const finish = (end: number): void => {
-    if (lastTwo[1] !== '') statements.push({ sql: text.slice(start, end).trim(), words })
-    ;[start, depth, words, lastTwo] = [end + 1, 0, [], ['', '']]
+function outerWords(sql: string): string[] {
+  const words: string[] = []
+  let depth = 0
+  for (const { kind, text } of tokenize(sql)) {
+    if (kind === 'blank') continue
+    if (text === '(') depth++
+    if (depth === 0 || words.length === 0) words.push(kind === 'word' ? text.toLowerCase() : '')
+    if (text === ')') depth--
   }
-  for (const { 0: token, 1: comment, 2: word, index } of text.matchAll(TOKEN)) {
-    if (comment || token.trim() === '') continue
-    if (token === ';') {
-      const isTrigger = CREATE_TRIGGER.test(words.slice(0, 6).join(' '))
-      if (!isTrigger || lastTwo.join(' ') === '; end') {
-        finish(index)
-        continue
-      }
-    }
-    if (token === '(') depth++
-    if (token === ')') depth--
-    if (depth === 0) words.push(word?.toLowerCase() ?? '')
-    lastTwo = [lastTwo[1]!, token.toLowerCase()]
-  }
-  finish(text.length)
-  return statements
+  return words
 }
 
 const MAIN_VERBS = new Set(['select', 'values', 'insert', 'replace', 'update', 'delete'])

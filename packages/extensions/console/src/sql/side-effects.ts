@@ -1,8 +1,9 @@
 // Counts the rows that foreign key actions and triggers change along with the user's edits.
 // Temporary triggers do the counting, so the numbers come from SQLite itself.
 
+import { quoteName } from '@quorumlite/wire/browser'
 import type { SqlClient, Statement } from '../api/sql-client.ts'
-import { quoteName, type Value } from '../values.ts'
+import { type Value } from '../values.ts'
 import type { Bind } from './row-conditions.ts'
 import { listTables, type TableEntry } from './schema.ts'
 

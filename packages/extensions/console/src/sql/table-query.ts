@@ -1,17 +1,10 @@
+import { quoteName } from '@quorumlite/wire/browser'
 import type { SqlClient, Statement } from '../api/sql-client.ts'
 import { toCaselessGlob } from './caseless-glob.ts'
 import { type Bind, collate, isRow, withArgs } from './row-conditions.ts'
 import type { Table } from './schema.ts'
 import type { TableRow, WholeValue } from './table-row.ts'
-import {
-  type Cell,
-  Excerpt,
-  fromHex,
-  parseBlobLiteral,
-  parseFor,
-  quoteName,
-  type Value,
-} from '../values.ts'
+import { type Cell, Excerpt, fromHex, parseBlobLiteral, parseFor, type Value } from '../values.ts'
 
 export const OPERATORS = [
   '=',

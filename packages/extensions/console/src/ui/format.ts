@@ -14,11 +14,6 @@ export function plural(count: number, noun: string): string {
   return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`
 }
 
-export function formatBytes(bytes: number): string {
-  const power = Math.max(0, Math.min(4, Math.floor(Math.log2(bytes * 1.0005) / 10)))
-  return `${rounded(bytes / 1024 ** power)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`
-}
-
 export function formatDuration(ms: number): string {
   if (ms < 1_000) return `${rounded(ms)} ms`
   if (ms < 60_000) return `${rounded(ms / 1_000)} s`

@@ -7,10 +7,13 @@ import {
   type ParsedSql,
   parseSql,
   parseStatement,
-  type SplitStatement,
-  StatementSplitter,
 } from '@quorumlite/client/internal'
-import { SQL_TEXT_BYTES_MAX, tokenize } from '@quorumlite/wire'
+import {
+  type SplitStatement,
+  SQL_TEXT_BYTES_MAX,
+  StatementSplitter,
+  tokenize,
+} from '@quorumlite/wire'
 import type { Exchange, Steps } from '../exchange/exchange.ts'
 
 /**

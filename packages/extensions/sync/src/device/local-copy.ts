@@ -3,13 +3,14 @@
 // with their triggers and cascades. The server's triggers exist only in that transaction, because
 // the feed has their effects already.
 
+import { quoteName } from '@quorumlite/wire/browser'
 import type { MutationTransaction, Row, SqlValue } from '../api/mutations.ts'
 import type { SqliteConnection } from '../api/storage.ts'
 import { SyncError } from '../api/sync-error.ts'
 import { toBoundValue } from '../protocol/json-values.ts'
 import type { Batch, DeviceChange, Reset, RowChanges, SchemaObjects } from '../protocol/messages.ts'
 import { runMutation } from '../sqlite/run-mutation.ts'
-import { quoteName, toRows } from '../sqlite/sql-text.ts'
+import { toRows } from '../sqlite/sql-text.ts'
 import { inTransaction } from './in-transaction.ts'
 import type { Outcomes, QueueEntry } from './mutation-queue.ts'
 

@@ -1,11 +1,9 @@
-// The little that a device needs to know of SQL text and of values. The tokenizer of
-// @quorumlite/wire is not used, because that package imports from Node.
+// The little that a device needs to know of SQL text and of values.
 
+import { firstTokens } from '@quorumlite/wire/browser'
 import type { Row, SqlParameters, SqlValue } from '../api/mutations.ts'
 import type { StatementResult } from '../api/storage.ts'
 import { SyncError } from '../api/sync-error.ts'
-
-const FIRST_WORD = /^(?:[\s;]|--[^\n]*|\/\*[^]*?(?:\*\/|$))*(\w+|[^]?)/
 
 /**
  * Returns the first word after blanks and comments, in lower case. It is empty if nothing follows.
@@ -18,11 +16,7 @@ export function firstKeyword(sql: string): string {
       'INVALID_ARGUMENT',
       'an SQL statement must be a string, with ? placeholders for values',
     )
-  return FIRST_WORD.exec(sql)![1]!.toLowerCase()
-}
-
-export function quoteName(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`
+  return firstTokens(sql, 1)[0]?.text.toLowerCase() ?? ''
 }
 
 /** Whether a value is a Uint8Array, also one of another context, for which `instanceof` fails. */

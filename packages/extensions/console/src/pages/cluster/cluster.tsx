@@ -1,11 +1,12 @@
 import { ChartLine } from 'lucide'
+import { describeBytes } from '@quorumlite/wire/browser'
 import type { Cluster, Member } from '../../api/types.ts'
 import { hasRole, useSession } from '../../session.ts'
 import { colorOfNode } from '../../theme.ts'
 import { ClusterChoice } from '../../ui/cluster-choice.tsx'
 import { Badge, Button, ListTable, PageHeader, type Tone } from '../../ui/controls.tsx'
 import { Dialog, showDialog, toast } from '../../ui/dialogs.tsx'
-import { formatBytes, formatCount, formatDuration, formatShort, plural } from '../../ui/format.ts'
+import { formatCount, formatDuration, formatShort, plural } from '../../ui/format.ts'
 import { Empty, Loaded, Notice } from '../../ui/states.tsx'
 import type { Resource } from '../../ui/use-resource.ts'
 import { Chart, type ChartKind } from './chart.tsx'
@@ -14,7 +15,7 @@ import { describeRole, isDown, Topology } from './topology.tsx'
 
 const RATE = { format: formatShort, total: 'sum', axisMin: 10 } as const
 const LATENCY = { format: formatDuration, total: 'max', axisMin: 10 } as const
-const BYTES = { format: formatBytes, total: 'max', axisMin: 4096 } as const
+const BYTES = { format: describeBytes, total: 'max', axisMin: 4096 } as const
 
 const CHARTS: readonly ChartKind[] = [
   { ...RATE, figure: 'writesPerSecond', title: 'Writes per second' },

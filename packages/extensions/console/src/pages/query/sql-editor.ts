@@ -11,7 +11,7 @@ import { sql, SQLite } from '@codemirror/lang-sql'
 import { bracketMatching, syntaxHighlighting } from '@codemirror/language'
 import { Compartment, type Extension } from '@codemirror/state'
 import { EditorView, keymap, lineNumbers, placeholder } from '@codemirror/view'
-import { quoteName } from '../../values.ts'
+import { quoteName } from '@quorumlite/wire/browser'
 import { SQL_HIGHLIGHTER } from '../../ui/sql-text.tsx'
 
 const THEME = EditorView.theme({

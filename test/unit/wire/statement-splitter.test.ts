@@ -1,8 +1,7 @@
+import { splitStatements, StatementSplitter } from '@quorumlite/wire'
+import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import {
-  splitStatements,
-  StatementSplitter,
-} from '../../../packages/core/client/src/sql-text/statement-splitter.ts'
+import { SEED } from '../../support/seed.ts'
 
 const texts = (script: string): string[] => splitStatements(script).map(({ text }) => text)
 const verb = (statement: string): string | undefined => splitStatements(statement)[0]?.verb
@@ -79,11 +78,11 @@ describe('line by line', () => {
     expect(splitter.push("  'a\n")).toEqual([])
     expect(splitter.push("b;'\n")).toEqual([])
     expect(splitter.push('; select 2; select\n')).toEqual([
-      { text: "select 1,\n  'a\nb;'", verb: 'select' },
-      { text: 'select 2', verb: 'select' },
+      { text: "select 1,\n  'a\nb;'", verb: 'select', line: 1 },
+      { text: 'select 2', verb: 'select', line: 4 },
     ])
-    expect(splitter.pending).toBe(' select\n')
-    expect(splitter.push('3;\n')).toEqual([{ text: 'select\n3', verb: 'select' }])
+    expect(splitter.pendingLine).toBe(4)
+    expect(splitter.push('3;\n')).toEqual([{ text: 'select\n3', verb: 'select', line: 4 }])
     expect(splitter.isPending).toBe(false)
   })
 
@@ -97,7 +96,7 @@ describe('line by line', () => {
     expect(splitter.isPending).toBe(true)
     splitter.push('*/\n')
     expect(splitter.isPending).toBe(false)
-    expect(splitter.push('select 1;\n')).toEqual([{ text: 'select 1', verb: 'select' }])
+    expect(splitter.push('select 1;\n')).toEqual([{ text: 'select 1', verb: 'select', line: 6 }])
   })
 
   test('an incomplete statement can be discarded', () => {
@@ -105,7 +104,7 @@ describe('line by line', () => {
     splitter.push("create trigger x after insert on t begin select '\n")
     splitter.clear()
     expect(splitter.isPending).toBe(false)
-    expect(splitter.push('select 1;\n')).toEqual([{ text: 'select 1', verb: 'select' }])
+    expect(splitter.push('select 1;\n')).toEqual([{ text: 'select 1', verb: 'select', line: 2 }])
   })
 
   test.each(["select 'a", 'select /* a', 'create trigger x after insert on t begin select 1;'])(
@@ -120,4 +119,24 @@ describe('line by line', () => {
   test('an incomplete last statement is returned, so that SQLite reports its error', () => {
     expect(texts("select 1; select 'a")).toEqual(['select 1', "select 'a"])
   })
+})
+
+test('a statement has the line of its first token, however the text is cut into lines', () => {
+  const blank = fc.constantFrom('\n', '\r\n', ' ', '-- a;\n', '/* b\n;\n*/', ';')
+  const rest = fc.constantFrom(' 1', " 'a\r\n;\nb'", '\n\n2', ' /*\n*/ 3')
+  fc.assert(
+    fc.property(fc.array(fc.tuple(fc.array(blank), rest)), (parts) => {
+      let script = ''
+      const lines = parts.map(([blanks, tail]) => {
+        const line = (script += blanks.join('')).split('\n').length
+        script += `select${tail};`
+        return line
+      })
+      const splitter = new StatementSplitter()
+      const byLine = script.split(/(?<=\n)/).flatMap((text) => splitter.push(text))
+      for (const statements of [byLine, splitStatements(script)])
+        expect(statements.map(({ line }) => line)).toEqual(lines)
+    }),
+    { seed: SEED },
+  )
 })

@@ -1,5 +1,4 @@
-// Names and texts in SQL: https://sqlite.org/lang_keywords.html. The packages `sqlite` and
-// `console` may not import this one, and have a copy of the part that they need.
+// Names and texts in SQL: https://sqlite.org/lang_keywords.html.
 
 /** Writes the name of a table, column or other object so that it may contain any character. */
 export function quoteName(name: string): string {

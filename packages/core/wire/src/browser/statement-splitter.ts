@@ -1,4 +1,4 @@
-import { tokenize, type SqlToken } from '@quorumlite/wire'
+import { tokenize, type SqlToken } from './tokenizer.ts'
 
 export interface SplitStatement {
   /** The statement, without its semicolon and surrounding white space. */
@@ -8,6 +8,8 @@ export interface SplitStatement {
    * `select`, `insert` and others.
    */
   readonly verb: string
+  /** The line of the first token, counted from 1. */
+  readonly line: number
   /**
    * Set if the statement calls `last_insert_rowid()` or `changes()`. Calls in a RETURNING clause do
    * not count, because they see the row of their own statement.
@@ -48,15 +50,18 @@ export class StatementSplitter {
   #lastTwo: readonly [string, string] = ['', '']
   #isReturning = false
   #counters: string[] | undefined
+  /** The line at which the next text begins. */
+  #nextLine = 1
+  #line = 1
 
   /** Whether a statement has begun and not ended. */
   get isPending(): boolean {
     return this.#words.length > 0 || this.#unclosed !== ''
   }
 
-  /** The text of the incomplete statement. */
-  get pending(): string {
-    return this.#text
+  /** The line at which the incomplete statement or comment begins. */
+  get pendingLine(): number {
+    return this.#line
   }
 
   /**
@@ -67,7 +72,15 @@ export class StatementSplitter {
     const statements: SplitStatement[] = []
     const text = this.#unclosed + lines
     let from = this.#unclosed.length
+    let lineFeed = text.indexOf('\n')
+    const lineAt = (offset: number): number => {
+      for (; lineFeed >= 0 && lineFeed < offset; this.#nextLine++)
+        lineFeed = text.indexOf('\n', lineFeed + 1)
+      return this.#nextLine
+    }
     for (const token of tokenize(text)) {
+      const isContinued = token.start === 0 && this.#unclosed !== ''
+      if (this.#words.length === 0 && !isContinued) this.#line = lineAt(token.start)
       this.#unclosed = token.unclosed ?? ''
       if (token.text === ';' && !this.#isInTrigger) {
         this.#text += text.slice(from, token.start)
@@ -76,6 +89,7 @@ export class StatementSplitter {
         if (statement && statements.push(statement) >= limit) return statements
       } else if (token.kind !== 'blank') this.#onToken(token)
     }
+    lineAt(text.length)
     this.#text += text.slice(from)
     if (!this.isPending) this.#text = ''
     return statements
@@ -132,7 +146,8 @@ export class StatementSplitter {
   }
 
   #toStatement(verb: string): SplitStatement {
-    return { text: this.#text.trim(), verb, ...(this.#counters && { counters: this.#counters }) }
+    const statement = { text: this.#text.trim(), verb, line: this.#line }
+    return this.#counters ? { ...statement, counters: this.#counters } : statement
   }
 
   get #isInTrigger(): boolean {
