@@ -35,7 +35,7 @@ const SLOW_UNIT_TESTS = [
 /** Of all other tests, it runs only these. */
 const QUICK_OTHER_TESTS = [
   'test/architecture*.test.ts',
-  'test/workflows.test.ts',
+  'test/{root-manifest,workflows}.test.ts',
   'test/docs/{commands,errors,formats,guarantees,limits,links}.test.ts',
   'test/integration/client/driver.test.ts',
   'test/integration/leadership/killed-leader.test.ts',

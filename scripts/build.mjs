@@ -5,9 +5,18 @@ import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 
 const turbo = fileURLToPath(import.meta.resolve('turbo/bin/turbo'))
+// Without `--skip-infer`, turbo takes a root without `packageManager` for a single package.
 const { status, stdout, stderr } = spawnSync(
   process.execPath,
-  [turbo, 'run', 'build', 'bundle', '--output-logs=errors-only', ...process.argv.slice(2)],
+  [
+    turbo,
+    '--skip-infer',
+    'run',
+    'build',
+    'bundle',
+    '--output-logs=errors-only',
+    ...process.argv.slice(2),
+  ],
   { encoding: 'utf8', env: { ...process.env, TURBO_TELEMETRY_DISABLED: '1' } },
 )
 

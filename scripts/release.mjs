@@ -25,6 +25,7 @@ if (!['clean', 'killed', 'fleet'].every(isRecorded)) {
 }
 
 run('npx', '--no-install', 'changeset', 'version')
+run('npm', 'pkg', 'set', `version=${version}`)
 run('npm', 'install', '--package-lock-only')
 replaceIn('packages/core/wire/src/product-version.ts', `'${release.oldVersion}'`, `'${version}'`)
 // The docs name the exact tarball, because Windows shells don't expand globs.

@@ -39,7 +39,7 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: npm install --global "$(node --print 'require("./package.json").packageManager')"
+      - run: npm install --global "$(node --print 'require("./package.json").config.npm')"
       # The script installs Litestream with micromamba.
       - uses: mamba-org/setup-micromamba@v2
         if: startsWith(matrix.part, 'slow')
@@ -65,6 +65,6 @@ jobs:
         with:
           node-version: 26
           package-manager-cache: false
-      - run: npm install --global "$(node --print 'require("./package.json").packageManager')"
+      - run: npm install --global "$(node --print 'require("./package.json").config.npm')"
       - run: npm ci
       - run: npm test

@@ -45,7 +45,7 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: npm install --global "$(node --print 'require("./package.json").packageManager')"
+      - run: npm install --global "$(node --print 'require("./package.json").config.npm')"
       # The script installs Helm, Kubernetes, the S3 servers and Node for Windows with micromamba.
       - uses: mamba-org/setup-micromamba@v2
         with:

@@ -35,7 +35,7 @@ jobs:
       - name: Check that the tag names the version of the package
         if: github.ref_type == 'tag'
         run: test "$GITHUB_REF_NAME" = "v$(node --print 'require("./packages/quorumlite/package.json").version')"
-      - run: npm install --global "$(node --print 'require("./package.json").packageManager')"
+      - run: npm install --global "$(node --print 'require("./package.json").config.npm')"
       - run: npm ci
       - run: npm run pack -- build/packages
       - run: npm publish ./build/packages/quorumlite-*.tgz --dry-run
@@ -63,7 +63,7 @@ jobs:
         with:
           node-version: 24
           package-manager-cache: false
-      - run: npm install --global "$(node --print 'require("./package.json").packageManager')"
+      - run: npm install --global "$(node --print 'require("./package.json").config.npm')"
       - uses: actions/download-artifact@v5
         with:
           name: packages

@@ -48,6 +48,7 @@ export const CHECKS = {
     project.install()
     works(project, 'node server.js')
     works(project, 'node services.js')
+    works(project, 'node cluster.js')
     // Process managers start the script by its path.
     const script = 'node_modules/quorumlite/bin/quorumlite.js'
     assert.match(project.run(`node ${script} --version`), /^\d+\.\d+\.\d+/)
@@ -133,6 +134,12 @@ export const CHECKS = {
   pnpm: (project) => checkPnpm(project, TOOLS.pnpm),
 
   'pnpm-10': (project) => checkPnpm(project, TOOLS.pnpm10),
+
+  'git-npm': (project) => checkGitUrl(project, (url) => `npm install ${url}`),
+
+  'git-pnpm': (project) => checkGitUrlWithPnpm(project, TOOLS.pnpm),
+
+  'git-pnpm-10': (project) => checkGitUrlWithPnpm(project, TOOLS.pnpm10),
 
   bun(project) {
     const bun = `npx --yes ${TOOLS.bun}`
@@ -307,6 +314,30 @@ function checkPnpm(project, pnpm) {
   assert.doesNotMatch(output, /warn|deprecated|unsupported|ignored/i)
   works(project, 'node server.js')
   works(project, 'node services.js')
+}
+
+/** A git URL gives the files of the tarball, and they work after the repository is gone. */
+function checkGitUrl(project, installCommand) {
+  project.configure({ dependencies: {} })
+  project.copyRepository('repository')
+  const git = 'git -C repository -c user.name=test -c user.email=test@localhost'
+  project.run(`${git} init && ${git} add --all && ${git} commit --message test`)
+  const commit = project.run(`${git} rev-parse HEAD`).trim()
+  project.run(installCommand(`git+file://${project.directory}/repository#${commit}`))
+  project.run('rm -rf repository')
+
+  project.run(`tar -xzf ${project.tarball}`)
+  const listFiles = (directory) =>
+    project.run(
+      `cd ${directory} && find bin dist lib workspaces -name node_modules -prune -o -type f -print | sort`,
+    )
+  assert.equal(listFiles('node_modules/quorumlite'), listFiles('package'))
+  for (const program of ['server', 'services', 'cluster']) works(project, `node ${program}.js`)
+  assert.match(project.run('node_modules/.bin/quorumlite start --help'), /--bootstrap/)
+}
+
+function checkGitUrlWithPnpm(project, pnpm) {
+  checkGitUrl(project, (url) => `npx --yes ${pnpm} add --allow-build=quorumlite@${url} ${url}`)
 }
 
 /** Prerendering runs the server's startup hooks during the build. */
