@@ -1,28 +1,19 @@
 // The `bundle` task for packages with worker threads. The arguments are the workers' compiled entry
 // points. A bundle loads five times as fast as the hundreds of modules that it replaces.
-//
-// --commonjs is for a worker that uses V8's code cache, because Node has no stable API to cache an
-// ES module.
 
 import { readFileSync } from 'node:fs'
 import { basename, relative, resolve, sep } from 'node:path'
-import { parseArgs } from 'node:util'
 import { MODULES_CONDITION, PACKAGES, writeBundle } from './write-bundle.mjs'
 
 const COMPILED = /packages[\\/]core[\\/]\w+[\\/]dist[\\/]/
 /** `npm run coverage` needs source maps. Generating them does not change the bundles. */
 const needsMaps = Boolean(process.env.QL_COVERAGE)
 
-const { values, positionals } = parseArgs({
-  options: { commonjs: { type: 'boolean' } },
-  allowPositionals: true,
-})
-const isCommonJs = values.commonjs
-
-for (const entry of positionals) {
-  await writeBundle(resolve('bundle', basename(entry, isCommonJs ? '.js' : '-entry.js')), {
+for (const entry of process.argv.slice(2)) {
+  // A module that is not named as an entry point is imported by one.
+  const directory = basename(entry, '-entry.js').replace(/\.js$/, '-code')
+  await writeBundle(resolve('bundle', directory), {
     input: resolve(entry),
-    output: isCommonJs && { format: 'cjs', entryFileNames: '[name].cjs', strict: true },
     resolve: { conditionNames: [MODULES_CONDITION, 'node', 'import', 'default'] },
     // Native addons cannot be bundled, so the worker's package must also declare the dependency.
     external: ['classic-level'],
@@ -63,10 +54,7 @@ function keepLocations() {
       filter: { id: COMPILED, code: 'import.meta.url' },
       handler(code, id) {
         const { name, file } = locate(id)
-        const base = isCommonJs
-          ? `require('node:url').pathToFileURL(require.resolve('${name}'))`
-          : `import.meta.resolve('${name}')`
-        const url = `new URL('${file}', ${base}).href`
+        const url = `new URL('${file}', import.meta.resolve('${name}')).href`
         return { code: code.replaceAll('import.meta.url', url), map: null }
       },
     },

@@ -82,6 +82,6 @@ test('demo --console runs three nodes under load, and leaves nothing behind', as
   await expect.poll(demo.archived).toContain('shop')
   expect((await demo.get('cluster')).members).toHaveLength(3)
   expect(await demo.stop()).toBe(0)
-  // All nodes of a user share the code cache, so it outlives the demo.
-  expect(readdirSync(directory).filter((it) => !it.startsWith('quorumlite-code-cache'))).toEqual([])
+  // Node's compile cache outlives the demo.
+  expect(readdirSync(directory).filter((it) => it !== 'node-compile-cache')).toEqual([])
 })

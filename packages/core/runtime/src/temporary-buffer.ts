@@ -8,14 +8,13 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 /** A buffer that is emptied when it is disposed. */
 export type TemporaryBuffer = Buffer & Disposable
 
-export function allocateTemporary(length: number): TemporaryBuffer {
+function allocateTemporary(length: number): TemporaryBuffer {
   const memory = new ArrayBuffer(length, { maxByteLength: length })
   return Object.assign(Buffer.from(memory), { [Symbol.dispose]: () => memory.resize(0) })
 }
 
-/** Reads a whole file, given its path or an open file descriptor. */
-export function readTemporary(file: URL | string | number): TemporaryBuffer {
-  const fd = typeof file === 'number' ? file : openSync(file, 'r')
+export function readTemporary(file: URL): TemporaryBuffer {
+  const fd = openSync(file, 'r')
   try {
     const bytes = allocateTemporary(fstatSync(fd).size)
     for (let at = 0; at < bytes.length;) {
@@ -25,6 +24,6 @@ export function readTemporary(file: URL | string | number): TemporaryBuffer {
     }
     return bytes
   } finally {
-    if (fd !== file) closeSync(fd)
+    closeSync(fd)
   }
 }

@@ -1,4 +1,3 @@
-import { fileURLToPath } from 'node:url'
 import { MessageChannel, type Worker, type MessagePort } from 'node:worker_threads'
 import { type OpenBlocks, openBlocks } from '@quorumlite/pages'
 import { onAbort, startWorker, systemClock, ThreadCalls, withResolvers } from '@quorumlite/runtime'
@@ -297,12 +296,12 @@ const RESOURCE_LIMITS = {
 /** Starts the replica worker from its built bundle, even if a test runs this file from source. */
 function startReplicaWorker(data: ReplicaWorkerData): Worker {
   const entry = new URL(
-    '../../bundle/replica-worker-entry/replica-worker-entry.cjs',
+    '../../bundle/replica-worker/replica-worker-entry.js',
     import.meta.url,
   )
-  const code = new URL('../../bundle/replica-worker/replica-worker.cjs', import.meta.url)
+  const code = new URL('../../bundle/replica-worker-code/replica-worker.js', import.meta.url)
   return startWorker(entry, {
-    argv: [fileURLToPath(code)],
+    argv: [code.href],
     workerData: data,
     transferList: [data.sqlPort, data.hostPort],
     resourceLimits: RESOURCE_LIMITS,
