@@ -12,7 +12,7 @@ import { expect, onTestFinished, test } from 'vitest'
 const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } }
 
 test.runIf(header.glibcVersionRuntime)(
-  'names that hang block neither other names, nor the lookups of the service',
+  'names that hang block neither commits, nor the lookups of the service',
   async () => {
     const directory = makeDirectory('test')
     const HOSTALIASES = join(directory, 'aliases')

@@ -1,8 +1,6 @@
 import type { LookupAddress } from 'node:dns'
-import type { Resolver } from 'node:dns/promises'
 import { createVirtualClock, type VirtualClock } from '@quorumlite/testing'
 import { beforeEach, expect, test } from 'vitest'
-import { lookupDirectly } from '../../../packages/core/transport/src/dns/direct-lookup.ts'
 import { NameLookup } from '../../../packages/core/transport/src/dns/name-lookup.ts'
 import { PoolLease } from '../../../packages/core/transport/src/dns/pool-lease.ts'
 import { createStoppableClock } from '../../support/stoppable-clock.ts'
@@ -33,7 +31,7 @@ function openThread(): (host: string) => Promise<string> {
       queries.push({ what: `${host} ${where}`, resolve, reject })
     })
   const lease = new PoolLease(clock, memory)
-  const names = new NameLookup({ clock, lease, inPool: ask('in pool'), directly: ask('directly') })
+  const names = new NameLookup({ clock, lease, inPool: ask('in pool') })
   return (host) =>
     names.addressesOf(host, 1_500).then(
       ([first]) => first!.address,
@@ -61,11 +59,26 @@ test('all threads together have one lookup in the pool, however long it hangs', 
   void first('a')
   await clock.advance(100_000)
   const results = [first('b'), second('c')]
-  await clock.advance(200)
-  expect(queries.map(({ what }) => what)).toEqual(['a in pool', 'b directly', 'c directly'])
-  queries[1]!.resolve(ip('10.0.0.2'))
-  queries[2]!.resolve([])
-  expect(await Promise.all(results)).toEqual(['10.0.0.2', 'EAI_AGAIN'])
+  await clock.advance(1_500)
+  expect(queries.map(({ what }) => what)).toEqual(['a in pool'])
+  expect(await Promise.all(results)).toEqual(['EAI_AGAIN', 'EAI_AGAIN'])
+})
+
+test('while a name hangs, the others keep their addresses, and are looked up before its retry', async () => {
+  const lookup = openThread()
+  void lookup('up')
+  await clock.advance(1)
+  queries.pop()!.resolve(ip('10.0.0.1'))
+  await clock.advance(1)
+  void lookup('hung')
+  const result = lookup('up')
+  await clock.advance(30_000)
+  expect(await result).toBe('10.0.0.1')
+  queries.pop()!.reject(failure('EAI_AGAIN'))
+  await clock.advance(1)
+  void lookup('hung')
+  await clock.advance(100)
+  expect(queries.map(({ what }) => what)).toEqual(['up in pool'])
 })
 
 test('quick lookups run one at a time in the pool', async () => {
@@ -84,6 +97,7 @@ test('the last addresses are kept while DNS fails, but not when the name is gone
   const results = []
   for (const answer of answers) {
     const result = lookup('a')
+    await clock.advance(1)
     if (answer instanceof Error) queries.pop()!.reject(answer)
     else queries.pop()!.resolve(answer)
     results.push(await result)
@@ -99,30 +113,4 @@ test('the lease of a terminated thread expires', async () => {
   expect(lease.tryAcquire()).toBeUndefined()
   await clock.advance(31_000)
   expect(lease.tryAcquire()).toBeDefined()
-})
-
-test.each([
-  ['DB-0', ['10.0.0.9', 'fd00::9']],
-  ['db', ['10.0.0.1', '10.0.0.2']],
-  ['db.shop', ['10.0.0.1', '10.0.0.2']],
-  ['a.b.example', ['10.0.0.3']],
-  ['six', ['fd00::1']],
-  ['db.', []],
-  ['comment', []],
-])('without the pool, %s is found by the hosts file and the search list', async (host, found) => {
-  const answer = (records: Record<string, string[]>) => async (name: string) =>
-    records[name] ?? Promise.reject(failure('ENOTFOUND'))
-  const resolver = {
-    resolve4: answer({
-      'db.shop.svc': ['10.0.0.1', '10.0.0.2'],
-      'db.shop': ['10.9.9.9'],
-      'a.b.example': ['10.0.0.3'],
-      'a.b.example.svc': ['10.9.9.9'],
-    }),
-    resolve6: answer({ 'six.svc': ['fd00::1'] }),
-  } as unknown as Resolver
-  const hosts = '10.0.0.9\tdb-0.db db-0 # comment\nfd00::9 db-0\n'
-  const resolvConf = 'nameserver 10.0.0.10\nsearch shop.svc svc\noptions ndots:2\n'
-  const addresses = await lookupDirectly(host, { hosts, resolvConf, resolver })
-  expect(addresses.map(({ address }) => address)).toEqual(found)
 })

@@ -67,8 +67,6 @@ export const LOOKUP_TIMEOUT_MS = 1500
 export const LOOKUP_STALE_AFTER_MS = 500
 /** The last addresses of this many host names are kept. */
 export const LOOKUP_NAMES_MAX = 1024
-/** How long a lookup waits for a slot in the thread pool. Then it asks DNS directly. */
-export const LOOKUP_LEASE_WAIT_MS = 200
 
 /**
  * How long the accepting side waits for the Noise handshake, the choice of a protocol and the proof
@@ -241,4 +239,4 @@ assert(STREAMS_PER_CONNECTION_MAX < SESSION_STREAMS_MAX)
 assert(UNAUTHENTICATED_LIMITS.totalMax < CONNECTIONS_MAX)
 assert(HANDSHAKE_FRAME_BYTES_MAX <= FRAME_BYTES_MAX)
 assert(REDIAL_MIN_MS < REDIAL_MAX_MS && PROCESS_GONE_REDIAL_MS < PROCESS_GONE_WINDOW_MS)
-assert(LOOKUP_LEASE_WAIT_MS < LOOKUP_STALE_AFTER_MS && LOOKUP_TIMEOUT_MS < DIAL_TIMEOUT_MS)
+assert(LOOKUP_TIMEOUT_MS < DIAL_TIMEOUT_MS)

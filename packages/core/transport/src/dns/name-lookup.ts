@@ -1,24 +1,17 @@
 import type { LookupAddress } from 'node:dns'
-import { type Clock, sleep } from '@quorumlite/runtime'
-import { LOOKUP_LEASE_WAIT_MS, LOOKUP_STALE_AFTER_MS, LOOKUP_NAMES_MAX } from '../limits.ts'
+import { type Backoff, backoffMs, type Clock, sleep } from '@quorumlite/runtime'
+import { LRUCache } from 'lru-cache'
+import { LOOKUP_STALE_AFTER_MS, LOOKUP_NAMES_MAX } from '../limits.ts'
 import type { PoolLease } from './pool-lease.ts'
 
-/**
- * The lease is polled at this interval, because another thread may hold it, and cannot notify this
- * one.
- */
-const LEASE_POLL_MS = 2
+/** The lease is polled, because another thread may hold it, and cannot notify this one. */
+const LEASE_POLLS: Backoff = { firstMs: 2, maxMs: 50 }
 
 export interface NameLookupOptions {
   readonly clock: Clock
   readonly lease: PoolLease
   /** Looks a name up with the system's resolver, in the thread pool. It cannot be cancelled. */
   readonly inPool: (host: string) => Promise<LookupAddress[]>
-  /**
-   * Looks a name up without the thread pool, while another lookup hangs there. It may not know all
-   * the sources of names that the system's resolver knows.
-   */
-  readonly directly: (host: string) => Promise<LookupAddress[]>
 }
 
 interface Lookup {
@@ -33,8 +26,10 @@ interface Lookup {
 export class NameLookup {
   readonly #options: NameLookupOptions
   readonly #running = new Map<string, Lookup>()
-  /** The last answer for each name, the oldest first. */
-  readonly #known = new Map<string, readonly LookupAddress[]>()
+  /** The last answer for each name. */
+  readonly #known = new LRUCache<string, readonly LookupAddress[]>({ max: LOOKUP_NAMES_MAX })
+  /** Settles when the lookup that was started last has ended. */
+  #last: Promise<void> = Promise.resolve()
 
   constructor(options: NameLookupOptions) {
     this.#options = options
@@ -72,28 +67,22 @@ export class NameLookup {
       this.#running.delete(host)
       for (const finish of lookup.waiters) finish(error)
     }
-    this.#ask(host).then((addresses) => {
-      if (addresses.length > 0) this.#remember(host, addresses)
+    // Lookups run in order, so that names that hang again and again cannot starve the others.
+    const answer = this.#last.then(() => this.#ask(host))
+    this.#last = answer.then((addresses) => {
+      if (addresses.length > 0) this.#known.set(host, addresses)
       end()
     }, end)
     return lookup
   }
 
   async #ask(host: string): Promise<LookupAddress[]> {
-    const { clock, lease, inPool, directly } = this.#options
-    const endMs = clock.nowMs() + LOOKUP_LEASE_WAIT_MS
-    for (;;) {
+    const { clock, lease, inPool } = this.#options
+    for (let polls = 1; ; polls++) {
       const release = lease.tryAcquire()
       if (release) return inPool(host).finally(release)
-      if (clock.nowMs() >= endMs) return directly(host)
-      await sleep(clock, LEASE_POLL_MS)
+      await sleep(clock, backoffMs(polls, LEASE_POLLS))
     }
-  }
-
-  #remember(host: string, addresses: readonly LookupAddress[]): void {
-    this.#known.delete(host)
-    this.#known.set(host, addresses)
-    if (this.#known.size > LOOKUP_NAMES_MAX) this.#known.delete(this.#known.keys().next().value!)
   }
 }
 

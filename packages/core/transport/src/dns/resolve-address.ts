@@ -4,7 +4,6 @@ import { systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { hasHostName } from '../address.ts'
 import { LOOKUP_TIMEOUT_MS } from '../limits.ts'
-import { lookupDirectly } from './direct-lookup.ts'
 import { NameLookup } from './name-lookup.ts'
 import { PoolLease } from './pool-lease.ts'
 
@@ -13,7 +12,6 @@ const names = new NameLookup({
   clock: systemClock,
   lease: new PoolLease(systemClock),
   inPool: async (host) => lookup(host, { all: true }),
-  directly: lookupDirectly,
 })
 
 /**
