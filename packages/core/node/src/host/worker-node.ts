@@ -295,10 +295,7 @@ const RESOURCE_LIMITS = {
 
 /** Starts the replica worker from its built bundle, even if a test runs this file from source. */
 function startReplicaWorker(data: ReplicaWorkerData): Worker {
-  const entry = new URL(
-    '../../bundle/replica-worker/replica-worker-entry.js',
-    import.meta.url,
-  )
+  const entry = new URL('../../bundle/replica-worker/replica-worker-entry.js', import.meta.url)
   const code = new URL('../../bundle/replica-worker-code/replica-worker.js', import.meta.url)
   return startWorker(entry, {
     argv: [code.href],

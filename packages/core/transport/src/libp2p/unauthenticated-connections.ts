@@ -4,6 +4,7 @@
 
 import type { Socket } from 'node:net'
 import type { Clock, Timer } from '@quorumlite/runtime'
+import { LRUCache } from 'lru-cache'
 import { KNOWN_ADDRESSES_MAX, type UnauthenticatedLimits } from '../limits.ts'
 import { BufferedInput } from './buffered-input.ts'
 import { ConnectionGuard, type GuardHost } from './connection-work-limits.ts'
@@ -30,7 +31,10 @@ export class UnauthenticatedConnections implements GuardHost {
   readonly #byAddress = new Map<string, ConnectionsAtAddress>()
   #count = 0
   /** The addresses from which a secret or token was proven, the most recent last. */
-  readonly #known = new Set<string>()
+  readonly #known = new LRUCache<string, true>({
+    maxSize: KNOWN_ADDRESSES_MAX,
+    sizeCalculation: () => 1,
+  })
 
   constructor(limits: UnauthenticatedLimits, clock: Clock) {
     this.scheduler = new ConnectionScheduler(clock)
@@ -75,7 +79,7 @@ export class UnauthenticatedConnections implements GuardHost {
 
   onTrustChanged(guard: ConnectionGuard): void {
     if (guard.isProven) {
-      this.#remember(guard.address)
+      this.#known.set(guard.address, true)
       this.#remove(guard)
     } else if (this.#incoming.has(guard.socket) && !guard.socket.destroyed) {
       const { admitted } = this.#add(guard)
@@ -147,11 +151,5 @@ export class UnauthenticatedConnections implements GuardHost {
     connections.waiting.delete(guard)
     if (connections.timers.size === 0) this.#byAddress.delete(guard.address)
     else this.#admitWaiting(connections)
-  }
-
-  #remember(address: string): void {
-    this.#known.delete(address)
-    this.#known.add(address)
-    if (this.#known.size > KNOWN_ADDRESSES_MAX) this.#known.delete(this.#known.keys().next().value!)
   }
 }

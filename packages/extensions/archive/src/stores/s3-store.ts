@@ -1,5 +1,6 @@
 import { isUint8Array } from 'node:util/types'
 import { QuorumliteError } from '@quorumlite/wire'
+import { LRUCache } from 'lru-cache'
 import { damaged, isDamage } from '../api/archive-error.ts'
 import type { WriterOptions } from '../api/options.ts'
 import { collect, mapAhead } from '../waiting.ts'
@@ -62,7 +63,7 @@ export class S3Store implements ObjectStore {
    * For a store without conditional writes, the uploads by key that are under way or have failed,
    * and so may still arrive.
    */
-  readonly #unsettled = new Map<string, S3Request>()
+  readonly #unsettled = new LRUCache<string, S3Request>({ max: UNSETTLED_MAX })
 
   constructor(location: BucketLocation, requests: S3Requests, options: WriterOptions) {
     this.#requests = requests
@@ -214,10 +215,7 @@ export class S3Store implements ObjectStore {
    */
   async #createUnconditionally(name: string, request: S3Request): Promise<boolean> {
     const first = this.#unsettled.get(name) ?? request
-    this.#unsettled.delete(name)
     this.#unsettled.set(name, first)
-    if (this.#unsettled.size > UNSETTLED_MAX)
-      this.#unsettled.delete(this.#unsettled.keys().next().value!)
     const exists = await this.#exists(name)
     if (!exists) await this.#requests.send(first)
     this.#unsettled.delete(name)

@@ -9,6 +9,7 @@ import {
 } from '@quorumlite/client/internal'
 import { backoffMs } from '@quorumlite/runtime'
 import { isSameTimeline, isServing, QuorumliteError } from '@quorumlite/wire'
+import { LRUCache } from 'lru-cache'
 import { type ClusterLink, hasCode, within } from '../clusters/cluster-link.ts'
 import { type Clusters, fencedCluster, REFRESH_MS } from '../clusters/clusters.ts'
 import { locate } from './locate.ts'
@@ -34,7 +35,7 @@ const BETWEEN_BACKOFF = { firstMs: 1, maxMs: 50 }
 export class Router implements DatabaseRouter {
   readonly #clusters: Clusters
   readonly #mirrors: Mirrors
-  readonly #routes = new Map<string, Route>()
+  readonly #routes = new LRUCache<string, Route>({ maxSize: ROUTES_MAX, sizeCalculation: () => 1 })
 
   constructor(clusters: Clusters) {
     this.#clusters = clusters
@@ -113,7 +114,6 @@ export class Router implements DatabaseRouter {
   #set(name: string, link: ClusterLink): Route {
     const known = this.#routes.get(name)
     if (known?.link === link) return known
-    if (this.#routes.size >= ROUTES_MAX) this.#routes.delete(this.#routes.keys().next().value!)
     const route = { link, sinceMs: this.#clusters.clock.nowMs(), isConfirmed: false }
     this.#routes.set(name, route)
     return route

@@ -1,3 +1,4 @@
+import { LRUCache } from 'lru-cache'
 import type { TableQuery } from '../../sql/table-query.ts'
 import type { TableRow } from '../../sql/table-row.ts'
 
@@ -16,13 +17,13 @@ export class RowCache {
   readonly #query: TableQuery
   readonly #onChange: () => void
   readonly #abort = new AbortController()
-  /** The loaded rows by block number, in the order in which the blocks were loaded. */
-  readonly #blocks = new Map<number, readonly TableRow[]>()
+  /** The loaded rows by block number. */
+  readonly #blocks = new LRUCache<number, readonly TableRow[]>({ max: BLOCKS_MAX })
   /**
    * The blocks of the previous cache for the same query. They are shown until this cache has loaded
    * those rows again.
    */
-  readonly #earlier: ReadonlyMap<number, readonly TableRow[]> | undefined
+  readonly #earlier: LRUCache<number, readonly TableRow[]> | undefined
   #wanted = [0]
   #isLoading = false
   #isCounted = false
@@ -76,7 +77,6 @@ export class RowCache {
     const isLoaded = await this.#attempt(async (signal) => {
       const rows = await this.#query.rows(block * BLOCK_ROWS, BLOCK_ROWS, signal)
       this.#blocks.set(block, rows)
-      if (this.#blocks.size > BLOCKS_MAX) this.#blocks.delete(this.#blocks.keys().next().value!)
       const end = block * BLOCK_ROWS + rows.length
       this.#rowsSeen = Math.max(this.#rowsSeen, end)
       // Rows may have been deleted since they were counted.
