@@ -352,6 +352,10 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
     'packages/extensions/orms/src/shared/migration-scope.ts': ['systemClock'],
     'packages/extensions/orms/src/sqlite3/emulated-database.ts': ['systemClock'],
   },
+  '@quorumlite/replica': {
+    'packages/extensions/replica/src/claim-file.ts': ['node:fs'],
+    'packages/extensions/replica/src/wal-truncation.ts': ['node:fs'],
+  },
   '@quorumlite/duckdb': { 'packages/extensions/duckdb/src/sync-state.ts': ['randomUUID'] },
 }
 

@@ -13,6 +13,7 @@ const FEATURES = {
   http: /\/(http\/|quorumlite\/dist\/(node-)?gateway)/,
   load: /\/packages\/extensions\/load\//,
   postgres: /\/load\/bundle\//,
+  replica: /\/extensions\/replica\//,
   testing: /\/(quorumlite\/dist\/)?testing\//,
 }
 
@@ -39,6 +40,7 @@ test.each([
   ['quorumlite/fleet', ['changes', 'fleet']],
   ['quorumlite/load', ['load']],
   ['quorumlite/duckdb', ['changes', 'duckdb']],
+  ['quorumlite/replica', ['changes', 'replica']],
 ])("importing '%s' loads only %j", async (entryPoint, features) => {
   expect(await featuresLoadedBy(`import '${entryPoint}'`)).toEqual(features)
 })

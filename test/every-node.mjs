@@ -37,6 +37,8 @@ async function embedded(dataDir, copy) {
   ]
   await run(process.execPath, [main, 'export', ...connection, copy])
   await run(process.execPath, [main, 'load', ...connection, '--db', 'copied', copy])
+  // On Node 20, a replica needs better-sqlite3, with which test/integration/file-replica runs.
+  if (process.getBuiltinModule('node:sqlite')) await fileReplica(before.db, connection, `${copy}2`)
   await before.close()
 
   const after = await open({ dataDir })
@@ -45,6 +47,18 @@ async function embedded(dataDir, copy) {
     assert.deepEqual([...rows], [{ rowid: 1, text: 'grüße ☃' }])
   }
   await after.close()
+}
+
+/** Loads a file replica with `node:sqlite`, and resumes it. */
+async function fileReplica(db, connection, file) {
+  await db.execute("create table city (name text primary key); insert into city values ('Oslo')")
+  await run(process.execPath, [main, 'changes', 'enable', ...connection])
+  await run(process.execPath, [main, 'replica', ...connection, '--once', file])
+  await db.execute("update city set name = 'Bergen'")
+  await run(process.execPath, [main, 'replica', ...connection, '--once', file])
+  const reader = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(file)
+  assert.equal(reader.prepare('select group_concat(name) as names from city').get().names, 'Bergen')
+  reader.close()
 }
 
 /**

@@ -1,5 +1,6 @@
-// Migrations, the change feed, live queries, the outbox and locks.
+// Migrations, the change feed, file replicas, live queries, the outbox and locks.
 
+import { dirname, join } from 'node:path'
 import { until } from '@quorumlite/harness/wait'
 import { migrate, runExclusively } from 'quorumlite'
 import {
@@ -10,6 +11,8 @@ import {
   message,
   OUTBOX_SCHEMA,
 } from 'quorumlite/changes'
+import { replicateToFile } from 'quorumlite/replica'
+import { installNative } from '../peers/native-sqlite.ts'
 import { checkCount, type Feature, sqlFeature } from './feature.ts'
 import { CREATE_ORDERS, fillOrders, INSERT_ORDER, orderRows } from './orders.ts'
 import { countLines, PATIENT } from './sites.ts'
@@ -97,6 +100,34 @@ export const EXTENSION_FEATURES: readonly Feature[] = [
           count += batch.changes.filter((change) => 'key' in change).length
         checkCount(count, size)
       }
+    },
+  },
+  {
+    name: 'file replica',
+    size: 30_000,
+    interfaces: [...DRIVERS, 'cli'],
+    prepare: async ({ via, client, setup, cli, directory }, size) => {
+      await fillOrders(setup, size)
+      await enableChanges(client)
+      const file = join(directory, 'replica.db')
+      const betterSqlite3 = await installNative(console.error)
+      // On Node 20, the command looks for better-sqlite3 there.
+      process.env['NODE_PATH'] = dirname(betterSqlite3)
+      if (via === 'cli') return () => cli(['replica', file, '--once'])
+      return async () => {
+        await using replica = await replicateToFile(client, file, { betterSqlite3 })
+        checkCount(replica.status.rows, size)
+      }
+    },
+    reference: {
+      program: 'better-sqlite3',
+      prepare: async ({ setup, sql }, size) => {
+        await fillOrders(setup, size)
+        return () =>
+          sql.execute(
+            `${CREATE_ORDERS.replace('orders', 'copy')}; INSERT INTO copy SELECT * FROM orders`,
+          )
+      },
     },
   },
   {

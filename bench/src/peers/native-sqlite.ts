@@ -39,22 +39,30 @@ export async function openNative(
   progress: (words: string) => void,
   file = ':memory:',
 ): Promise<NativeDatabase> {
-  const Database = await load(PACKAGE, 'build/Release/better_sqlite3.node', progress)
-  return new Database(file)
+  return open(await installNative(progress), file)
+}
+
+/** Returns the directory of better-sqlite3. */
+export function installNative(progress: (words: string) => void): Promise<string> {
+  return install(PACKAGE, 'build/Release/better_sqlite3.node', progress)
 }
 
 /** Opens a database of libSQL in memory. Its package comes compiled. */
 export async function openLibsql(progress: (words: string) => void): Promise<NativeDatabase> {
-  const Database = await load(LIBSQL_PACKAGE, 'index.js', progress)
-  return new Database(':memory:')
+  return open(await install(LIBSQL_PACKAGE, 'index.js', progress), ':memory:')
 }
 
-/** Loads a package by its name and version. Installs it first unless it has the file `proof`. */
-async function load(
+function open(directory: string, file: string): NativeDatabase {
+  const Database = createRequire(import.meta.url)(directory) as new (file: string) => NativeDatabase
+  return new Database(file)
+}
+
+/** Returns the directory of a package. Installs it first unless it has the file `proof`. */
+async function install(
   version: string,
   proof: string,
   progress: (words: string) => void,
-): Promise<new (file: string) => NativeDatabase> {
+): Promise<string> {
   const cache = join(
     process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'),
     'quorumlite',
@@ -68,5 +76,5 @@ async function load(
     const env = { ...process.env, npm_config_build_from_source: 'true' }
     await promisify(execFile)('npm', args, { env })
   }
-  return createRequire(import.meta.url)(installed) as new (file: string) => NativeDatabase
+  return installed
 }

@@ -35,6 +35,7 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly CommandEntry[]>> = {
       'stream the change feed (CDC) and deliver webhooks',
       () => import('./data/changes.ts'),
     ],
+    ['replica', 'maintain a live SQLite file for BI tools', () => import('./data/replica.ts')],
     ['purge', "erase dropped data from every node's disk", () => import('./cluster/purge.ts')],
   ],
   'Monitor a cluster': [

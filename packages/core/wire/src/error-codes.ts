@@ -288,6 +288,10 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'Fix the reported problem, then sync again. The DuckDB copy is still in its previous state, so no changes will be lost or applied twice.',
   },
+  REPLICA_FAILED: {
+    retryable: false,
+    hint: 'Fix the reported problem. The file keeps its previous state. If it is damaged, stop the replica and delete the file, which is then loaded again.',
+  },
   DELIVERY_DELAYED: {
     retryable: true,
     hint: 'No data was lost, and delivery will be retried. If the error persists, fix the reported problem.',

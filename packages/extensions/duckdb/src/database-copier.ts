@@ -6,7 +6,7 @@
 
 import type { Client, OperationOptions } from '@quorumlite/client'
 import { type Deadline, Semaphore } from '@quorumlite/client/internal'
-import { captureAllTables, type ChangeBatch, changes, refuseAutomaticFeed } from '@quorumlite/feed'
+import { catchUp, type ChangeBatch } from '@quorumlite/feed'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { DuckDBSchema } from './duckdb-connection.ts'
 import { sizeOf } from './pending-rows.ts'
@@ -201,34 +201,19 @@ export class DatabaseCopier {
     }
   }
 
-  /**
-   * Yields the batches after the stored cursor. If that cursor is too old or has diverged, it
-   * continues with a snapshot.
-   */
   async *#batches(database: string): AsyncGenerator<ChangeBatch, undefined> {
     const { client, options, listener } = this.#parts
-    const db = client.database(database)
-    const settings = { follow: false, exactlyOnce: true, lossless: true, ...this.#call } as const
-    let after = this.#state.cursorOf(database)?.cursor ?? 'snapshot'
-    for (let mayEnable = options.enableChanges; ;) {
-      try {
-        // A feed never becomes automatic without a new history, so a valid cursor needs no check.
-        if (after === 'snapshot') await refuseAutomaticFeed(db, this.#call)
-        yield* changes(db, { after, ...settings })
-        return undefined
-      } catch (error) {
-        if (hasCode(error, 'CHANGES_NOT_ENABLED')) {
-          if (!mayEnable) throw notEnabled(error)
-          mayEnable = false
-          await captureAllTables(db, this.#call)
-          continue
-        }
-        const isLost = hasCode(error, 'CURSOR_INVALID')
-        if (!isLost || after === 'snapshot' || options.rebuild === false) throw error
-        const message = `recopying database '${database}': ${error.message}`
-        listener.warn({ kind: 'rebuild', database, message, error })
-        after = 'snapshot'
-      }
+    const onLost = (error: QuorumliteError): void => {
+      if (options.rebuild === false) throw error
+      const message = `recopying database '${database}': ${error.message}`
+      listener.warn({ kind: 'rebuild', database, message, error })
+    }
+    const after = this.#state.cursorOf(database)?.cursor
+    const settings = { after, enable: options.enableChanges, onLost, ...this.#call }
+    try {
+      return yield* catchUp(client.database(database), settings)
+    } catch (error) {
+      throw hasCode(error, 'CHANGES_NOT_ENABLED') ? notEnabled(error) : error
     }
   }
 

@@ -38,7 +38,7 @@ export { applyChangeset, type ChangesetTarget } from './changeset/apply-changese
 export { type ChangesetStep, toChangeset } from './changeset/to-changeset.ts'
 export { InvalidText } from './invalid-text.ts'
 
-// The sink in @quorumlite/duckdb and @quorumlite/sync are built on these. They are not public API.
+// The DuckDB sync, file replicas and offline sync are built on these. They are not public API.
 export {
   type CommitListener,
   type CommitSubscription,
@@ -46,7 +46,10 @@ export {
   watchAllCommits,
   watchCommits,
 } from '@quorumlite/client/internal'
-export { captureAllTables, captureTables, refuseAutomaticFeed } from './capture/automatic-feed.ts'
+export { captureTables } from './capture/automatic-feed.ts'
+export { catchUp } from './catch-up.ts'
+export { ChangesetApplier } from './changeset/changeset-applier.ts'
 export type { ChangeSelection } from './reading/change-reader.ts'
-export { readSchemaObjects } from './reading/read-schema.ts'
+export { readFeedContents, readSchemaObjects } from './reading/read-schema.ts'
+export { mayPass } from './reading/retrying-source.ts'
 export { identityOf, rowidName, valueIdentity } from './row-identity.ts'

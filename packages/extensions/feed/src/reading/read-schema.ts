@@ -1,5 +1,5 @@
-import type { Database, Transaction } from '@quorumlite/client'
-import { storedDefinition } from '@quorumlite/wire'
+import type { Database, OperationOptions, Transaction } from '@quorumlite/client'
+import { type Omission, storedDefinition } from '@quorumlite/wire'
 import { readCapturedTables } from '../capture/captured-tables.ts'
 import { readSettings } from '../capture/stored-cursors.ts'
 import type { ResetChange, SchemaObject, TableInfo } from '../change-types.ts'
@@ -13,6 +13,10 @@ const SCHEMA_SQL = `select lower(type) as type, cast(name as text) as name,
     cast(tbl_name as text) as "table", cast(sql as text) as sql
   from sqlite_schema where sql <> ''
   order by case lower(type) when 'table' then 0 when 'index' then 1 when 'view' then 2 else 3 end, rowid`
+
+const RELATIONS_SQL = `select iif(type = 'virtual', 'virtual table', type) as type, name, null as reason
+  from temp.pragma_table_list where schema = 'main' and type <> 'shadow'
+    and name not like 'sqlite\\_%' escape '\\' order by name`
 
 const ORDER_SQL = `select name, upper(coll) as collation, "desc" from temp.pragma_index_xinfo(?) where key order by seqno`
 
@@ -40,6 +44,30 @@ export async function readReset(tx: Transaction): Promise<ResetChange> {
   const owners = new Set([...tables, ...others].map(({ name }) => name.toLowerCase()))
   const schema = objects.filter(({ table }) => owners.has(table.toLowerCase())).map(withSafeSql)
   return { op: 'reset', tables, schema }
+}
+
+/**
+ * Returns the schema that a snapshot would begin with, and the readable tables, views and virtual
+ * tables whose rows the feed does not deliver.
+ */
+export function readFeedContents(
+  db: Database,
+  options: OperationOptions,
+): Promise<{ reset: ResetChange; omitted: Omission[] }> {
+  const read = async (tx: Transaction): Promise<{ reset: ResetChange; omitted: Omission[] }> => {
+    const reset = await readReset(tx)
+    const captured = new Set(reset.tables.map(({ name }) => name))
+    type Relation = Omit<Omission, 'reason'> & { reason: string | null }
+    const omitted = (await tx.query<Relation>(RELATIONS_SQL))
+      .filter(({ type, name }) => type !== 'table' || !captured.has(name))
+      .map(({ type, name, reason }) => {
+        const usual =
+          type === 'table' ? 'is not enabled for this table' : `does not capture ${type}s`
+        return { type, name, reason: reason ?? `the change feed ${usual}` }
+      })
+    return { reset, omitted }
+  }
+  return db.transaction(read, { ...options, readOnly: true })
 }
 
 export async function readRowOrder(tx: Transaction, table: TableInfo): Promise<RowOrder> {

@@ -1,0 +1,252 @@
+// One round brings the file up to date with the commits made before it, or records why it could not.
+
+import type { Database, OperationOptions } from '@quorumlite/client'
+import type { Deadline } from '@quorumlite/client/internal'
+import { catchUp, mayPass, readFeedContents } from '@quorumlite/feed'
+import { type Omission, QuorumliteError, quoteName } from '@quorumlite/wire'
+import type { ClaimedFile } from './claim-file.ts'
+import { CopiedSchema } from './copied-schema.ts'
+import { fileErrorOf, type OpenNative } from './native-sqlite.ts'
+import { ReplicaFile } from './replica-file.ts'
+import type {
+  FileReplicaOptions,
+  FileReplicaStatus,
+  FileReplicaWarning,
+} from './replica-options.ts'
+import { WalTruncation } from './wal-truncation.ts'
+
+export interface RoundsParts {
+  readonly db: Database
+  readonly claimed: ClaimedFile
+  readonly open: OpenNative
+  readonly options: FileReplicaOptions
+  /** A deadline that ends when the replica stops. */
+  readonly deadline: Deadline
+}
+
+/** A long backlog is committed in parts that take about this long, which a restart then keeps. */
+const TRANSACTION_MS = 1000
+/** The feed does not report new objects that it does not capture, so they are listed this often. */
+const OMISSIONS_MS = 30_000
+const RELOADS_MAX = 3
+
+/** The file could not take a change, although nothing is wrong with its disk. */
+class MismatchError extends Error {}
+
+export class ReplicaRounds {
+  readonly #parts: RoundsParts
+  readonly #file: ReplicaFile
+  readonly #wal: WalTruncation
+  readonly #call: OperationOptions
+  #rows = 0
+  #omitted: readonly Omission[] = []
+  #omissionsDueMs = -Infinity
+  #error: QuorumliteError | undefined
+  #isBlocked = false
+
+  constructor(parts: RoundsParts) {
+    this.#parts = parts
+    this.#file = new ReplicaFile(parts.claimed, parts.db.name)
+    this.#wal = new WalTruncation(parts.claimed)
+    const abort = new AbortController()
+    parts.deadline.onEnd(() => abort.abort())
+    this.#call = { signal: abort.signal }
+  }
+
+  get status(): FileReplicaStatus {
+    const { synced_at } = this.#file.stored
+    const syncedAt = synced_at === null ? undefined : new Date(synced_at)
+    const lagMs = syncedAt && Math.max(0, this.#parts.deadline.clock.wallMs() - syncedAt.getTime())
+    return { syncedAt, lagMs, rows: this.#rows, omitted: this.#omitted, error: this.#error }
+  }
+
+  /** Resolves with the error if the round has failed. Throws if the replica cannot go on. */
+  async run(): Promise<QuorumliteError | undefined> {
+    const { claimed, deadline } = this.#parts
+    if (claimed.hasMoved()) {
+      const message = `${claimed.path} was deleted or replaced while the replica was running`
+      throw new QuorumliteError('REPLICA_FAILED', message, { hint: 'Start the replica again.' })
+    }
+    try {
+      await this.#updateOrReload()
+      this.#error = undefined
+    } catch (cause) {
+      deadline.throwIfEnded()
+      this.#error = toReplicaError(cause, claimed.path, this.#parts.db.name)
+      await this.#unlessFileFails(() => this.#recordFailure(this.#error!))
+      if (isFinal(this.#error)) throw this.#error
+    }
+    if (!this.#file.isOpen) await this.#unlessFileFails(() => this.#truncateWal())
+    return this.#error
+  }
+
+  /** Leaves the file without an open transaction and, unless a reader prevents it, without a WAL. */
+  finish(): void {
+    this.#file.rollBack()
+    try {
+      if (!this.#parts.claimed.hasMoved()) this.#wal.attempt()
+    } catch (error) {
+      if (!fileErrorOf(error)) throw error
+    }
+  }
+
+  warn(warning: FileReplicaWarning): void {
+    const { onWarning } = this.#parts.options
+    if (onWarning) onWarning(warning)
+    else process.emitWarning(`quorumlite: replicateToFile: ${warning.message}`)
+  }
+
+  async #updateOrReload(): Promise<void> {
+    const file = this.#file
+    if (!file.isOpen && !file.begin()) this.#warnOfReload('another program has modified the file')
+    for (let reloads = 0; ; reloads++) {
+      try {
+        return await this.#update()
+      } catch (error) {
+        // The feed invalidates a snapshot's cursor if, for example, the grants change during it.
+        const isLost = error instanceof QuorumliteError && error.code === 'CURSOR_INVALID'
+        if (!(isLost || error instanceof MismatchError) || reloads === RELOADS_MAX) throw error
+        this.#warnOfReload(error.message)
+        file.rollBack()
+        file.begin()
+        file.cursor = undefined
+      }
+    }
+  }
+
+  async #update(): Promise<void> {
+    const { db, deadline, options } = this.#parts
+    const [file, { clock }] = [this.#file, deadline]
+    const startedAtMs = clock.wallMs()
+    let commitDueMs = clock.nowMs() + TRANSACTION_MS
+    const onLost = (error: QuorumliteError): void => this.#warnOfReload(error.message)
+    for await (const batch of catchUp(db, { after: file.cursor, onLost, ...this.#call })) {
+      this.#rows += orMismatch(() => file.apply(batch))
+      options.onProgress?.(this.status)
+      if (!batch.consistent || clock.nowMs() < commitDueMs) continue
+      await this.#commit(
+        Math.max(Math.min(batch.timeMs, startedAtMs), +(this.status.syncedAt ?? 0)),
+      )
+      if (!file.begin()) throw new MismatchError('another program has modified the file')
+      commitDueMs = clock.nowMs() + TRANSACTION_MS
+    }
+    await this.#commit(startedAtMs)
+  }
+
+  async #commit(syncedAtMs: number): Promise<void> {
+    const [file, { clock }] = [this.#file, this.#parts.deadline]
+    const isDue = file.hasChangedSchema || clock.nowMs() >= this.#omissionsDueMs
+    const omitted = isDue ? await this.#findOmissions() : undefined
+    if (omitted) file.setOmitted(omitted)
+    this.#wal.isDue ||= file.hasChangedSchema
+    orMismatch(() => file.commit({ synced_at: new Date(syncedAtMs).toISOString(), error: null }))
+    if (!omitted) return
+    this.#omissionsDueMs = clock.nowMs() + OMISSIONS_MS
+    const known = new Set(this.#omitted.map(describe))
+    this.#omitted = omitted
+    for (const message of omitted.map(describe))
+      if (!known.has(message)) this.warn({ kind: 'omitted', message })
+  }
+
+  /** Builds the current schema in memory, to see what this SQLite does not accept. */
+  async #findOmissions(): Promise<Omission[]> {
+    const { reset, omitted } = await readFeedContents(this.#parts.db, this.#call)
+    const scratch = this.#parts.open(':memory:')
+    try {
+      const schema = new CopiedSchema(scratch)
+      return [...omitted, ...schema.reset(reset), ...schema.buildIndexes()]
+    } finally {
+      scratch.close()
+    }
+  }
+
+  async #recordFailure(error: QuorumliteError): Promise<void> {
+    const file = this.#file
+    // A load that an outage has interrupted stays open, and continues in the next round.
+    if (mayPass(error) && file.isOpen && (!file.isConsistent || file.hasChangedSchema)) return
+    file.rollBack()
+    const isRefused = error.code === 'PERMISSION_DENIED' || error.code === 'CHANGES_NOT_ENABLED'
+    const erases = isRefused && (await this.#hasForbiddenData())
+    const text = `${error.message} (${error.code})`
+    if (!erases && text === file.stored.error) return
+    file.begin()
+    if (erases) file.erase()
+    this.#wal.isDue ||= erases
+    file.commit({ synced_at: erases ? null : file.stored.synced_at, error: text })
+    if (!erases) return
+    this.#omitted = []
+    const message = 'removed all tables from the file, because the token may no longer read them'
+    this.warn({ kind: 'erased', message, error })
+  }
+
+  /** Asks the cluster whether the token has lost access to anything in the file. */
+  async #hasForbiddenData(): Promise<boolean> {
+    const { schema } = this.#file
+    for (const table of schema.tableNames()) {
+      const columns = [...schema.columnsOf(table).keys()].map(quoteName).join(', ')
+      const sql = `select ${columns} from main.${quoteName(table)} limit 0`
+      try {
+        await this.#parts.db.query(sql, [], this.#call)
+      } catch (error) {
+        if ((error as QuorumliteError).code === 'PERMISSION_DENIED') return true
+        // A table may have been dropped. After any other error, the next round asks again.
+        if ((error as QuorumliteError).code !== 'SQL_ERROR') return false
+      }
+    }
+    return false
+  }
+
+  async #truncateWal(): Promise<void> {
+    const wasBlocked = this.#isBlocked
+    this.#isBlocked = !(await this.#wal.run(this.#parts.deadline))
+    if (wasBlocked || !this.#isBlocked) return
+    const message =
+      'a reader has a long-running transaction on the file. Until it ends, the WAL keeps growing, and removed data stays on disk'
+    this.warn({ kind: 'blocked', message })
+  }
+
+  /** Runs work that a later round repeats if the file cannot be written now. */
+  async #unlessFileFails(work: () => Promise<void>): Promise<void> {
+    try {
+      await work()
+    } catch (error) {
+      if (!fileErrorOf(error)) throw error
+      this.#file.rollBack()
+      this.#error ??= toReplicaError(error, this.#parts.claimed.path, this.#parts.db.name)
+    }
+  }
+
+  #warnOfReload(reason: string): void {
+    this.warn({ kind: 'reload', message: `reloading the file: ${reason}` })
+  }
+}
+
+function orMismatch<T>(work: () => T): T {
+  try {
+    return work()
+  } catch (cause) {
+    throw fileErrorOf(cause) ? cause : new MismatchError((cause as Error).message, { cause })
+  }
+}
+
+function describe({ type, name, reason }: Omission): string {
+  return `omitted ${type} ${name}: ${reason}`
+}
+
+/** Whether the client cannot recover from an error. An administrator can resolve any other. */
+function isFinal({ code }: QuorumliteError): boolean {
+  return /^(CLOSED|AUTHENTICATION_FAILED|WRONG_CLUSTER|PROTOCOL_VERSION)$/.test(code)
+}
+
+export function toReplicaError(cause: unknown, path: string, database: string): QuorumliteError {
+  if (!(cause instanceof QuorumliteError)) {
+    const reason = cause instanceof Error ? cause.message : String(cause)
+    return new QuorumliteError('REPLICA_FAILED', `could not update ${path}: ${reason}`, { cause })
+  }
+  const hints: Partial<Record<QuorumliteError['code'], string>> = {
+    CHANGES_NOT_ENABLED: `Ask an administrator to run \`quorumlite changes enable --db ${database} --tables NAMES\`, with the tables that the file should contain.`,
+    AUTHENTICATION_FAILED: `The token may have expired or been revoked. ${path} keeps its data: restart the replica with a valid token, or delete the file and its -wal file.`,
+  }
+  const hint = hints[cause.code]
+  return hint ? new QuorumliteError(cause.code, cause.message, { cause, hint }) : cause
+}

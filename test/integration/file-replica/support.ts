@@ -1,0 +1,61 @@
+import { execFileSync } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { Database } from 'quorumlite'
+import {
+  type FileReplicaOptions,
+  type FileReplicaWarning,
+  replicateToFile,
+} from 'quorumlite/replica'
+import { loadNativeSqlite } from '../../../packages/extensions/replica/src/native-sqlite.ts'
+import { sqliteContents } from '../../support/sink-contents.ts'
+
+const INSTALL = join(import.meta.dirname, '../run/supervisors/support/install-driver.mjs')
+
+/** The tests use what a replica would: `node:sqlite`, or better-sqlite3 on Node 20. */
+export const betterSqlite3 = process.getBuiltinModule('node:sqlite')
+  ? undefined
+  : execFileSync(process.execPath, [INSTALL], { encoding: 'utf8' }).trim().split('\n').at(-1)
+
+/** The environment in which the command finds better-sqlite3. */
+export const COMMAND_ENV = { ...process.env, NODE_PATH: betterSqlite3 && dirname(betterSqlite3) }
+
+const openNative = loadNativeSqlite(betterSqlite3)
+
+export function openFile(path: string) {
+  const connection = openNative(path)
+  return Object.assign(connection, {
+    all: (sql: string) => connection.prepare(sql).all() as Record<string, unknown>[],
+    [Symbol.dispose]: () => connection.close(),
+  })
+}
+
+export function queryFile(path: string, sql: string) {
+  using file = openFile(path)
+  return file.all(sql)
+}
+
+export async function replicate(db: Database, path: string, options: FileReplicaOptions = {}) {
+  const warnings: FileReplicaWarning[] = []
+  const onWarning = (warning: FileReplicaWarning) => void warnings.push(warning)
+  const replica = await replicateToFile(db, path, { betterSqlite3, onWarning, ...options })
+  const warned = (kind: FileReplicaWarning['kind']) =>
+    warnings.filter((it) => it.kind === kind).map(({ message }) => message)
+  return Object.assign(replica, { warned })
+}
+
+/** The tables and indexes, and each value with its storage class. */
+export async function contentsOf(source: Database | string) {
+  using file = typeof source === 'string' ? openFile(source) : undefined
+  const all = await sqliteContents(file ?? (source as Database))
+  const { _quorumlite_replica: _, _quorumlite_omitted: __, sqlite_schema: schema, ...rows } = all
+  return { ...rows, schema: schema!.filter((sql) => !/^create trigger|_quorumlite_/i.test(sql)) }
+}
+
+/**
+ * Whether the file or its WAL contains a text. Reading a file releases this process's locks on it,
+ * which does not matter while all of its connections are in this process.
+ */
+export function isOnDisk(path: string, text: string): boolean {
+  return [path, `${path}-wal`].some((it) => existsSync(it) && readFileSync(it).includes(text))
+}
