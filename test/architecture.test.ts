@@ -323,7 +323,6 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
   },
   '@quorumlite/client': {
     'packages/core/client/src/connect.ts': ['systemClock', 'systemRandom'],
-    'packages/core/client/src/sql-session/session-transaction.ts': ['systemClock'],
   },
   '@quorumlite/cluster': { 'packages/core/cluster/src/access.ts': ['Date.now'] },
   '@quorumlite/testing': { 'packages/core/testing/src/virtual-clock.ts': ['setImmediate'] },

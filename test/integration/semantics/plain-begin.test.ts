@@ -7,7 +7,8 @@ import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import {
   READING_HOLD_MS,
   WRITE_CHECK_MS,
-} from '../../../packages/core/client/src/sql-session/deferred-transaction.ts'
+} from '../../../packages/core/client/src/transactions/lock-yielding.ts'
+import { TransactionBegins } from '../../../packages/core/client/src/transactions/transaction-begins.ts'
 import { createVirtualClock } from '../../../packages/core/testing/src/virtual-clock.ts'
 import { startGateway } from '../http/gateway-fixture.ts'
 
@@ -138,14 +139,18 @@ test.each([
 })
 
 test('it fails if it has lost the write lock before it has got its snapshot', async () => {
-  const { session, run } = openSession()
+  const { run } = openSession()
   await run('begin', 'select n from account')
-  const [writer, begin] = [session.transaction!, db.begin.bind(db)]
-  using _spy = vi.spyOn(db, 'begin').mockImplementationOnce(async (options) => {
-    await writer.rollback()
-    await db.execute('update account set n = 5')
-    return begin(options)
-  })
+  using _spy = vi
+    .spyOn(TransactionBegins.prototype, 'readOnly')
+    .mockImplementationOnce(async function (this: TransactionBegins, ...args) {
+      const { activities } = await fixture.ql.cluster.activity()
+      await fixture.ql.cluster.cancel(
+        activities.find(({ kind }) => kind.includes('transaction'))!.id,
+      )
+      await db.execute('update account set n = 5')
+      return this.readOnly(...args)
+    })
   await pause()
   expect(await run('select n from account', 'select n from account')).toBe(
     'TRANSACTION_ROLLED_BACK',

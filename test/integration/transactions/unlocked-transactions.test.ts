@@ -97,6 +97,48 @@ describe.each([
       ])
     }))
 
+  test('appears in activity while it waits, and can be cancelled', () =>
+    run(connect, async ({ db, other, client, pause }) => {
+      const listed = async () =>
+        (await clusterOf(client).activity()).activities.filter(
+          ({ kind, database }) => kind.includes('transaction') && database === db.name,
+        )
+      const [cancelled, committed] = [await db.begin(CONCURRENT), await db.begin(CONCURRENT)]
+      await keyOf(cancelled)
+      await pause(300)
+      const [activity] = await listed()
+      const key = await keyOf(committed)
+      await clusterOf(client).cancel(activity!.id)
+      await pause(300)
+      await expect(cancelled.commit()).rejects.toMatchObject({ code: 'CANCELLED' })
+      await committed.commit()
+      expect(await valuesOf(other, 'select id from invoice')).toEqual([key])
+      expect(await listed()).toEqual([])
+    }))
+
+  test.each(['TIMEOUT', 'ABORTED'])('ends a waiting statement with its own %s', (code) =>
+    run(connect, async ({ db, other, pause }) => {
+      const tx = await db.begin(CONCURRENT)
+      const aborted = { signal: AbortSignal.abort() }
+      await expect(tx.execute(INVOICE, [], aborted)).rejects.toMatchObject({ code: 'ABORTED' })
+      await tx.execute("insert into history values ('undone')", [], { timeoutMs: 1_000 })
+      const holder = await other.begin()
+      const controller = new AbortController()
+      const limits = code === 'TIMEOUT' ? { timeoutMs: 50 } : { signal: controller.signal }
+      const failure = tx
+        .transaction((nested) => nested.execute(INVOICE, [], limits))
+        .catch((error) => error.code)
+      await pause(100)
+      controller.abort()
+      expect(await Promise.race([failure, pause(100)])).toBe(code)
+      await holder.commit()
+      await expect(tx.commit()).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
+      expect(await valuesOf(other, 'select id from invoice union select 1 from history')).toEqual(
+        [],
+      )
+    }),
+  )
+
   test('lets others write after hundreds of statements', () =>
     run(connect, async ({ db, other }) => {
       const tx = await db.begin(CONCURRENT)

@@ -111,16 +111,16 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
     },
     'is not committed in a new database of the same name': {
       'a concurrent transaction commits in another database': [
-        'client/src/transactions/replay.ts',
-        'database === begun.grant?.database',
-        'true',
+        'client/src/transactions/move-transaction.ts',
+        'database !== begun.grant?.database',
+        'false',
       ],
     },
     'equals a serial order on plain SQLite': {
       'the commit in a grant ignores that results have changed': [
         'client/src/transactions/replay.ts',
-        '!hasSameOutcome(logged, outcomeOf(again))',
-        'false',
+        'if (hasSameOutcome(logged, again)) continue',
+        'if (logged) continue',
       ],
     },
     'a write token cannot supply keys': {

@@ -5,7 +5,7 @@ import { type Mutant, mutantsOf, mutantsOfTests } from './mutant.ts'
 
 const MOVING = 'client/src/transactions/moving-transaction.ts'
 const GRANT = 'client/src/transactions/write-lock-grant.ts'
-const REPLAY = 'client/src/transactions/replay.ts'
+const MOVE = 'client/src/transactions/move-transaction.ts'
 const VIEW = 'client/src/transactions/committed-view.ts'
 const THREAD = 'sql/src/reader/budgeted-transactions.ts'
 
@@ -22,7 +22,7 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
     ],
     '4: a query beside a transaction does not wait for earlier logs': [
       MOVING,
-      'return this.#grant?.awaitEarlier(sql)',
+      'return this.#tx.grant?.awaitEarlier(sql)',
       'return void sql',
     ],
     '12: a callback sees the changes of an unconfirmed transaction': [
@@ -53,21 +53,21 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
         'false',
       ],
       '1: a transaction continues on the leader without comparing its outcomes': [
-        MOVING,
-        'if (!differing) return',
-        'if (!differing || !loss) return',
+        MOVE,
+        "typeof replayed !== 'number') {\n      tx.log = replayed",
+        "typeof replayed !== 'number' || !loss) {",
       ],
     },
     'when others have changed': {
       '9: a transaction goes on although it has read beside it, and others have committed': [
-        REPLAY,
+        MOVE,
         'ticket?.hasReadOutside && !isUnchanged(before, now)',
         'false',
       ],
     },
     'does not run again after it': {
       '10: a transaction runs again after it was cancelled or has timed out': [
-        MOVING,
+        MOVE,
         "if (ended && (ended.code === 'CANCELLED' || isOwnTimeout))",
         'if (ended && false)',
       ],
@@ -104,37 +104,53 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
   ...mutantsOfTests('test/integration/transactions/replay.test.ts', {
     'if its results have changed during a failover': {
       '9: a transaction goes on although its results have changed': [
-        MOVING,
-        'if (!differing) return',
-        'if (!differing || loss) return',
+        MOVE,
+        "typeof replayed !== 'number') {\n      tx.log = replayed",
+        "typeof replayed !== 'number' || loss) {",
       ],
     },
     'in a new database of the same name': {
       '9: a transaction goes on in a database that was dropped and created again': [
-        REPLAY,
-        'database === begun.grant?.database',
-        'true',
+        MOVE,
+        'database !== begun.grant?.database',
+        'false',
       ],
     },
     'only after the earlier one': {
       '9: a transaction runs again before the one whose rows it has seen': [
-        MOVING,
+        MOVE,
         'if (ticket) await deadline.race(ticket.queue.afterEarlier(ticket))',
         '',
       ],
     },
     'does not hide a cancellation': {
       '10: a transaction runs again on a leader that may have cancelled it': [
-        MOVING,
+        MOVE,
         '(wasInGrant && connection.isOpen)',
         'true',
+      ],
+    },
+  }),
+  ...mutantsOfTests('test/integration/semantics/plain-begin.test.ts', {
+    'it cannot write after a change of what it has read': {
+      'a plain BEGIN writes without replaying its reads': [
+        MOVE,
+        'const replayed = await replay(tx.log,',
+        'const replayed = this.#isResuming ? tx.log : await replay(tx.log,',
+      ],
+    },
+    'it fails if it has lost the write lock before': {
+      'a plain BEGIN trusts a snapshot that it has opened without the write lock': [
+        MOVING,
+        "await this.#verify('rollback', deadline)",
+        '',
       ],
     },
   }),
   ...mutantsOfTests('test/integration/recovery/open-transaction.test.ts', {
     'after the recovery of a lost majority': {
       '9: a transaction goes on in another timeline': [
-        REPLAY,
+        MOVE,
         '!isSameTimeline(position, begun.position)',
         'false',
       ],

@@ -71,7 +71,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = mutantsOfTests(
         '',
       ],
       'a transaction fails with its session': [
-        'client/src/transactions/moving-transaction.ts',
+        'client/src/transactions/move-transaction.ts',
         'isSessionLost(loss.cause)',
         'false',
       ],

@@ -15,7 +15,7 @@ import {
 import { type ClientContext, routeCall } from './client-context.ts'
 import { RemoteDatabase } from './remote-database.ts'
 import { Deadline } from './timing/deadline.ts'
-import { isConcurrent } from './transactions/transaction-runner.ts'
+import { isConcurrent } from './transactions/transaction-plan.ts'
 
 /**
  * Sends an administrative request to the leader, and repeats it until it is answered. The package

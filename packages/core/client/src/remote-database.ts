@@ -67,7 +67,7 @@ import {
 import type { SettingChange } from './sql-text/parse-sql.ts'
 import { Deadline } from './timing/deadline.ts'
 import { type CallSpan, CallTracer, traced } from './tracing/open-telemetry-tracer.ts'
-import { isConcurrent, type TransactionDefaults } from './transactions/transaction-runner.ts'
+import { isConcurrent, type TransactionDefaults } from './transactions/transaction-plan.ts'
 import { decodeWriteResults } from './writes/decode-write-results.ts'
 import type { ExecutedWrite, SendWrite } from './writes/exactly-once-requests.ts'
 import { executeMany } from './writes/execute-many.ts'

@@ -302,7 +302,9 @@ export class FakeStream {
       const { sql } = decodeStatement(encoded)
       if (sql.startsWith('fail')) throw new QuorumliteError('SQL_ERROR', `near "${sql}"`)
       if (!sql.startsWith('select')) open.statements.push(sql)
-      const { columns, rows } = answerQuery(sql, this.node)
+      const { columns, rows } = sql.startsWith('savepoint')
+        ? { columns: [], rows: [] }
+        : answerQuery(sql, this.node)
       const cells = encodeCells(rows.flat())
       const counts = { changes: 1, rowCount: rows.length }
       const value = { ...counts, columns, cells, lastInsertRowid: new Uint8Array(0) }

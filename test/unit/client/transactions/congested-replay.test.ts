@@ -14,7 +14,7 @@ import { expect, test } from 'vitest'
 import { NodeConnection } from '../../../../packages/core/client/src/connections/node-connection.ts'
 import { PositionTracker } from '../../../../packages/core/client/src/connections/position-tracker.ts'
 import { Deadline } from '../../../../packages/core/client/src/timing/deadline.ts'
-import { findMismatch } from '../../../../packages/core/client/src/transactions/replay.ts'
+import { replay } from '../../../../packages/core/client/src/transactions/replay.ts'
 import type { NodeTransaction } from '../../../../packages/core/client/src/transactions/transaction-sites.ts'
 import { resultOf } from '../support/scripted-leader.ts'
 
@@ -70,11 +70,11 @@ test('a log runs again in its order on a congested connection', async () => {
   const node = { connection, begun: { transaction: 1 } } as NodeTransaction
   using deadline = new Deadline({ clock })
 
-  const mismatch = findMismatch(node, log.statements ?? [], false, deadline)
+  const replayed = replay(log, node, false, deadline)
   for (const _ of texts) {
     await clock.advance(1)
     channel.drain()
   }
   expect(channel.statements).toEqual(texts)
-  expect(await mismatch).toBeUndefined()
+  expect(await replayed).toBe(log)
 })

@@ -1,5 +1,5 @@
 import type { LogPosition, QuorumliteError, SqlParameters, SqlValue } from '@quorumlite/wire'
-import type { ExecuteManyOptions, RowOptions } from './options.ts'
+import type { ExecuteManyOptions, OperationOptions, RowOptions } from './options.ts'
 import type { ExecuteManyResult, ExecuteResult, Row, Rows, StatementDescription } from './result.ts'
 import type { RowSource, StatementInput } from './sql-template.ts'
 
@@ -9,6 +9,9 @@ import type { RowSource, StatementInput } from './sql-template.ts'
  * As in SQLite, a failed statement leaves the transaction open: catch the error to continue, or let
  * it propagate to roll back. If a statement fails and was not awaited, the transaction fails with
  * that error instead of committing.
+ *
+ * A statement accepts its own `timeoutMs` and `signal`. If either ends a running statement, the
+ * transaction is rolled back.
  *
  * After the transaction has ended, all calls reject with TRANSACTION_LOST, TRANSACTION_CONFLICT,
  * TRANSACTION_ROLLED_BACK, TRANSACTION_TIMEOUT or CLOSED.
@@ -24,7 +27,7 @@ export interface Transaction {
   execute(
     statement: StatementInput,
     params: SqlParameters | undefined,
-    options: RowOptions & { readonly values: true },
+    options: RowOptions & OperationOptions & { readonly values: true },
   ): Promise<ExecuteResult<SqlValue[]>>
   /**
    * Executes a statement. This takes one round trip, unless the transaction runs in the calling
@@ -37,7 +40,7 @@ export interface Transaction {
   execute<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
-    options?: RowOptions,
+    options?: RowOptions & OperationOptions,
   ): Promise<ExecuteResult<T>>
 
   /**
@@ -53,14 +56,14 @@ export interface Transaction {
   executeMany(
     sql: string,
     rows: RowSource,
-    options?: Pick<ExecuteManyOptions, 'chunkRows'>,
+    options?: Pick<ExecuteManyOptions, 'chunkRows' | 'timeoutMs' | 'signal'>,
   ): Promise<Omit<ExecuteManyResult, 'position'>>
 
   /** With `values: true`, each row is an array of values in column order. */
   query(
     statement: StatementInput,
     params: SqlParameters | undefined,
-    options: RowOptions & { readonly values: true },
+    options: RowOptions & OperationOptions & { readonly values: true },
   ): Promise<Rows<SqlValue[]>>
   /**
    * Like {@link Transaction.execute}, but returns only the rows. They include the changes that this
@@ -73,7 +76,7 @@ export interface Transaction {
   query<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
-    options?: RowOptions,
+    options?: RowOptions & OperationOptions,
   ): Promise<Rows<T>>
 
   /**

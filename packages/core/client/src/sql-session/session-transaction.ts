@@ -1,13 +1,11 @@
 // The states of the transaction of an SQL session, and how a BEGIN becomes a transaction of the driver.
 
-import { onAbort, systemClock } from '@quorumlite/runtime'
+import { onAbort } from '@quorumlite/runtime'
 import type { BeginOptions } from '../api/options.ts'
 import type { OpenTransaction } from '../api/transaction.ts'
 import type { BeginMode } from '../sql-text/parse-sql.ts'
-import { RemoteDatabase } from '../remote-database.ts'
 import { ExplicitTransaction } from '../transactions/explicit-transaction.ts'
-import { DEFERRED, type InternalBeginOptions } from '../transactions/transaction-runner.ts'
-import { DeferredTransaction } from './deferred-transaction.ts'
+import { DEFERRED, type InternalBeginOptions } from '../transactions/transaction-plan.ts'
 import { type CodedError, isDenied } from './session-errors.ts'
 import type { SessionCall, SqlSessionOptions } from './session-options.ts'
 import { KEEP_CHILD_ROWS, type SessionSettings } from './session-settings.ts'
@@ -15,8 +13,7 @@ import { KEEP_CHILD_ROWS, type SessionSettings } from './session-settings.ts'
 /** A transaction of the driver. */
 export interface Open {
   readonly kind: 'open'
-  /** The transaction with which it has begun. `txOf` returns the present one. */
-  readonly first: OpenTransaction
+  readonly tx: OpenTransaction
   readonly controller?: AbortController
   /** Lets the signal of `beginOptions` abort the transaction, also between its statements. */
   readonly abortListener?: Disposable
@@ -24,8 +21,8 @@ export interface Open {
   readonly isConcurrent?: boolean
   /** Set from a plain BEGIN that has become a concurrent one until its first statement. */
   mayBeDenied?: boolean
-  /** Set after a plain BEGIN with `yieldsWhileReading`. It may replace the transaction. */
-  readonly deferred?: DeferredTransaction
+  /** The same as `tx`, after a plain BEGIN with `yieldsWhileReading`. */
+  readonly deferred?: ExplicitTransaction
   /** Whether it outlasts the COMMIT of its block. */
   isHeld?: boolean
   /** Only a held transaction can be without a block. */
@@ -83,18 +80,15 @@ export async function openTransaction(
   const mayYield = mode === 'deferred' && session.yieldsWhileReading
   const abortListener = onAbort(signal, () => controller.abort(signal?.reason))
   try {
-    const first = await abortingWith(call.signal, controller, () =>
-      begin(mayYield ? { [DEFERRED]: {} } : {}),
+    const tx = await abortingWith(call.signal, controller, () =>
+      begin(mayYield ? { [DEFERRED]: { clock: session.clock } } : {}),
     )
-    if (mayYield && first instanceof ExplicitTransaction) {
-      const clock = session.clock ?? RemoteDatabase.contextOf(database)?.clock ?? systemClock
-      const deferred = new DeferredTransaction(first, begin, clock)
-      return { kind: 'open', first, controller, abortListener, deferred }
-    }
+    if (mayYield && tx instanceof ExplicitTransaction)
+      return { kind: 'open', tx, controller, abortListener, deferred: tx }
     const [isConcurrent, mayBeDenied] = [mode === 'concurrent', mode !== given]
     return {
       kind: 'open',
-      first,
+      tx,
       controller,
       abortListener,
       isReadOnly,
@@ -108,10 +102,6 @@ export async function openTransaction(
       return openTransaction(session, settings, 'readOnly', call)
     throw error
   }
-}
-
-export function txOf({ first, deferred }: Open): OpenTransaction {
-  return deferred?.tx ?? first
 }
 
 /** A transaction outlasts its calls, so the signal of each can abort it only while that call runs. */

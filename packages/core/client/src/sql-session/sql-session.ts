@@ -36,13 +36,7 @@ import {
   type SqlSessionOptions,
 } from './session-options.ts'
 import { KEEP_CHILD_ROWS, SessionSettings } from './session-settings.ts'
-import {
-  abortingWith,
-  type Failed,
-  type Open,
-  openTransaction,
-  txOf,
-} from './session-transaction.ts'
+import { abortingWith, type Failed, type Open, openTransaction } from './session-transaction.ts'
 
 const BLOCK_SAVEPOINT = 'quorumlite_block'
 /** The driver does not check a call by a quoted name. */
@@ -79,7 +73,7 @@ export class SqlSession<T = Row> {
     this.#settings = new SessionSettings(options)
     this.#counters = memory ? memory.counters : INITIAL_COUNTERS
     this.#failedCommit = memory?.isAfterFailedCommit ? {} : undefined
-    this.#transaction = within && { kind: 'open', first: within, isHeld: true }
+    this.#transaction = within && { kind: 'open', tx: within, isHeld: true }
   }
 
   /** The settings that differ from SQLite's defaults. */
@@ -104,7 +98,7 @@ export class SqlSession<T = Row> {
 
   /** The open transaction of the driver, also if it is only held. */
   get transaction(): OpenTransaction | undefined {
-    return this.#open && txOf(this.#open)
+    return this.#open?.tx
   }
 
   /** Whether a transaction is open that can write, and has not given up the write lock. */
@@ -220,7 +214,7 @@ export class SqlSession<T = Row> {
       return true
     } catch (error) {
       // Only the next statement shows whether the error has ended the transaction, as OR ROLLBACK does.
-      const probe = abortingWith(call.signal, open.controller, () => txOf(open).query('SELECT 1'))
+      const probe = abortingWith(call.signal, open.controller, () => open.tx.query('SELECT 1'))
       await probe.catch(() => Promise.reject(error as Error))
       return false
     }
@@ -231,12 +225,7 @@ export class SqlSession<T = Row> {
     // These may have a syntax that SQLite lacks, and ROLLBACK is needed when no node answers.
     if (['begin', 'commit', 'rollback', 'alterColumn'].includes(kind))
       return { columns: [], parameters: [], readOnly: kind !== 'alterColumn' }
-    const describe = (tx: OpenTransaction): Promise<StatementDescription> => tx.describe(sql)
-    if (this.#transaction)
-      return this.#use(
-        call,
-        ({ first, deferred }) => deferred?.read(describe, false) ?? describe(first),
-      )
+    if (this.#transaction) return this.#use(call, ({ tx }) => tx.describe(sql))
     const { signal } = call
     return (await this.#options.database(signal)).describe(sql, signal && { signal })
   }
@@ -274,10 +263,9 @@ export class SqlSession<T = Row> {
       const undo = `ROLLBACK TO ${BLOCK_SAVEPOINT}; RELEASE ${BLOCK_SAVEPOINT}`
       return this.#endHeldBlock(current, undo, call)
     }
-    // A transaction that is giving up the write lock cannot be rolled back meanwhile.
-    if (current.kind === 'open') await current.deferred?.settle().catch(() => undefined)
+    if (current.kind === 'open') await current.deferred?.settle()
     this.#forgetTransaction()
-    if (current.kind === 'open') await txOf(current).rollback()
+    if (current.kind === 'open') await current.tx.rollback()
     else if (current.isInDoubt) throw current.error
   }
 
@@ -301,8 +289,8 @@ export class SqlSession<T = Row> {
   /** Lets the host run statements of its own in the open transaction, which has to exist. */
   useTransaction<R>(call: SessionCall, work: (tx: OpenTransaction) => Promise<R>): Promise<R> {
     return this.#use(call, async (open) => {
-      if (open.deferred) await open.deferred.acquireWriteLock()
-      return work(txOf(open))
+      if (open.deferred) await open.deferred.keepWriteLock()
+      return work(open.tx)
     })
   }
 
@@ -350,7 +338,7 @@ export class SqlSession<T = Row> {
     try {
       return await abortingWith(call.signal, open.controller, () => work(open))
     } catch (error) {
-      const { ended } = open.deferred ?? open.first
+      const { ended } = open.tx
       // A held transaction stays in place and refuses all statements itself. Otherwise the ROLLBACK
       // of a block would let later statements run outside of it.
       if (ended && !open.isHeld) this.fail(ended)
@@ -431,7 +419,7 @@ export class SqlSession<T = Row> {
       tx.execute<T>(sql, params, this.#options.statementOptions)
     const result =
       deferred && !mayWrite(parsed)
-        ? await this.#use(call, () => deferred.read(run, parsed.kind !== 'read'))
+        ? await this.#use(call, () => run(deferred))
         : await this.useTransaction(call, async (tx) => {
             // With the rules `script`, the transaction has begun with these pragmas.
             if (this.#options.keepsChildRows && this.#settings.protectsChildren(parsed))
@@ -475,10 +463,10 @@ export class SqlSession<T = Row> {
   }
 
   async #commit(open: Open, call: SessionCall): Promise<void> {
-    await this.#options.beforeCommit?.(txOf(open))
+    await this.#options.beforeCommit?.(open.tx)
     try {
-      if (open.deferred) await open.deferred.settle()
-      const tx = txOf(open)
+      const { tx, deferred } = open
+      if (deferred) await deferred.settle()
       await (this.holdsWriteLock ? reportingWrite(tx.commit(), call) : tx.commit())
     } catch (error) {
       this.failCommit(error as CodedError)
@@ -494,7 +482,6 @@ export class SqlSession<T = Row> {
   }
 
   #forgetTransaction(): void {
-    this.#open?.deferred?.end()
     this.#open?.abortListener?.[Symbol.dispose]()
     this.#transaction = undefined
     this.#settings.endTransaction()

@@ -3,7 +3,6 @@
 
 import type { Clock } from '@quorumlite/runtime'
 import { isSlowPath, QuorumliteError, type SlowPath, type UnlockedWriter } from '@quorumlite/wire'
-import { LOCAL_TRANSACTION_MS } from '../limits.ts'
 import type { EmbeddedReads } from '../reads/embedded-reads.ts'
 import { Deadline } from '../timing/deadline.ts'
 import { Semaphore } from '../timing/semaphore.ts'
@@ -11,6 +10,12 @@ import type { BeginAttempt, BeginMode } from './begin-requests.ts'
 import { type NodeTransaction, rollBack } from './transaction-sites.ts'
 import { UnlockedTransaction } from './unlocked-transaction.ts'
 import type { WriteLockQueues } from './write-lock-queue.ts'
+
+/**
+ * The timeout of a reservation or a registration, neither of which fails the transaction. It is far
+ * above the delays of a busy machine, which moving transactions to the leader would only increase.
+ */
+const LEADER_WAIT_MS = 2_000
 
 /** Sends BEGIN to the leader of the cluster that has the database. */
 type SendBegin = (attempt: BeginAttempt) => Promise<NodeTransaction>
@@ -41,15 +46,19 @@ export class ConcurrentBegins {
       return 'node_unavailable'
     }
     const beganMs = this.#clock.nowMs()
-    const begin = (deadline: Deadline): Promise<NodeTransaction> => {
+    const attemptUntil = (deadline: Deadline): BeginAttempt => {
       const openMs = Math.floor(this.#clock.nowMs() - beganMs)
       const durationMs = Math.max(1, (mode.durationMs ?? 0) - openMs)
-      return this.onLeader({ mode: { ...mode, durationMs }, deadline, isMove: true }, send)
+      return { mode: { ...mode, durationMs }, deadline, isMove: true }
     }
     const start = { position, nodeId: embedded.nodeId }
     return new UnlockedTransaction(thread, begun, start, {
       reserve: (writer) => this.#reserve(mode, writer, send),
-      begin,
+      begin: (deadline) => this.onLeader(attemptUntil(deadline), send),
+      register: async () => {
+        using deadline = new Deadline({ clock: this.#clock, timeoutMs: LEADER_WAIT_MS })
+        return await send(attemptUntil(deadline)).catch(() => undefined)
+      },
     })
   }
 
@@ -66,7 +75,7 @@ export class ConcurrentBegins {
     writer: () => UnlockedWriter | undefined,
     send: SendBegin,
   ): Promise<SlowPath | undefined> {
-    using deadline = new Deadline({ clock: this.#clock, timeoutMs: LOCAL_TRANSACTION_MS })
+    using deadline = new Deadline({ clock: this.#clock, timeoutMs: LEADER_WAIT_MS })
     const request = async (): Promise<SlowPath | undefined> => {
       const reserve = writer()?.keysToReserve() ?? []
       if (reserve.length === 0) return undefined

@@ -1,9 +1,13 @@
-import { trackAsyncContext } from '@quorumlite/runtime'
-import type { QuorumliteError } from '@quorumlite/wire'
+import { type Clock, trackAsyncContext } from '@quorumlite/runtime'
+import type { QuorumliteError, Statement, StatementResult } from '@quorumlite/wire'
 import type { OpenTransaction } from '../api/transaction.ts'
 import { rolledBack } from '../api/write-error.ts'
+import type { CallSpan } from '../tracing/open-telemetry-tracer.ts'
 import { InteractiveTransaction, type TransactionContext } from './interactive-transaction.ts'
+import { LockYielding } from './lock-yielding.ts'
+import { closed } from './statement-queue.ts'
 import { TransactionGuard } from './transaction-guard.ts'
+import type { StatementLimits } from './transaction-level.ts'
 
 /** A transaction that the caller commits or rolls back. It disposes its scope at the end. */
 export class ExplicitTransaction extends InteractiveTransaction implements OpenTransaction {
@@ -15,6 +19,10 @@ export class ExplicitTransaction extends InteractiveTransaction implements OpenT
   readonly #guard: TransactionGuard | undefined
   #isCommitted = false
   #committing: Promise<void> | undefined
+  /** Set for a plain BEGIN until its first write. */
+  #yielding: LockYielding | undefined
+  /** Set while a plain BEGIN gives up the write lock, or takes it again. */
+  #moving: Promise<void> | undefined
 
   /** `marksUser` is false for adapters and sessions, whose calls come from contexts of their own. */
   constructor(context: TransactionContext, marksUser: boolean) {
@@ -29,6 +37,59 @@ export class ExplicitTransaction extends InteractiveTransaction implements OpenT
     this.queue.onEnd(() => {
       guard.release()
       tracking[Symbol.dispose]()
+    })
+  }
+
+  /** False while a plain BEGIN is on a snapshot. */
+  get holdsWriteLock(): boolean {
+    return !this.begun.state.isReadOnly && !this.begun.failure
+  }
+
+  /** Lets the transaction give up the write lock, until `keepWriteLock` is called. */
+  yieldWhileReading(clock: Clock): void {
+    const yieldLock = async (): Promise<void> => {
+      if (yielding.controls) await this.begun.yieldWriteLock(yielding.controls)
+    }
+    // The queue refuses the call once the transaction is ending.
+    const enqueue = (): Promise<void> => this.#move(yieldLock).catch(() => undefined)
+    const yielding = (this.#yielding = new LockYielding(clock, this.ticket!, enqueue))
+    this.queue.onEnd(() => yielding.stop())
+  }
+
+  /** Resolves when `holdsWriteLock` no longer changes, so that the caller can end the transaction. */
+  async settle(): Promise<void> {
+    this.#yielding?.stop()
+    await this.#moving?.catch(() => undefined)
+  }
+
+  /**
+   * Makes the transaction hold the write lock until its end.
+   *
+   * @throws QuorumliteError TRANSACTION_CONFLICT, or the error of BEGIN. Both end the transaction.
+   */
+  keepWriteLock(): Promise<void> | undefined {
+    if (!this.#yielding) return undefined
+    this.#yielding.stop()
+    this.#yielding = undefined
+    return this.#move(async () => {
+      if (!this.begun.state.isReadOnly) return
+      await this.begun.takeWriteLock()
+      if (this.begun.failure) this.abandon(this.begun.failure)
+      if (this.ended) throw this.ended
+    })
+  }
+
+  override send(
+    statement: Statement,
+    span?: CallSpan,
+    limits?: StatementLimits,
+  ): Promise<StatementResult> {
+    const sent = super.send(statement, span, limits)
+    const yielding = this.#yielding
+    if (!yielding) return sent
+    return sent.then((result) => {
+      yielding.onResult(statement, result)
+      return result
     })
   }
 
@@ -47,6 +108,7 @@ export class ExplicitTransaction extends InteractiveTransaction implements OpenT
   override async rollback(): Promise<void> {
     if (this.#isCommitted) throw this.ended
     using _scope = this.#context.scope
+    if (this.#moving) this.abandon(closed('it was rolled back'))
     if (!this.ended) await super.rollback()
     else if (this.#mayActOnReads(this.ended)) await this.confirm()
   }
@@ -65,6 +127,13 @@ export class ExplicitTransaction extends InteractiveTransaction implements OpenT
   protected override enqueue<T>(run: () => Promise<T>): Promise<T> {
     this.#markUser()
     return super.enqueue(run)
+  }
+
+  #move(work: () => Promise<void>): Promise<void> {
+    const moving = this.queue.add(work).finally(() => {
+      if (this.#moving === moving) this.#moving = undefined
+    })
+    return (this.#moving = moving)
   }
 
   #markUser(): void {

@@ -8,7 +8,7 @@ import assert from 'node:assert'
 import { callError } from '../api/call-error.ts'
 import { Deadline } from '../timing/deadline.ts'
 import { type CallSpan, traced } from '../tracing/open-telemetry-tracer.ts'
-import { type Beginning, type MovingContext, MovingTransaction } from './moving-transaction.ts'
+import { MovingTransaction } from './moving-transaction.ts'
 import { closed } from './statement-queue.ts'
 import {
   END_CODES,
@@ -20,16 +20,15 @@ import {
   unwrap,
 } from './transaction-errors.ts'
 import type { Guardable } from './transaction-guard.ts'
-import { type LevelContext, TransactionLevel } from './transaction-level.ts'
+import { type LevelContext, type StatementLimits, TransactionLevel } from './transaction-level.ts'
 import type { TransactionStart } from './transaction-sites.ts'
+import type { Beginning, MovingContext } from './transaction-state.ts'
 import type { WriteLockQueues } from './write-lock-queue.ts'
 import type { WriteLockTicket } from './write-lock-ticket.ts'
 
 export interface TransactionContext extends LevelContext, MovingContext {
   readonly database: string
   readonly queues: WriteLockQueues
-  /** The ticket of the deferred transaction that this one continues, if any. */
-  readonly continuedTicket: WriteLockTicket | undefined
   readonly begin: (deadline: Deadline) => Promise<Beginning>
 }
 
@@ -39,7 +38,6 @@ export interface TransactionContext extends LevelContext, MovingContext {
  */
 export class InteractiveTransaction extends TransactionLevel implements Guardable {
   readonly #context: TransactionContext
-  start: TransactionStart | undefined
   #begun: MovingTransaction | undefined
   #beginError: QuorumliteError | undefined
   /**
@@ -48,11 +46,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
    */
   #confirmation: Promise<QuorumliteError | undefined> | undefined
   #isRolledBack = false
-  /**
-   * Whether the reads of the transaction still have to be confirmed before the caller may rely on
-   * them. Its leader may have been deposed.
-   */
-  #isUnconfirmed = false
+  #isCommitting = false
 
   constructor(context: TransactionContext) {
     super(context)
@@ -60,7 +54,19 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   }
 
   get ticket(): WriteLockTicket | undefined {
-    return this.#begun?.ticket
+    return this.#begun?.state.ticket
+  }
+
+  get start(): TransactionStart | undefined {
+    return this.#begun?.state.start
+  }
+
+  /**
+   * Whether the reads of the transaction still have to be confirmed before the caller may rely on
+   * them. Its leader may have been deposed.
+   */
+  get #isUnconfirmed(): boolean {
+    return this.#begun?.state.isReadOnly === false && !this.#isCommitting
   }
 
   /** Why the transaction accepts no more statements; undefined while it is open. */
@@ -68,7 +74,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     return this.queue.ended
   }
 
-  get begun(): MovingTransaction {
+  protected get begun(): MovingTransaction {
     assert(this.#begun, 'the transaction has begun')
     return this.#begun
   }
@@ -147,8 +153,6 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
       begun.abandon()
       throw this.ended
     }
-    this.start = beginning.site
-    this.#isUnconfirmed = !this.#context.readOnly
     this.#begun = begun
   }
 
@@ -161,15 +165,15 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     const ignored = await this.queue.close()
     if (this.#isRolledBack) return this.confirm()
     if (ignored) throw await this.fail(ignored.error)
-    if (this.#context.readOnly) return this.abandon(COMMITTED)
+    if (this.#begun?.state.isReadOnly) return this.abandon(COMMITTED)
     if (this.ended) throw await this.fail(this.ended)
     if (!this.#begun) return this.queue.end(COMMITTED)
     // The reads need no separate confirmation now, because the outcome of COMMIT follows everything
     // that the transaction has read in the log.
-    this.#isUnconfirmed = false
+    this.#isCommitting = true
     try {
       const span = this.#context.tracer.startStatement('COMMIT')
-      span?.setSlowPath(this.#begun.slowPath)
+      span?.setSlowPath(this.#begun.state.slowPath)
       await traced(span, this.#begun.end('commit'))
       this.queue.end(COMMITTED)
     } catch (error) {
@@ -190,23 +194,51 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     return new Deadline({ clock, timeoutMs, parent: scope })
   }
 
-  async send(statement: Statement, span?: CallSpan): Promise<StatementResult> {
+  send(statement: Statement, span?: CallSpan, limits?: StatementLimits): Promise<StatementResult> {
+    return limits ? this.#sendWithin(limits, statement, span) : this.#send(statement, span)
+  }
+
+  /** A statement that has started cannot be undone by itself, so its limits end the transaction. */
+  async #sendWithin(
+    limits: StatementLimits,
+    statement: Statement,
+    span?: CallSpan,
+  ): Promise<StatementResult> {
     if (this.ended) throw this.ended
-    const { queues, database, continuedTicket } = this.#context
-    if (!this.#begun) await this.begin()
+    const { clock, scope } = this.#context
+    const { timeoutMs = this.#context.timeoutMs, signal } = limits
+    using deadline = new Deadline({ clock, timeoutMs, signal, parent: scope })
+    deadline.throwIfEnded()
+    try {
+      return await deadline.race(this.#send(statement, span, deadline))
+    } catch (error) {
+      if (deadline.reason) this.abandon(lost(deadline.reason))
+      throw error
+    }
+  }
+
+  async #send(statement: Statement, span?: CallSpan, until?: Deadline): Promise<StatementResult> {
+    if (this.ended) throw this.ended
+    const { queues, database } = this.#context
+    if (!this.#begun) await (until ? this.#begin(until) : this.begin())
     const attempt = this.begun.runLocally(statement)
     const local = attempt instanceof Promise ? await attempt : attempt
-    const result = local ?? (await this.#sendToNode(statement, span))
-    if (result.columns.length > 0) queues.find(database)?.onRows(continuedTicket)
+    const result = local ?? (await this.#sendToNode(statement, span, until))
+    if (result.columns.length > 0) queues.find(database)?.onRows(this.ticket)
     return result
   }
 
-  async #sendToNode(statement: Statement, span?: CallSpan): Promise<StatementResult> {
+  async #sendToNode(
+    statement: Statement,
+    span?: CallSpan,
+    until?: Deadline,
+  ): Promise<StatementResult> {
     if (this.ended) throw this.ended
-    using deadline = this.#deadline()
+    using own = until ? undefined : this.#deadline()
+    const deadline = until ?? own!
     const encoded = encodeStatement(statement)
     const { begun } = this
-    span?.setSlowPath(begun.slowPath)
+    span?.setSlowPath(begun.state.slowPath)
     try {
       return await begun.send(statement, encoded, deadline)
     } catch (error) {

@@ -65,3 +65,8 @@ export function toQuorumliteError(error: unknown): QuorumliteError {
   assert(error instanceof QuorumliteError, error instanceof Error ? error : String(error))
   return error
 }
+
+export function timedOut(durationMs: number): QuorumliteError {
+  const message = `the transaction timed out after ${durationMs} ms and was rolled back`
+  return new QuorumliteError('TRANSACTION_TIMEOUT', message)
+}

@@ -12,7 +12,7 @@ import assert from 'node:assert'
 import { callError } from '../api/call-error.ts'
 import { checkCallOptions } from '../api/check-options.ts'
 import { checkStatementConflicts } from '../api/conflicting-options.ts'
-import type { ExecuteManyOptions, RowOptions } from '../api/options.ts'
+import type { ExecuteManyOptions, OperationOptions, RowOptions } from '../api/options.ts'
 import type {
   ExecuteManyResult,
   ExecuteResult,
@@ -54,6 +54,9 @@ export interface LevelContext {
   readonly scope: Deadline
 }
 
+/** The timeout and signal of one statement. */
+export type StatementLimits = Pick<OperationOptions, 'timeoutMs' | 'signal'>
+
 /**
  * The statement methods that a transaction and its nested transactions (savepoints) share. Each
  * level has its own statement queue, and a whole nested transaction takes one place in the queue of
@@ -85,14 +88,18 @@ export abstract class TransactionLevel implements Transaction {
   abstract readonly start: TransactionStart | undefined
   abstract rollback(): Promise<void>
   /** Executes a statement now, without the queue. */
-  abstract send(statement: Statement, span?: CallSpan): Promise<StatementResult>
+  abstract send(
+    statement: Statement,
+    span?: CallSpan,
+    limits?: StatementLimits,
+  ): Promise<StatementResult>
   /** Starts a rollback of all levels and does not wait for it. Later calls fail with `reason`. */
   abstract abandon(reason: QuorumliteError): void
 
   execute<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
-    options?: RowOptions,
+    options?: RowOptions & StatementLimits,
   ): Promise<ExecuteResult<T>> {
     return this.#enqueueStatement(statement, params, options, (result) => {
       const { meter } = this.#context.format
@@ -108,13 +115,13 @@ export abstract class TransactionLevel implements Transaction {
   executeMany(
     sql: string,
     rows: RowSource,
-    options?: Pick<ExecuteManyOptions, 'chunkRows'>,
+    options?: Pick<ExecuteManyOptions, 'chunkRows' | 'timeoutMs' | 'signal'>,
   ): Promise<Omit<ExecuteManyResult, 'position'>> {
     const executeChunk = async ([chunk]: Statement[]): Promise<ExecuteResult[]> => {
       assert(chunk, 'each chunk is executed by itself')
       this.#counters.check(sql)
       const span = this.#context.tracer.startStatement(sql)
-      const result = await traced(span, this.send(chunk, span))
+      const result = await traced(span, this.send(chunk, span, limitsOf(options)))
       return [decodeStatementResult(result, this.position, this.#format())]
     }
     // The nested transaction keeps other statements waiting, and undoes all chunks if one fails.
@@ -138,7 +145,7 @@ export abstract class TransactionLevel implements Transaction {
   query<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
-    options?: RowOptions,
+    options?: RowOptions & StatementLimits,
   ): Promise<Rows<T>> {
     return this.#enqueueStatement(statement, params, options, (result) => {
       assert(this.start, 'a transaction with a result has begun')
@@ -184,7 +191,7 @@ export abstract class TransactionLevel implements Transaction {
   #enqueueStatement<T>(
     input: StatementInput,
     params: SqlParameters | undefined,
-    options: RowOptions | undefined,
+    options: (RowOptions & StatementLimits) | undefined,
     decode: (result: StatementResult) => T | Promise<T>,
   ): Promise<T> {
     let statement: Statement
@@ -205,7 +212,7 @@ export abstract class TransactionLevel implements Transaction {
       try {
         this.#counters.check(typeof input === 'string' ? input : input.sql)
         const span = this.#context.tracer.startStatement(input)
-        return await decode(await traced(span, this.send(statement, span)))
+        return await decode(await traced(span, this.send(statement, span, limitsOf(options))))
       } catch (error) {
         throw callError(error, this.#context, input, params)
       }
@@ -263,8 +270,8 @@ class NestedTransaction extends TransactionLevel {
     return this.#outer.start
   }
 
-  send(statement: Statement, span?: CallSpan): Promise<StatementResult> {
-    return this.#outer.send(statement, span)
+  send(statement: Statement, span?: CallSpan, limits?: StatementLimits): Promise<StatementResult> {
+    return this.#outer.send(statement, span, limits)
   }
 
   abandon(reason: QuorumliteError): void {
@@ -287,6 +294,10 @@ class NestedTransaction extends TransactionLevel {
   #control(sql: string): Promise<StatementResult> {
     return this.send(encodeStatement(sql))
   }
+}
+
+function limitsOf(options: StatementLimits | undefined): StatementLimits | undefined {
+  return options?.timeoutMs === undefined && !options?.signal ? undefined : options
 }
 
 /** A savepoint has no options, but code that also accepts a `Database` may pass some. */

@@ -1,46 +1,34 @@
 import type { Clock } from '@quorumlite/runtime'
-import {
-  isSlowPath,
-  LONGEST_TRANSACTION,
-  type PageCache,
-  type PinnedSnapshot,
-  QuorumliteError,
-  type SlowPath,
-  TRANSACTION_DEFAULT_MS,
-  writeWithAttachments,
-} from '@quorumlite/wire'
+import { QuorumliteError, writeWithAttachments } from '@quorumlite/wire'
 import { callError } from '../api/call-error.ts'
 import type { BeginOptions, TransactionOptions } from '../api/options.ts'
 import type { OpenTransaction, Transaction } from '../api/transaction.ts'
 import { rolledBack } from '../api/write-error.ts'
-import type { RowFormat } from '../encoding/decode-result.ts'
 import type { CallAdmission } from '../connections/call-admission.ts'
 import { toAttachments } from '../reads/attachments.ts'
-import type { EmbeddedReads } from '../reads/embedded-reads.ts'
 import type { ReadRequests } from '../reads/read-requests.ts'
 import { settingsIn } from '../sql-text/handle-settings.ts'
-import { type Deadline, withCause } from '../timing/deadline.ts'
-import { type CallTracer, traced } from '../tracing/open-telemetry-tracer.ts'
-import {
-  type BeginAttempt,
-  type BeginMode,
-  beginOnNode,
-  type ClusterAccess,
-} from './begin-requests.ts'
-import { ConcurrentBegins } from './concurrent-begins.ts'
+import type { Deadline } from '../timing/deadline.ts'
+import { traced } from '../tracing/open-telemetry-tracer.ts'
+import type { ClusterAccess } from './begin-requests.ts'
 import { isDeadlock } from './deadlocks.ts'
 import { ExplicitTransaction } from './explicit-transaction.ts'
 import { InteractiveTransaction, type TransactionContext } from './interactive-transaction.ts'
-import { type BeginWriting, writingOnNodeMemory, writingOnPageCache } from './local-writers.ts'
-import type { OptionalPageCache } from './optional-page-cache.ts'
-import type { Beginning } from './moving-transaction.ts'
-import { closed } from './statement-queue.ts'
-import { SnapshotTransaction } from './snapshot-transaction.ts'
+import { TransactionBegins } from './transaction-begins.ts'
 import { toReason } from './transaction-errors.ts'
 import { TransactionGuard } from './transaction-guard.ts'
-import type { LocalTransaction, NodeTransaction } from './transaction-sites.ts'
+import {
+  DEFERRED,
+  type InternalBeginOptions,
+  type Plan,
+  planOf,
+  toCommitPlan,
+  toSnapshotPlan,
+  type TransactionDefaults,
+} from './transaction-plan.ts'
+import type { Beginning } from './transaction-state.ts'
 import { WriteLockQueues } from './write-lock-queue.ts'
-import { type TicketKind, WriteLockTicket } from './write-lock-ticket.ts'
+import type { TicketKind } from './write-lock-ticket.ts'
 
 /**
  * After this many conflicts, the function of a concurrent transaction runs as an ordinary
@@ -48,75 +36,25 @@ import { type TicketKind, WriteLockTicket } from './write-lock-ticket.ts'
  */
 const CONFLICTS_MAX = 2
 
-/** Lets a token replay statements that ran on the page cache, with their timestamps. */
-const NO_CACHE_UPDATE = { checksum: undefined, hits: 0, misses: 0, paths: [] }
-const NO_OPTIONAL_UPDATE = { ...NO_CACHE_UPDATE, isOptional: true }
-
-/** The key of an internal option of `begin()`, which `DeferredTransaction` sets. */
-export const DEFERRED: unique symbol = Symbol('deferred')
-
-export interface InternalBeginOptions extends BeginOptions {
-  /**
-   * `ticket` is set if the transaction continues an earlier one, on a snapshot or with the write lock.
-   */
-  readonly [DEFERRED]?: { readonly ticket?: WriteLockTicket }
-}
-
 export interface TransactionRunnerOptions extends ClusterAccess {
   readonly admission: CallAdmission
   readonly clock: Clock
-}
-
-/** What applies to each statement unless its options say otherwise. */
-export interface TransactionDefaults {
-  readonly timeoutMs: number
-  readonly format: RowFormat
-  readonly rowsBytesMax: number
-  readonly concurrent: boolean
-  readonly pipelined: boolean
-  /** The node in this process, if it is known to belong to the cluster of the database. */
-  readonly embedded: EmbeddedReads | undefined
-  /** Set if write transactions run on the page cache rather than on the memory of `embedded`. */
-  readonly pageCache: PageCache | undefined
-  readonly lacksPageCache: boolean
-  /** Set if the client uses a page cache without having been asked to. */
-  readonly optionalCache: OptionalPageCache | undefined
-  readonly paramsInErrors: boolean
-  readonly tracer: CallTracer
-  /**
-   * The script that applies the PRAGMA settings of the handle; empty if the handle has changed
-   * none.
-   */
-  readonly pragmas: string
-  /** Calls `begin` with the runner of the cluster that has the database, and the options for it. */
-  readonly route: (
-    options: BeginOptions,
-    deadline: Deadline,
-    begin: (
-      cluster: { transactions: TransactionRunner },
-      options: BeginOptions,
-    ) => Promise<NodeTransaction>,
-  ) => Promise<NodeTransaction>
-}
-
-/** All that is known of a transaction before it begins. */
-interface Plan {
-  readonly kind: TicketKind
-  readonly mode: BeginMode
-  readonly options: InternalBeginOptions
-  readonly defaults: TransactionDefaults
 }
 
 /** Implements `Database.begin` and `Database.transaction`, including the retries of the latter. */
 export class TransactionRunner {
   readonly queues: WriteLockQueues
   readonly #options: TransactionRunnerOptions
-  readonly #concurrent: ConcurrentBegins
+  readonly #begins: TransactionBegins
 
   constructor(options: TransactionRunnerOptions) {
     this.#options = options
     this.queues = new WriteLockQueues(options.clock)
-    this.#concurrent = new ConcurrentBegins(options.clock, this.queues)
+    this.#begins = new TransactionBegins(options.clock, options.reads, this.queues)
+  }
+
+  get cluster(): ClusterAccess {
+    return this.#options
   }
 
   /** Returns a runner whose read-only transactions use the given `reads`. */
@@ -165,6 +103,7 @@ export class TransactionRunner {
       // Adapters and sessions bring settings of their own.
       tx = new ExplicitTransaction(context, settingsIn(options) === undefined)
       await beginNow(tx, context)
+      if (options[DEFERRED]) tx.yieldWhileReading(options[DEFERRED].clock ?? context.clock)
       if (context.pragmas) await tx.execute(context.pragmas)
       return tx
     } catch (error) {
@@ -189,9 +128,10 @@ export class TransactionRunner {
 
   /** A transaction is admitted once, at its first BEGIN. */
   #admit(plan: Plan, deadline: Deadline): Promise<Beginning> {
-    const begin = (): Promise<Beginning> => this.#begin(plan, deadline)
     const { database, readOnly, concurrent } = plan.mode
-    if (concurrent || plan.options[DEFERRED]?.ticket) return begin()
+    if (concurrent) return this.#begins.concurrent(plan, deadline)
+    const begin = (): Promise<Beginning> =>
+      readOnly ? this.#beginReadOnly(plan, deadline) : this.#begins.withWriteLock(plan, deadline)
     return this.#options.admission.run(readOnly ? 'query' : 'begin', database, deadline, begin)
   }
 
@@ -210,23 +150,9 @@ export class TransactionRunner {
     // The defaults are named one by one, because V8 is very slow to extend a copy made with `...`.
     const { timeoutMs, format, rowsBytesMax, paramsInErrors, tracer, pragmas, concurrent } =
       defaults
-    const { durationMs, isDefaultDuration } = durationOf(options, defaults)
-    const isOrdinary = !readOnly && !long && !concurrent
-    const noUpdate = defaults.optionalCache ? NO_OPTIONAL_UPDATE : NO_CACHE_UPDATE
-    // With `keepsLog`, the leader reports a cancellation or a timeout at once, which also ends the
-    // ticket.
-    const mode = {
-      database,
-      readOnly,
-      durationMs,
-      isDefaultDuration,
-      long,
-      concurrent,
-      keepsLog: !readOnly,
-      cache: isOrdinary && defaults.pageCache ? noUpdate : undefined,
-      lacksCache: isOrdinary && defaults.lacksPageCache && !defaults.pageCache,
-    }
-    const plan = { kind, mode, options, defaults }
+    const plan = planOf(database, kind, options, defaults)
+    const { mode } = plan
+    const begins = this.#begins
     return {
       timeoutMs,
       format,
@@ -239,15 +165,17 @@ export class TransactionRunner {
       begin: (deadline) => traced(tracer.startStatement('BEGIN'), this.#admit(plan, deadline)),
       beginAgain: (deadline, leftMs, isConcurrent) => {
         const again = { ...mode, durationMs: leftMs, concurrent: isConcurrent }
-        return this.#beginOnNode(plan, { mode: again, deadline, isMove: true })
+        return begins.onNode(plan, { mode: again, deadline, isMove: true })
       },
-      beginCommit: (deadline) => this.#beginWithWriteLock(toCommitPlan(plan), deadline),
+      beginLocked: (deadline, yielded) =>
+        begins.withWriteLock(yielded ? plan : toCommitPlan(plan), deadline, yielded),
+      beginSnapshot: (deadline) => begins.readOnly(toSnapshotPlan(plan), deadline),
       position: reads.observe(undefined),
       readOnly,
       // A plain BEGIN needs its log to write after it has given up the write lock.
       keepsLog: !readOnly && (!long || DEFERRED in options),
       attach,
-      durationMs,
+      durationMs: mode.durationMs!,
       clock,
       scope,
       countPath: (path) =>
@@ -255,137 +183,14 @@ export class TransactionRunner {
           ? defaults.pageCache.countTransaction(path)
           : defaults.embedded?.countPath('transaction', path),
       queues: this.queues,
-      continuedTicket: options[DEFERRED]?.ticket,
     }
-  }
-
-  /** A transaction holds the write lock from here to its end, unless it is read-only or concurrent. */
-  #begin(plan: Plan, deadline: Deadline): Promise<Beginning> {
-    if (plan.mode.readOnly) return this.#beginReadOnly(plan, deadline)
-    if (plan.mode.concurrent) return this.#beginConcurrent(plan, deadline)
-    return this.#beginWithWriteLock(plan, deadline)
-  }
-
-  async #beginWithWriteLock(plan: Plan, deadline: Deadline): Promise<Beginning> {
-    const { kind, mode, options, defaults } = plan
-    const yielded = options[DEFERRED]?.ticket
-    if (yielded?.state === 'ended') throw closed('it was rolled back')
-    yielded?.become('waiting')
-    const queue = this.queues.of(mode.database)
-    const ticket = yielded ?? new WriteLockTicket(queue, kind)
-    try {
-      await queue.take(ticket, deadline)
-      // Only a BEGIN of its own tells a deferred transaction whether others have committed meanwhile.
-      const local = mode.long || yielded ? undefined : this.#localWriting(defaults)
-      const cache = local && defaults.pageCache
-      const onLeader = (): Promise<NodeTransaction> =>
-        this.#beginOnNode(plan, {
-          mode: cache ? withCacheState(mode, cache) : mode,
-          deadline,
-          queue,
-        })
-      const { durationMs, isDefaultDuration } = mode
-      const terms = { durationMs, isDefaultDuration, pipelined: defaults.pipelined }
-      const { site, slowPath } = await queue.grantHolder.begin(terms, local, deadline, onLeader)
-      if ('begun' in site && site.begun.grant?.allowsCache) defaults.optionalCache?.onTransaction()
-      return { site, slowPath: local ? slowPath : forcedByOption(defaults), ticket }
-    } catch (error) {
-      ticket.become('ended')
-      if (error !== deadline.reason || deadline.reason?.code !== 'TIMEOUT') throw error
-      const why = `the transaction did not begin because it was still waiting for the write lock on '${mode.database}'`
-      throw withCause(deadline.reason, new QuorumliteError('TIMEOUT', why))
-    }
-  }
-
-  #localWriting({ embedded, pageCache }: TransactionDefaults): BeginWriting | undefined {
-    if (pageCache) return writingOnPageCache(pageCache, embedded, this.#options.clock)
-    return embedded && writingOnNodeMemory(embedded)
-  }
-
-  async #beginConcurrent(plan: Plan, deadline: Deadline): Promise<Beginning> {
-    const { mode, defaults } = plan
-    const { embedded, pageCache } = defaults
-    const send = (attempt: BeginAttempt): Promise<NodeTransaction> =>
-      this.#beginOnNode(plan, attempt)
-    this.#options.reads.throwIfTimelineChanged()
-    const local =
-      embedded && !pageCache
-        ? await this.#concurrent.inCallingThread(embedded, mode, send)
-        : forcedByOption(defaults)
-    if (typeof local === 'object') return { site: local }
-    return { site: await this.#concurrent.onLeader({ mode, deadline }, send), slowPath: local }
   }
 
   async #beginReadOnly(plan: Plan, deadline: Deadline): Promise<Beginning> {
-    const { mode, options, defaults } = plan
-    const { embedded } = defaults
-    // A deferred transaction's snapshot does not count as an outside read, but must be equally up
-    // to date.
-    const own = options[DEFERRED]?.ticket
-    const wait = own ? own.holder?.awaitEarlier(undefined) : this.beforeRead(mode.database, options)
+    const wait = this.beforeRead(plan.mode.database, plan.options)
     if (wait) await deadline.race(wait)
-    const local = embedded && (await this.#beginSnapshot(plan, embedded, deadline))
-    if (typeof local === 'object') return { site: local }
-    // On the node of this machine, the transaction does not depend on the leader once it has begun.
-    const given = embedded?.servesTransactions ? { readFrom: 'any' as const, ...options } : options
-    return { site: await this.#beginOnNode(plan, { mode, deadline }, given), slowPath: local }
+    return this.#begins.readOnly(plan, deadline)
   }
-
-  /** Returns the reason if the transaction cannot begin in the calling thread. */
-  async #beginSnapshot(
-    plan: Plan,
-    embedded: EmbeddedReads,
-    limit: Deadline,
-  ): Promise<LocalTransaction | SlowPath> {
-    const { mode, options } = plan
-    this.#options.reads.throwIfTimelineChanged()
-    const onWorker = (snapshot: PinnedSnapshot, deadline: Deadline): Promise<NodeTransaction> =>
-      this.#beginOnNode(
-        plan,
-        { mode: { ...mode, snapshot }, deadline, isMove: true },
-        { consistency: 'stale', readFrom: embedded.nodeId },
-      )
-    const thread = embedded.transactions
-    const snapshot = await embedded.beginReading(mode.database, options, limit)
-    if (isSlowPath(snapshot)) return snapshot
-    const position = embedded.observe(snapshot.pinned.index)
-    if (thread && position)
-      return new SnapshotTransaction(thread, snapshot, position, embedded.nodeId, onWorker)
-    snapshot.release()
-    return 'node_unavailable'
-  }
-
-  /** Sends BEGIN to the cluster that has the database. */
-  #beginOnNode(
-    plan: Plan,
-    attempt: BeginAttempt,
-    options: BeginOptions = plan.options,
-  ): Promise<NodeTransaction> {
-    return plan.defaults.route(options, attempt.deadline, ({ transactions }, routed) =>
-      beginOnNode(transactions.#options, attempt, routed),
-    )
-  }
-}
-
-function withCacheState(mode: BeginMode, cache: PageCache): BeginMode {
-  const { hits, misses, paths } = cache.takeCounts()
-  const checksum = cache.versionOf(mode.database)
-  return { ...mode, cache: { checksum, hits, misses, paths, isOptional: mode.cache?.isOptional } }
-}
-
-/** The commit of a concurrent transaction shares a grant with any other transactions. */
-function toCommitPlan({ mode, options, defaults }: Plan): Plan {
-  return {
-    kind: 'commit',
-    mode: { ...mode, concurrent: false },
-    options,
-    defaults: defaults.pipelined ? defaults : { ...defaults, pipelined: true },
-  }
-}
-
-/** A client that never runs transactions locally has no slow paths. */
-function forcedByOption({ embedded, pageCache }: TransactionDefaults): SlowPath | undefined {
-  return embedded || pageCache ? 'option' : undefined
 }
 
 async function runOnce<T>(
@@ -428,22 +233,6 @@ async function beginNow(tx: InteractiveTransaction, context: TransactionContext)
     if (!context.concurrent) await tx.begin()
   } catch (error) {
     throw callError(error, context, 'BEGIN')
-  }
-}
-
-/** Whether a transaction runs as a concurrent one. `byDefault` is the option of its client. */
-export function isConcurrent(options: BeginOptions, byDefault: boolean): boolean {
-  return !options.readOnly && !options.long && (options.concurrent ?? byDefault)
-}
-
-function durationOf(
-  { timeoutMs, durationMs = timeoutMs, readOnly }: BeginOptions,
-  defaults: TransactionDefaults,
-): { durationMs: number; isDefaultDuration: boolean } {
-  const defaultMs = readOnly ? 1 : Math.max(TRANSACTION_DEFAULT_MS, defaults.timeoutMs)
-  return {
-    durationMs: Math.min(Math.max(1, Math.ceil(durationMs ?? defaultMs)), LONGEST_TRANSACTION),
-    isDefaultDuration: durationMs === undefined,
   }
 }
 

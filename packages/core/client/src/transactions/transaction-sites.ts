@@ -63,3 +63,13 @@ export interface FirstSite {
 export function rollBack({ connection, begun }: NodeTransaction, isMismatch = false): void {
   connection.send({ kind: 'rollback', value: { transaction: begun.transaction, isMismatch } })
 }
+
+export function isOnNode(site: FirstSite['site']): site is NodeTransaction {
+  return 'connection' in site
+}
+
+/** Rolls back in a place that no transaction uses. */
+export function release(site: FirstSite['site']): void {
+  if (isOnNode(site)) rollBack(site)
+  else site.abandon()
+}

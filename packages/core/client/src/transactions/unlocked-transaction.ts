@@ -5,25 +5,33 @@ import {
   type LoggedStatement,
   type LogPosition,
   type NowOrSoon,
+  type QuorumliteError,
   type SlowPath,
   type Statement,
   type UnlockedWriter,
 } from '@quorumlite/wire'
 import type { Deadline } from '../timing/deadline.ts'
-import type { LocalTransaction, NodeTransaction, TransactionStart } from './transaction-sites.ts'
+import {
+  type LocalTransaction,
+  type NodeTransaction,
+  rollBack,
+  type TransactionStart,
+} from './transaction-sites.ts'
 
 /** What a concurrent transaction in the calling thread needs from the leader. */
 export interface UnlockedLeader {
   /** Gives the writer the keys that it lacks, or returns why that has failed. It never rejects. */
   reserve(writer: () => UnlockedWriter | undefined): Promise<SlowPath | undefined>
   begin(deadline: Deadline): Promise<NodeTransaction>
+  /** Begins a transaction that runs no statements. Resolves with undefined if that fails. */
+  register(): Promise<NodeTransaction | undefined>
 }
 
 type Step = ReturnType<UnlockedWriter['attempt']>
 
 /**
- * A concurrent transaction in the calling thread. It holds nothing on the leader, and sends no message
- * before its commit, except to reserve keys.
+ * A concurrent transaction in the calling thread. It holds no lock on the leader, and sends no message
+ * before its commit, except to reserve keys and to register if it stays open.
  */
 export class UnlockedTransaction implements LocalTransaction {
   readonly position: LogPosition
@@ -33,6 +41,7 @@ export class UnlockedTransaction implements LocalTransaction {
   readonly #thread: LocalTransactions
   readonly #leader: UnlockedLeader
   #writer: UnlockedWriter | undefined
+  #unregister: (() => void) | undefined
 
   constructor(
     thread: LocalTransactions,
@@ -56,6 +65,22 @@ export class UnlockedTransaction implements LocalTransaction {
     return isDone ? first : this.#continue(first, step)
   }
 
+  /** Shows the transaction in the leader's `activity`, where an operator can cancel it. */
+  register(onCancelled: (error: QuorumliteError) => void): void {
+    void this.#leader.register().then((node) => {
+      if (!node) return
+      if (!this.#writer) return rollBack(node)
+      const hold = node.connection.keepAlive(node.begun.transaction, (error) => {
+        if (error.code === 'CANCELLED') onCancelled(error)
+      })
+      this.#unregister = () => {
+        hold[Symbol.dispose]()
+        rollBack(node)
+      }
+      if (!this.#writer) this.abandon()
+    })
+  }
+
   handOver(deadline: Deadline): Promise<NodeTransaction> {
     this.abandon()
     return this.#leader.begin(deadline)
@@ -64,6 +89,8 @@ export class UnlockedTransaction implements LocalTransaction {
   abandon(): void {
     this.#writer?.release()
     this.#writer = undefined
+    this.#unregister?.()
+    this.#unregister = undefined
   }
 
   async #continue(

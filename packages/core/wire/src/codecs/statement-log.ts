@@ -85,6 +85,11 @@ export function hasSameOutcome(logged: LoggedStatement, again: StatementOutcome)
   return Buffer.compare(logged.outcome, digestOf(seen)) === 0
 }
 
+/** Whether an error follows from the rows, and not from a limit or the state of a node. */
+export function isOfData({ code }: { readonly code: string }): boolean {
+  return code === 'SQL_ERROR' || code.startsWith('CONSTRAINT')
+}
+
 /** Describes the conflict of a concurrent transaction, at the statement with this index. */
 export function conflictMessage(index: number): string {
   return `the transaction was rolled back because another transaction changed the outcome of statement ${index + 1}`

@@ -6,6 +6,7 @@ import {
   decodeTransactionLogs,
   type Failure,
   hasSameOutcome,
+  isOfData,
   type LoggedStatement,
   type Statement,
 } from '@quorumlite/wire'
@@ -93,8 +94,3 @@ export function withInputsOf(
 }
 
 const MISMATCH = 'a statement had a different outcome on the leader than in the calling thread'
-
-/** Whether an error follows from the rows, and not from a limit or the state of this node. */
-export function isOfData({ code }: Failure): boolean {
-  return code === 'SQL_ERROR' || code.startsWith('CONSTRAINT')
-}

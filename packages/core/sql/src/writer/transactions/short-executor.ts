@@ -2,6 +2,7 @@ import type { Connection } from '@quorumlite/sqlite'
 import {
   conflictMessage,
   type Failure,
+  isOfData,
   type LocalOutcome,
   type LoggedStatement,
   type Statement,
@@ -14,7 +15,7 @@ import { RequestTimer } from '../../execution/request-timer.ts'
 import { EMPTY_RESULT } from '../../execution/result-encoding.ts'
 import { needsThread, type WriteOutcome } from '../batch-execution.ts'
 import type { StepOutcome } from '../step-outcome.ts'
-import { isOfData, replayLog, replayLogs, type ReplayTarget, withInputsOf } from './replay-logs.ts'
+import { replayLog, replayLogs, type ReplayTarget, withInputsOf } from './replay-logs.ts'
 import { TransactionStatements } from './transaction-statements.ts'
 import type { TransactionHost, TransactionExecutor, TransactionOwner } from './write-transaction.ts'
 
