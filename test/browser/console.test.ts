@@ -310,6 +310,23 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     }
   })
 
+  test('statement statistics are sorted, explained and reset', { tags: ['nightly'] }, async () => {
+    for (let i = 0; i < 300; i++) await client.query(`select count(*) as often from "${MARKUP}"`)
+    await using tab = await openAsAdmin('Statements')
+    await tab.page.getByLabel('Sort by').selectOption('calls')
+    await tab.page.getByLabel('Database').selectOption('shop')
+    const row = tab.page.getByRole('row').filter({ hasText: 'as often' })
+    await row.getByRole('cell', { name: '300', exact: true }).first().waitFor()
+    await tab.audit()
+    await row.getByRole('button', { name: 'Details' }).click()
+    expect(await tab.dialog.getByLabel('Query plan').textContent()).toContain(`SCAN ${MARKUP}`)
+    await tab.press('Escape')
+    await tab.click('Reset')
+    await tab.confirm('Reset statistics')
+    await tab.see('No statements')
+    expect(tab.errors).toEqual([])
+  })
+
   test('a transaction is found and cancelled', { tags: ['nightly'] }, async () => {
     await using tab = await openAsAdmin('Activity')
     const transaction = await client.begin({ timeoutMs: 60_000 })

@@ -176,6 +176,9 @@ test.runIf(release)(
     }
     const status = await clusterOf(client).status({ timeoutMs: 60_000 })
     expect(status.nodes[1]!.status!.members).toEqual(status.nodes[2]!.status!.members)
+    const { statements, unanswered } = await clusterOf(client).statements({ timeoutMs: 60_000 })
+    expect(statements).not.toEqual([])
+    expect(unanswered).toMatchObject([{ nodeId: idOf(2), error: { code: 'UPGRADE_REQUIRED' } }])
     if (HAS_NEW_VERSION)
       expect(describeStatus(status)).toContain(
         `node ${idOf(2)} is keeping the cluster version at ${CLUSTER_VERSION - 1}: it is running an older release`,

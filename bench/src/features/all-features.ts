@@ -2,6 +2,7 @@ import { EXTENSION_FEATURES } from './extension-features.ts'
 import type { Feature } from './feature.ts'
 import { FILE_FEATURES } from './file-features.ts'
 import { SQL_FEATURES } from './sql-features.ts'
+import { STATISTICS_FEATURES } from './statistics-features.ts'
 import { TENANT_FEATURES } from './tenant-features.ts'
 
 export const FEATURES: readonly Feature[] = [
@@ -9,4 +10,5 @@ export const FEATURES: readonly Feature[] = [
   ...FILE_FEATURES,
   ...EXTENSION_FEATURES,
   ...TENANT_FEATURES,
+  ...STATISTICS_FEATURES,
 ]

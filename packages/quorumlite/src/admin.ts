@@ -11,6 +11,7 @@ export {
   type Cluster,
   type ClusterAccess,
   type ClusterActivity,
+  type ClusterStatements,
   type ClusterStatus,
   type CreatedToken,
   type MemberPurge,
@@ -18,6 +19,7 @@ export {
   type PrincipalInfo,
   PurgeError,
   type RolePolicy,
+  type StatementStatistics,
   type TokenInfo,
 } from '@quorumlite/cluster'
 export { dryRunMigrations, type DryRunOptions, type DryRunResult } from '@quorumlite/migrations'

@@ -39,6 +39,7 @@ export function createLocalCopy(
         return connection
       },
       touch: (database, owner) => started().localDatabases.touch?.(database, owner),
+      countFailure: (...failed) => started().localDatabases.countFailure?.(...failed),
       close: () => undefined,
     },
     integers,

@@ -110,6 +110,7 @@ export class QuorumliteHandle implements Quorumlite {
     connect: (database) => this.#node.local.databases.connect(database),
     touch: (database, owner) => this.#node.local.databases.touch?.(database, owner),
     idOf: (database) => this.#node.local.databases.idOf?.(database),
+    countFailure: (...failed) => this.#node.local.databases.countFailure?.(...failed),
     close: () => this.#node.local.databases.close(),
   }
   readonly #node: SharedNode

@@ -239,6 +239,7 @@ test.each(['tenant', 'reader', 'writer'] as const)(
       const allowed = isOpen ? [200, 302] : isSql ? [200, 403] : [403]
       // For the activity of others, the nodes answer as if it did not exist.
       if (sample.route === 'DELETE /api/activity/:id') expect(status).toBeOneOf([400, 404])
+      else if (role === 'tenant' && sample.route === 'GET /api/statements') expect(status).toBe(200)
       else expect(allowed, `${sample.route}: ${text}`).toContain(status)
       if (role === 'tenant' && !PUBLIC.test(sample.route))
         expect(text, sample.route).not.toMatch(/confidential|victim|"shop"/)

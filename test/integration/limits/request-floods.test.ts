@@ -54,6 +54,7 @@ const FLOODS: Record<string, ClientRequestBody> = {
   status: { kind: 'status', value: {} },
   'brief status': { kind: 'status', value: { withoutDatabases: true } },
   activity: { kind: 'activity', value: {} },
+  statements: { kind: 'statements', value: { database: '', sort: 'total' } },
   metrics: { kind: 'metrics', value: {} },
   'query of a missing database': query('select 1', { database: 'none' }),
   'begin in a missing database': {

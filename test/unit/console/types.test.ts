@@ -16,6 +16,7 @@ import type {
 } from '../../../packages/extensions/http/src/api/cluster.ts'
 import type { DatabaseList } from '../../../packages/extensions/http/src/api/databases.ts'
 import type { FleetPlan, FleetState } from '../../../packages/extensions/http/src/api/fleet.ts'
+import type { StatementList } from '../../../packages/extensions/http/src/api/statements.ts'
 
 interface Schemas {
   fleet: typeof FleetState
@@ -25,6 +26,7 @@ interface Schemas {
   'cluster/figures': typeof FigureList
   activity: typeof ActivityList
   'slow-statements': typeof SlowStatementList
+  statements: typeof StatementList
   databases: typeof DatabaseList
   principals: typeof PrincipalList
   tokens: typeof TokenList

@@ -47,6 +47,11 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly CommandEntry[]>> = {
     ],
     ['top', 'show live throughput, latency and slow statements', () => import('../top/top.ts')],
     [
+      'statements',
+      'show statistics and query plans for each statement',
+      () => import('./cluster/statements.ts'),
+    ],
+    [
       'activity',
       'list statements, transactions and clients',
       () => import('./cluster/activity.ts'),

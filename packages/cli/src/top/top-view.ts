@@ -2,6 +2,7 @@ import { describeBytes } from '@quorumlite/wire'
 import { counted, printable } from '../output.ts'
 import { displayWidth, fit, pad } from '../rendering/display-width.ts'
 import type { Figures, NodeFigures } from '@quorumlite/cluster'
+import type { BusyStatement } from './busiest-statements.ts'
 
 export interface ViewLine {
   readonly text: string
@@ -46,7 +47,11 @@ const TABLES: readonly (readonly Column[])[] = [
 const BLANK: ViewLine = { text: '' }
 
 /** The screen of `top`. */
-export function renderView(nodes: readonly NodeFigures[], time: Date): ViewLine[] {
+export function renderView(
+  nodes: readonly NodeFigures[],
+  time: Date,
+  statements: readonly BusyStatement[] = [],
+): ViewLine[] {
   const ready = `${nodes.filter(isReady).length} of ${counted(nodes.length, 'node')} ready`
   const lines = [
     { text: `quorumlite  ${time.toTimeString().slice(0, 8)}  ${ready}  (latencies: p99)` },
@@ -55,6 +60,7 @@ export function renderView(nodes: readonly NodeFigures[], time: Date): ViewLine[
     ),
     ...TABLES.flatMap((columns) => [BLANK, ...renderTable(columns, nodes)]),
     BLANK,
+    ...renderBusiest(statements),
     ...renderSlowStatements(nodes),
   ]
   return lines.map((line) => ({ ...line, text: printable(line.text) }))
@@ -83,6 +89,14 @@ function renderTable(columns: readonly Column[], nodes: readonly NodeFigures[]):
       style: isReady(node) ? undefined : 'problem',
     })),
   ]
+}
+
+function renderBusiest(statements: readonly BusyStatement[]): ViewLine[] {
+  if (statements.length === 0) return []
+  const lines = statements.map(({ database, sql, calls, totalMs }) => ({
+    text: `${calls}x, ${formatDuration(totalMs)} in total, ${database}: ${sql}`,
+  }))
+  return [{ text: 'busiest statements', style: 'heading' }, ...lines, BLANK]
 }
 
 function renderSlowStatements(nodes: readonly NodeFigures[]): ViewLine[] {

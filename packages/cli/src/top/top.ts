@@ -4,6 +4,7 @@ import type { DefineCommand } from '../command-types.ts'
 import { connectBy, withConnection } from '../connection-flags.ts'
 import { durationFrom, integer } from '../option-parsers.ts'
 import { toJson } from '../output.ts'
+import { busiestBetween, sampleStatements } from './busiest-statements.ts'
 import { Screen } from './screen.ts'
 import { renderView } from './top-view.ts'
 
@@ -13,8 +14,8 @@ const NODE_TIMEOUT_MS = 2_000
 export const define: DefineCommand = (command, io) => {
   withConnection(command)
     .description(`Shows a live view of every node's throughput, latency, queues, memory usage and
-slow statements. Press q to quit. Rates and latencies (99th percentile) are measured over the last
-interval.
+slow statements, and the statements that take the most time. Press q to quit. Rates, times and
+latencies (99th percentile) are measured over the last interval.
 
   lag        committed entries that the node is missing
   queued     writes that have not completed yet
@@ -41,19 +42,23 @@ reason is shown.`)
       using screen = isLive ? new Screen(streams, () => quit.abort()) : undefined
       const cluster = clusterOf(client)
       const request = { signal, timeoutMs: options.timeout ?? NODE_TIMEOUT_MS }
+      const sample = () =>
+        Promise.all([cluster.metrics(request), sampleStatements(cluster, request)])
       try {
-        let before = await cluster.metrics(request)
+        let [before, statementsBefore] = await sample()
         screen?.show(renderView(toFigures([], before), new Date()))
         for (let view = 0; view < views; view++) {
           await setTimeout(intervalMs, undefined, { signal })
-          const now = await cluster.metrics(request)
+          const [now, statementsNow] = await sample()
           throwIfRefused(now)
           const [nodes, time] = [toFigures(before, now), new Date()]
-          const lines = renderView(nodes, time)
+          const statements = busiestBetween(statementsBefore, statementsNow)
+          const lines = renderView(nodes, time, statements)
           if (screen) screen.show(lines)
-          else if (options.json) io.out(toJson({ time, nodes }))
+          else if (options.json) io.out(toJson({ time, nodes, statements }))
           else io.out(lines.map(({ text }) => `${text}\n`).join(''))
           before = now
+          statementsBefore = statementsNow
         }
       } catch (error) {
         if (!signal.aborted) throw error

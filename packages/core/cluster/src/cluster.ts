@@ -13,6 +13,13 @@ import { learnMembers, MEMBER_TIMEOUT_MS } from './ask-members.ts'
 import { type MemberPurge, purgeCluster, type PurgeOptions } from './purge.ts'
 import { policyOf, type RolePolicy, toPolicyRequest } from './role-policy-request.ts'
 import { type Answer, type ClusterStatus, summarize } from './status.ts'
+import {
+  type ClusterStatements,
+  collectStatements,
+  resetStatements,
+  type ResetStatementsOptions,
+  type StatementsOptions,
+} from './statements.ts'
 
 const ROLES = ['voter', 'standby', 'spare', 'auto']
 
@@ -79,6 +86,32 @@ export interface Cluster {
    * }
    */
   metrics(options?: StatusOptions): Promise<readonly MemberMetrics[]>
+
+  /**
+   * Returns statistics for each normalized statement, added up over all members, with its query
+   * plan. By default, the statements with the highest total time come first. Does not require a
+   * leader.
+   *
+   * A caller using a token sees the databases where it has the `admin` role. With the `read` role
+   * on all databases, it sees everything.
+   *
+   * @throws QuorumliteError PERMISSION_DENIED, DATABASE_NOT_FOUND, INVALID_ARGUMENT; the first
+   * member's error, if no member responds
+   * @example
+   * const { statements } = await cluster.statements({ limit: 5 })
+   * for (const { sql, calls, meanMs, plan } of statements) console.log(sql, calls, meanMs, plan)
+   */
+  statements(options?: StatementsOptions): Promise<ClusterStatements>
+
+  /**
+   * Discards the statement statistics and slow statements on every member that responds. Requires
+   * the `admin` role on the given database, or without one on all databases.
+   *
+   * @throws QuorumliteError the same errors as {@link statements}
+   * @example
+   * const { unanswered } = await cluster.resetStatements({ database: 'main' })
+   */
+  resetStatements(options?: ResetStatementsOptions): Promise<Pick<ClusterStatements, 'unanswered'>>
 
   /**
    * Lists the statements, transactions and clients on every member, and what each is waiting for.
@@ -267,6 +300,14 @@ class ClientCluster implements Cluster {
 
   metrics(options?: StatusOptions): Promise<readonly MemberMetrics[]> {
     return collectMetrics(this.#client, { timeoutMs: MEMBER_TIMEOUT_MS, ...options })
+  }
+
+  statements(options: StatementsOptions = {}): Promise<ClusterStatements> {
+    return collectStatements(this.#client, options)
+  }
+
+  resetStatements(options: ResetStatementsOptions = {}): ReturnType<Cluster['resetStatements']> {
+    return resetStatements(this.#client, options)
   }
 
   activity(options?: StatusOptions): Promise<ClusterActivity> {

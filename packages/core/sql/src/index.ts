@@ -9,6 +9,8 @@ export {
   type WriteCommand,
   type WriteReport,
 } from './client/sql-client.ts'
+export { StatementRecorder } from './execution/statement-recorder.ts'
+export type * from './protocol/statistics-messages.ts'
 export { readError } from './execution/errors.ts'
 export type { SqlAggregate, SqlFunction } from './execution/validate-user-functions.ts'
 export {
@@ -51,7 +53,6 @@ export type {
   Executed,
   Execution,
   Refused,
-  SlowStatementReport,
   TransactionTime,
   UploadedFile,
 } from './protocol/request-messages.ts'

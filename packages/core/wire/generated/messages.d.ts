@@ -332,6 +332,8 @@ export interface Statement {
   readonly describe?: boolean | undefined
   /** With `describe`, asks for `tables` in the description. */
   readonly describeTables?: boolean | undefined
+  /** In a transaction: the statistics already include an earlier run of this statement. */
+  readonly isCounted?: boolean | undefined
   /**
    * The maximum size of the cells of all results of the request, which fails if they take more. It
    * is set in a step of a transaction, and in the first statement of a write. With 0, only the
@@ -460,6 +462,9 @@ export interface ClientRequestAlternatives {
   readonly listAccess: ListAccessRequest
   readonly status: StatusRequest
   readonly metrics: MetricsRequest
+  readonly statements: StatementsRequest
+  readonly explainStatements: ExplainStatementsRequest
+  readonly resetStatements: ResetStatementsRequest
   readonly join: JoinRequest
   readonly changeRole: ChangeRoleRequest
   readonly removeNode: RemoveNodeRequest
@@ -1094,6 +1099,8 @@ export interface ClientResponseAlternatives {
   readonly access: AccessList
   readonly status: NodeStatus
   readonly metrics: NodeMetrics
+  readonly statements: StatementList
+  readonly statementPlans: StatementPlans
   readonly joined: Joined
   readonly term: TermReport
   readonly exportChunk: ExportChunk
@@ -2852,6 +2859,65 @@ export interface RoleChange {
 }
 
 export declare const RoleChange: MessageCodec<RoleChange>
+
+export interface StatementsRequest {
+  /** Empty for all databases whose statistics the client may see. */
+  readonly database: string
+  /** The figure by which the node selects the records if it cannot send all: a `StatementOrder`. */
+  readonly sort: string
+}
+
+export declare const StatementsRequest: MessageCodec<StatementsRequest>
+
+export interface StatementList {
+  readonly records: readonly StatementRecord[]
+  /** When the node has started, or its statistics were last reset, in milliseconds since 1970. */
+  readonly sinceMs: number
+}
+
+export declare const StatementList: MessageCodec<StatementList>
+
+export interface StatementRecord {
+  /** Identifies the record on this node, for an ExplainStatementsRequest. */
+  readonly id: number
+  readonly database: string
+  readonly sql: string
+  readonly calls: number
+  readonly totalMs: number
+  readonly maxMs: number
+  readonly rows: number
+  readonly errors: number
+  readonly writeLockMs: number
+}
+
+export declare const StatementRecord: MessageCodec<StatementRecord>
+
+export interface ExplainStatementsRequest {
+  readonly ids: readonly number[]
+}
+
+export declare const ExplainStatementsRequest: MessageCodec<ExplainStatementsRequest>
+
+/** The plans in the order of the request. The list is shorter if the node has run out of time. */
+export interface StatementPlans {
+  readonly plans: readonly StatementPlan[]
+}
+
+export declare const StatementPlans: MessageCodec<StatementPlans>
+
+/** The lines of a plan, as in a SlowStatement. */
+export interface StatementPlan {
+  readonly steps: readonly string[]
+}
+
+export declare const StatementPlan: MessageCodec<StatementPlan>
+
+/** Discards the statistics of a database, or with an empty name those of all. */
+export interface ResetStatementsRequest {
+  readonly database: string
+}
+
+export declare const ResetStatementsRequest: MessageCodec<ResetStatementsRequest>
 
 export interface NodeStatus {
   readonly nodeId: number

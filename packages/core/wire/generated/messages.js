@@ -1666,6 +1666,7 @@ export const Statement = {
     if (m.describe != null && m.describe !== false) w.uint32(32).bool(m.describe)
     if (m.describeTables != null && m.describeTables !== false) w.uint32(40).bool(m.describeTables)
     if (m.inputs != null) StatementInputs.encode(m.inputs, w.uint32(50).fork(), q + 1).ldelim()
+    if (m.isCounted != null && m.isCounted !== false) w.uint32(56).bool(m.isCounted)
     if (m.rowsBytesMax != null && m.rowsBytesMax !== 0) w.uint32(120).uint32(m.rowsBytesMax)
     if (m.refusesActions != null && m.refusesActions !== false) w.uint32(128).bool(m.refusesActions)
 
@@ -1715,6 +1716,12 @@ export const Statement = {
           if (u !== 0) break
           if ((v = r.bool())) m.describeTables = v
           else delete m.describeTables
+          continue
+        }
+        case 7: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.isCounted = v
+          else delete m.isCounted
           continue
         }
         case 15: {
@@ -2275,6 +2282,12 @@ export const ClientRequest = {
       HandOverVotesRequest.encode(m.body.value, w.uint32(570).fork(), q + 1).ldelim()
     if (m.body.kind === 'metrics')
       MetricsRequest.encode(m.body.value, w.uint32(722).fork(), q + 1).ldelim()
+    if (m.body.kind === 'statements')
+      StatementsRequest.encode(m.body.value, w.uint32(730).fork(), q + 1).ldelim()
+    if (m.body.kind === 'explainStatements')
+      ExplainStatementsRequest.encode(m.body.value, w.uint32(738).fork(), q + 1).ldelim()
+    if (m.body.kind === 'resetStatements')
+      ResetStatementsRequest.encode(m.body.value, w.uint32(746).fork(), q + 1).ldelim()
     if (m.body.kind === 'activity')
       ActivityRequest.encode(m.body.value, w.uint32(1042).fork(), q + 1).ldelim()
     if (m.body.kind === 'cancelActivity')
@@ -2519,6 +2532,42 @@ export const ClientRequest = {
             m.body?.kind === 'metrics' ? m.body.value : undefined,
           )
           m.body = { kind: 'metrics', value }
+          continue
+        }
+        case 91: {
+          if (u !== 2) break
+          const value = StatementsRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'statements' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'statements', value }
+          continue
+        }
+        case 92: {
+          if (u !== 2) break
+          const value = ExplainStatementsRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'explainStatements' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'explainStatements', value }
+          continue
+        }
+        case 93: {
+          if (u !== 2) break
+          const value = ResetStatementsRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'resetStatements' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'resetStatements', value }
           continue
         }
         case 23: {
@@ -5882,6 +5931,10 @@ export const ClientResponse = {
       AccessList.encode(m.body.value, w.uint32(402).fork(), q + 1).ldelim()
     if (m.body.kind === 'metrics')
       NodeMetrics.encode(m.body.value, w.uint32(722).fork(), q + 1).ldelim()
+    if (m.body.kind === 'statements')
+      StatementList.encode(m.body.value, w.uint32(730).fork(), q + 1).ldelim()
+    if (m.body.kind === 'statementPlans')
+      StatementPlans.encode(m.body.value, w.uint32(738).fork(), q + 1).ldelim()
     if (m.body.kind === 'activity')
       ActivityList.encode(m.body.value, w.uint32(1042).fork(), q + 1).ldelim()
     if (m.body.kind === 'cancelOutcome')
@@ -6059,6 +6112,30 @@ export const ClientResponse = {
             m.body?.kind === 'metrics' ? m.body.value : undefined,
           )
           m.body = { kind: 'metrics', value }
+          continue
+        }
+        case 91: {
+          if (u !== 2) break
+          const value = StatementList.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'statements' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'statements', value }
+          continue
+        }
+        case 92: {
+          if (u !== 2) break
+          const value = StatementPlans.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'statementPlans' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'statementPlans', value }
           continue
         }
         case 19: {
@@ -15500,6 +15577,409 @@ export const RoleChange = {
           if (u !== 0) break
           if ((v = r.uint64()) !== 0) m.index = v
           else m.index = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const StatementsRequest = {
+  create: () => ({ database: '', sort: '' }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.sort != null && m.sort !== '') w.uint32(18).string(m.sort)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || StatementsRequest.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.sort = v
+          else m.sort = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const StatementList = {
+  create: () => ({ records: [], sinceMs: 0 }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.records != null && m.records.length) {
+      for (var i = 0; i < m.records.length; ++i)
+        StatementRecord.encode(m.records[i], w.uint32(10).fork(), q + 1).ldelim()
+    }
+    if (m.sinceMs != null && m.sinceMs !== 0) w.uint32(16).uint64(m.sinceMs)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || StatementList.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.records && m.records.length)) m.records = []
+          m.records.push(StatementRecord.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.sinceMs = v
+          else m.sinceMs = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const StatementRecord = {
+  create: () => ({
+    id: 0,
+    database: '',
+    sql: '',
+    calls: 0,
+    totalMs: 0,
+    maxMs: 0,
+    rows: 0,
+    errors: 0,
+    writeLockMs: 0,
+  }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.id != null && m.id !== 0) w.uint32(8).uint64(m.id)
+    if (m.database != null && m.database !== '') w.uint32(18).string(m.database)
+    if (m.sql != null && m.sql !== '') w.uint32(26).string(m.sql)
+    if (m.calls != null && m.calls !== 0) w.uint32(32).uint64(m.calls)
+    if (m.totalMs != null && !Object.is(m.totalMs, 0)) w.uint32(41).double(m.totalMs)
+    if (m.maxMs != null && !Object.is(m.maxMs, 0)) w.uint32(49).double(m.maxMs)
+    if (m.rows != null && m.rows !== 0) w.uint32(56).uint64(m.rows)
+    if (m.errors != null && m.errors !== 0) w.uint32(64).uint64(m.errors)
+    if (m.writeLockMs != null && !Object.is(m.writeLockMs, 0)) w.uint32(73).double(m.writeLockMs)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || StatementRecord.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.id = v
+          else m.id = 0
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.sql = v
+          else m.sql = ''
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.calls = v
+          else m.calls = 0
+          continue
+        }
+        case 5: {
+          if (u !== 1) break
+          if (!Object.is((v = r.double()), 0)) m.totalMs = v
+          else m.totalMs = 0
+          continue
+        }
+        case 6: {
+          if (u !== 1) break
+          if (!Object.is((v = r.double()), 0)) m.maxMs = v
+          else m.maxMs = 0
+          continue
+        }
+        case 7: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.rows = v
+          else m.rows = 0
+          continue
+        }
+        case 8: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.errors = v
+          else m.errors = 0
+          continue
+        }
+        case 9: {
+          if (u !== 1) break
+          if (!Object.is((v = r.double()), 0)) m.writeLockMs = v
+          else m.writeLockMs = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const ExplainStatementsRequest = {
+  create: () => ({ ids: [] }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.ids != null && m.ids.length) {
+      w.uint32(10).uint64s(m.ids)
+    }
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ExplainStatementsRequest.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u === 2) {
+            if (!(m.ids && m.ids.length)) m.ids = []
+            r.uint64s(m.ids)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.ids && m.ids.length)) m.ids = []
+          m.ids.push(r.uint64())
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const StatementPlans = {
+  create: () => ({ plans: [] }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.plans != null && m.plans.length) {
+      for (var i = 0; i < m.plans.length; ++i)
+        StatementPlan.encode(m.plans[i], w.uint32(10).fork(), q + 1).ldelim()
+    }
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || StatementPlans.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.plans && m.plans.length)) m.plans = []
+          m.plans.push(StatementPlan.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const StatementPlan = {
+  create: () => ({ steps: [] }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.steps != null && m.steps.length) {
+      for (var i = 0; i < m.steps.length; ++i) w.uint32(10).string(m.steps[i])
+    }
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || StatementPlan.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.steps && m.steps.length)) m.steps = []
+          m.steps.push(r.stringVerify())
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const ResetStatementsRequest = {
+  create: () => ({ database: '' }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ResetStatementsRequest.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
           continue
         }
       }

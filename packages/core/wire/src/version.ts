@@ -141,6 +141,9 @@ type RequestKind = ClientRequestBody['kind'] | WriteOperation['kind'] | FleetCha
 
 /** The protocol version that introduced each request which `PROTOCOL_VERSION_MIN` does not have. */
 const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {
+  statements: 8,
+  explainStatements: 8,
+  resetStatements: 8,
   checkTerm: 8,
   reportForeignKeys: 8,
 }

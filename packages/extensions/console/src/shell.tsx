@@ -3,6 +3,7 @@ import {
   Boxes,
   Compass,
   Database,
+  Gauge,
   History,
   KeyRound,
   LogOut,
@@ -22,6 +23,7 @@ import { DatabasePage } from './pages/database/database.tsx'
 import { DatabasesPage } from './pages/databases.tsx'
 import { FleetPage } from './pages/fleet.tsx'
 import { QueryPage } from './pages/query/query.tsx'
+import { StatementsPage } from './pages/statements.tsx'
 import { linkTo, useRoute } from './route.ts'
 import { hasRole, useSession } from './session.ts'
 import { applyTheme, currentTheme, type Theme } from './theme.ts'
@@ -34,6 +36,7 @@ const PAGES = [
   { path: 'fleet', title: 'Fleet', icon: Boxes, needsAdmin: false },
   { path: 'cluster', title: 'Cluster', icon: Network, needsAdmin: false },
   { path: 'activity', title: 'Activity', icon: Activity, needsAdmin: false },
+  { path: 'statements', title: 'Statements', icon: Gauge, needsAdmin: false },
   { path: 'databases', title: 'Databases', icon: Database, needsAdmin: false },
   { path: 'query', title: 'Query', icon: SquareTerminal, needsAdmin: false },
   { path: 'archive', title: 'Archive', icon: History, needsAdmin: true },
@@ -49,11 +52,12 @@ const SIGN_OUT_WAIT_MS = 2_000
 export function Shell({ signOut }: { signOut: () => void }) {
   const { gateway, me, work, cluster: shown } = useSession()
   const [path, database, table] = useRoute()
-  const pages = PAGES.filter((each) =>
-    each.path === 'fleet'
-      ? me.fleet && hasRole(me, 'read')
-      : !each.needsAdmin || hasRole(me, 'admin'),
-  )
+  const pages = PAGES.filter((each) => {
+    if (each.path === 'fleet') return me.fleet && hasRole(me, 'read')
+    if (each.path === 'statements')
+      return hasRole(me, 'read') || me.grants.some(({ role }) => role === 'admin')
+    return !each.needsAdmin || hasRole(me, 'admin')
+  })
   const page = path ? pages.find((each) => each.path === path) : pages[0]
   const everyMs = page?.path === 'cluster' ? 1_000 : 5_000
   const cluster = useResource((signal) => gateway.get('cluster', signal), [shown], everyMs)
@@ -119,6 +123,7 @@ export function Shell({ signOut }: { signOut: () => void }) {
         {page?.path === 'fleet' && <FleetPage />}
         {page?.path === 'cluster' && <ClusterPage cluster={cluster} figures={figures} />}
         {page?.path === 'activity' && <ActivityPage key={shown} />}
+        {page?.path === 'statements' && <StatementsPage key={shown} />}
         {page?.path === 'databases' &&
           (database ? (
             <DatabasePage key={database} database={database} table={table} />

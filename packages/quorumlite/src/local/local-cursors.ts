@@ -107,6 +107,7 @@ function begin(
     if (!statement)
       throw new QuorumliteError('INVALID_ARGUMENT', 'the SQL string contains no statement')
     cursor = new WasmCursor(statement, integers, onEnd)
+    statement.observeRun()
     statement.bind(params)
     cursor.advance()
     return cursor

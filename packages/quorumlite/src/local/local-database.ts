@@ -257,6 +257,10 @@ class NodeLocalDatabase implements ConnectedLocalDatabase {
     this.#reads++
     try {
       return this.#retryReplaced(sql, attempt)
+    } catch (error) {
+      if (error instanceof QuorumliteError && typeof sql === 'string')
+        this.#databases.countFailure?.(this.#name, sql, error)
+      throw error
     } finally {
       this.#databases.touch?.(this.#name, this)
       this.#reads--
@@ -347,6 +351,7 @@ function allRows<T>(
   params: SqlParameters,
   { integers }: NodeLocalDatabase,
 ): T[] {
+  statement.observeRun()
   const values = statement.all(params, integers)
   return toRows(values, statement)
 }
@@ -356,6 +361,7 @@ function firstRow<T>(
   params: SqlParameters,
   { integers }: NodeLocalDatabase,
 ): T | undefined {
+  statement.observeRun()
   const values = statement.get(params, integers)
   return values && (toRow(statement.columns, values) as T)
 }

@@ -304,6 +304,7 @@ export class SharedNode implements LocalNode {
       connect: (database) => current().connect(database),
       touch: (database, owner) => current().touch?.(database, owner),
       idOf: (database) => current().idOf?.(database),
+      countFailure: (...failed) => current().countFailure?.(...failed),
       close: () => undefined,
     }
     return { ...refused, databases }

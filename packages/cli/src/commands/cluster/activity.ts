@@ -4,6 +4,7 @@ import { connectBy, withConnection } from '../../connection-flags.ts'
 import { printable, toJson } from '../../output.ts'
 import { fit } from '../../rendering/display-width.ts'
 import { table } from '../../rendering/table-layout.ts'
+import { describeUnanswered, withErrorTexts } from '../../reports/unanswered-members.ts'
 
 export const define: DefineCommand = (command, io) => {
   withConnection(command)
@@ -19,14 +20,6 @@ to 'quorumlite cancel'.`)
     })
 }
 
-function withErrorTexts(activity: ClusterActivity): object {
-  const unanswered = activity.unanswered.map(({ error: { code, message }, ...member }) => ({
-    ...member,
-    error: { code, message },
-  }))
-  return { ...activity, unanswered }
-}
-
 /** Formats the output of `activity`. Lines with SQL are cut to `width` columns. */
 function describeActivity(
   { activities, omitted, unanswered }: ClusterActivity,
@@ -34,12 +27,7 @@ function describeActivity(
 ): string {
   const work = activities.filter(({ kind }) => kind !== 'client')
   const clients = activities.filter(({ kind }) => kind === 'client')
-  const notes = [
-    ...(omitted > 0 ? [`and ${omitted} more`] : []),
-    ...unanswered.map(
-      ({ nodeId, error }) => `! could not query node ${nodeId}: ${printable(error.message)}`,
-    ),
-  ]
+  const notes = [...(omitted > 0 ? [`and ${omitted} more`] : []), ...describeUnanswered(unanswered)]
   return [
     work.length > 0 ? describeWork(work, width) : 'no active statements or transactions',
     table(

@@ -125,6 +125,8 @@ export interface StallEvent {
 export interface SlowStatementEvent extends Pick<SlowStatement, 'database' | 'sql' | 'plan'> {
   readonly kind: 'slowStatement'
   readonly message: string
+  /** The principal that ran the statement. Absent if the client has the cluster secret. */
+  readonly principal?: string
   readonly durationMs: number
 }
 

@@ -190,6 +190,8 @@ export interface LocalDatabases {
    * not notice by itself that its database was dropped or has moved, so call this before each read.
    */
   idOf?(database: string): number | undefined
+  /** Adds a read that has failed to the statement statistics. */
+  countFailure?(database: string, sql: string, error: Error): void
   close(): void
 }
 

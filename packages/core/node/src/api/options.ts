@@ -323,7 +323,13 @@ export function resolveNodeOptions(
     readLeases: options.readLeases ?? 'confirmed',
     timing: resolveTiming(options.timing),
     limits: resolveNodeLimits(
-      metrics ? limits : { ...limits, slowStatementMs: limits?.slowStatementMs ?? Infinity },
+      metrics
+        ? limits
+        : {
+            ...limits,
+            slowStatementMs: limits?.slowStatementMs ?? Infinity,
+            statementStatisticsMax: limits?.statementStatisticsMax ?? 0,
+          },
       machineBytes,
     ),
     metrics,

@@ -4,6 +4,7 @@ import {
   ConnectionBudget,
   type ConnectionOwner,
   type DatabaseAddress,
+  type StatementRecorder,
 } from '@quorumlite/sql'
 import type { SqlSupervisor, StoreListener, StoreState } from '@quorumlite/sql/service'
 import type { Connection, PageStore, ReaderEngine } from '@quorumlite/sqlite'
@@ -27,6 +28,7 @@ export class InlineDatabases implements LocalDatabases, PublishedDatabases, Stor
   readonly #publication: Wakeup
   readonly #openReader: SqlSupervisor['openLocalReader']
   readonly #connectionBytesMax: number
+  readonly #statements: StatementRecorder | undefined
   #current: { readonly engine: ReaderEngine; readonly reader: BudgetedReader } | undefined
   #closed = false
 
@@ -35,7 +37,9 @@ export class InlineDatabases implements LocalDatabases, PublishedDatabases, Stor
     clock: Clock,
     connectionBytesMax: number,
     openReader: SqlSupervisor['openLocalReader'],
+    statements?: StatementRecorder,
   ) {
+    this.#statements = statements
     this.#connectionBytesMax = connectionBytesMax
     this.#clock = clock
     this.#publication = new Wakeup(clock)
@@ -84,6 +88,7 @@ export class InlineDatabases implements LocalDatabases, PublishedDatabases, Stor
           ...opened,
           connections: new ConnectionBudget(opened.engine, this.#connectionBytesMax),
           clock: this.#clock,
+          statements: this.#statements,
           bytesMax: CALLING_THREAD_BYTES_MAX,
           readsDisk: 'while it is fast',
         }),

@@ -1,7 +1,12 @@
 import { BlockPages } from '@quorumlite/pages'
 import type { Engine } from '@quorumlite/sqlite'
 import { createInlinePorts, type Clock, type PortDelay } from '@quorumlite/runtime'
-import { importFunctions, type SqlCommand, type SqlReport } from '@quorumlite/sql'
+import {
+  importFunctions,
+  type SqlCommand,
+  type SqlReport,
+  StatementRecorder,
+} from '@quorumlite/sql'
 import { createNodeEngine, SqlSupervisor } from '@quorumlite/sql/service'
 import type { NodeStorage } from '@quorumlite/storage'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
@@ -11,6 +16,7 @@ import type { ResolvedNodeOptions } from '../api/options.ts'
 import { resolveStopOptions, type StopOptions } from '../api/stop-options.ts'
 import { NodeServer, type NodeServerEvents } from '../lifecycle/node-server.ts'
 import { systemPlatform, type Platform } from '../lifecycle/platform.ts'
+import type { StatementStatistics } from '../monitoring/statement-statistics.ts'
 import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { CallingThreadReader } from './calling-thread-reader.ts'
 import { InlineDatabases } from './inline-databases.ts'
@@ -46,10 +52,17 @@ export async function openInlineNode(
   const [replicaPort, sqlPort] = createInlinePorts<SqlCommand, SqlReport>(portClock, portDelayMs)
   const engine = platform.engine ?? (await createNodeEngine(clock, random))
   const functions = options.functions ? await importFunctions(options.functions) : []
+  let statistics: StatementStatistics | undefined
+  const statements = new StatementRecorder({
+    limits: options.limits,
+    isCallingThread: true,
+    report: (counts) => statistics?.add(counts),
+  })
   const databases: InlineDatabases = new InlineDatabases(
     clock,
     options.limits.connectionMemoryBytes,
     () => sql.openLocalReader(),
+    statements,
   )
   const timeline = new SharedTimeline()
   const sharedLease = new SharedLease()
@@ -72,6 +85,8 @@ export async function openInlineNode(
       openStorage,
       sharedLease,
     })
+    statistics = server.replica.statements
+    statistics.addSource(async () => statements.flush())
     const tally = new QueryTally(clock, (queries) => server.listener.countQueries(queries))
     // This thread cannot block for its own replica, so by default each read is confirmed.
     const request = (round: number): void =>

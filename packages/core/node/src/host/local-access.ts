@@ -1,7 +1,7 @@
 // Opens the databases of a node for the thread that has started it.
 
 import type { Clock } from '@quorumlite/runtime'
-import { importFunctions, Publications } from '@quorumlite/sql'
+import { importFunctions, Publications, type StatementRecorder } from '@quorumlite/sql'
 import type { PageSource } from '@quorumlite/sqlite'
 import type { LocalAccess, LocalAccessKey, LocalDatabasesOptions } from '../api/node.ts'
 import { SharedLease } from '../replica/leases/shared-lease.ts'
@@ -15,6 +15,7 @@ interface OwnParts extends LocalDatabasesOptions {
   /** Without it, only the driver's queries work: they leave pages on disk to the workers. */
   readonly pages?: PageSource | undefined
   readonly tally?: QueryTally | undefined
+  readonly statements: StatementRecorder
   readonly confirmations: ReadConfirmations
 }
 

@@ -24,6 +24,7 @@ import {
   type ConnectionOwner,
   type DatabaseAddress,
   type HostThreadReport,
+  type StatementRecorder,
 } from '@quorumlite/sql'
 import { QuorumliteError } from '@quorumlite/wire'
 import { DEFAULT_NODE_LIMITS } from '../api/resolve-limits.ts'
@@ -42,6 +43,7 @@ const SLEEP = new Int32Array(new SharedArrayBuffer(4))
 interface LocalLimits {
   readonly timeLimitMs: number
   readonly connectionMemoryBytes: number
+  readonly statements: StatementRecorder | undefined
 }
 
 /**
@@ -54,12 +56,13 @@ export async function openSharedMemoryDatabases(
   {
     timeLimitMs = TIME_LIMIT_MS,
     connectionMemoryBytes = DEFAULT_NODE_LIMITS.connectionMemoryBytes,
+    statements,
   }: Partial<LocalLimits>,
   publications: Publications = new Publications(),
   functions: readonly FunctionDefinition[] = [],
   pageSource?: PageSource,
 ): Promise<LocalDatabases & PublishedDatabases> {
-  const limits = { timeLimitMs, connectionMemoryBytes }
+  const limits = { timeLimitMs, connectionMemoryBytes, statements }
   const databases = new AttachedDatabases(port, publications, limits, functions, pageSource)
   try {
     await databases.attach()
@@ -154,6 +157,11 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
   idOf(database: string): number | undefined {
     if (!this.#publications.areAllAnnouncements(this.#addressCount)) this.receivePending()
     return this.#directory.find(database)?.database
+  }
+
+  countFailure(name: string, sql: string, error: Error): void {
+    const database = this.#directory.find(name)?.database
+    if (database !== undefined) this.#limits.statements?.failLocally(database, sql, error)
   }
 
   get publishedIndex(): number {
@@ -262,7 +270,7 @@ class SharedMemoryDatabases {
     versions: VersionHistory,
     directory: StoreDirectory<OpenAddress>,
     worker: SqlWorkerPort,
-    { timeLimitMs, connectionMemoryBytes }: LocalLimits,
+    { timeLimitMs, connectionMemoryBytes, statements }: LocalLimits,
   ) {
     this.#engine = engine
     this.#reader = reader
@@ -275,6 +283,7 @@ class SharedMemoryDatabases {
       versions,
       connections: this.#connections,
       clock: systemClock,
+      statements,
       bytesMax: CALLING_THREAD_BYTES_MAX,
       readsDisk: 'while it is fast',
       // The SQL worker loads a database at its first use, and sees none of those in this thread.

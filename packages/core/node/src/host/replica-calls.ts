@@ -2,6 +2,7 @@
 
 import type { MessagePort } from 'node:worker_threads'
 import type { ErrorCodec } from '@quorumlite/runtime'
+import type { StatementCountsReport } from '@quorumlite/sql'
 import { errorToFailure, type Failure, failureToError, type NodeMetrics } from '@quorumlite/wire'
 import type { NodeEvent } from '../api/events.ts'
 import type { BootstrapDelay, DiskState, NodeHealth, NodeInfo } from '../api/node.ts'
@@ -16,6 +17,7 @@ export interface ReplicaFunctions {
   acceptConnections(port: MessagePort): void
   collectMetrics(): Promise<NodeMetrics>
   countQueries(queries: CallingThreadQueries): Promise<void>
+  countStatements(report: StatementCountsReport): Promise<void>
   /** Begins a round of `ReadConfirmations`. Its answer goes to `SharedConfirmation` or `onConfirmed`. */
   confirm(round: number): Promise<void>
   /** Ends the wait for other nodes. */
@@ -41,6 +43,8 @@ export interface HostFunctions {
   askToBootstrap(isBootstrapNode: boolean): Promise<BootstrapDelay | undefined>
   /** See `BeforeRestart`. */
   askToRestart(disk: DiskState): Promise<void>
+  /** Passes the counts of this thread to `countStatements`. */
+  flushStatements(): Promise<void>
   onReady(info: NodeInfo): void
   onConfirmed(round: number, index: number, tookMs: number): void
   onHealth(health: NodeHealth): void

@@ -70,6 +70,7 @@ export async function startReplicaWorker(data: ReplicaWorkerData): Promise<void>
       return server.replica.collectMetrics()
     },
     countQueries: async (queries) => (await started)?.listener.countQueries(queries),
+    countStatements: async (report) => (await started)?.replica.statements.add(report),
     async confirm(round) {
       const startMs = systemClock.nowMs()
       const server = await started
@@ -110,6 +111,7 @@ export async function startReplicaWorker(data: ReplicaWorkerData): Promise<void>
     return undefined
   })
   const running = await started
+  running?.replica.statements.addSource(() => host.call('flushStatements'))
   if (running) host.notify('onReady', running.info)
 }
 

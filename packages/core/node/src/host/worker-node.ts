@@ -1,7 +1,7 @@
 import { MessageChannel, type Worker, type MessagePort } from 'node:worker_threads'
 import { type OpenBlocks, openBlocks } from '@quorumlite/pages'
 import { onAbort, startWorker, systemClock, ThreadCalls, withResolvers } from '@quorumlite/runtime'
-import { Publications, startSqlWorker } from '@quorumlite/sql'
+import { Publications, startSqlWorker, StatementRecorder } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import { QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
 import type {
@@ -70,6 +70,7 @@ class WorkerNode implements Node {
   readonly #heartbeat = new ThreadHeartbeat(systemClock)
   /** Undefined if the node has no metrics. */
   readonly #tally: QueryTally | undefined
+  readonly #statements: StatementRecorder
   readonly #confirmations: ReadConfirmations
   readonly #sqlWorker: Worker
   readonly #replicaWorker: Worker
@@ -95,6 +96,11 @@ class WorkerNode implements Node {
     }
     const { timelineMemory, publicationsMemory, leaseMemory } = this.#accessKey
     this.#tally = options.metrics ? new QueryTally(systemClock, this.#countQueries) : undefined
+    this.#statements = new StatementRecorder({
+      limits: options.limits,
+      isCallingThread: true,
+      report: (report) => this.#replica.notify('countStatements', report),
+    })
     const confirmation = new SharedConfirmation()
     const link = this.#confirmationLink(confirmation)
     this.#confirmations = new ReadConfirmations(link, systemClock, options.readLeases)
@@ -147,7 +153,11 @@ class WorkerNode implements Node {
   async openLocalDatabases(options: LocalDatabasesOptions = {}): Promise<LocalAccess> {
     const pages = (await this.#blocks)?.pages
     const own = { pages, tally: this.#tally, confirmations: this.#confirmations }
-    return openLocalAccess(this.#accessKey, systemClock, { ...options, ...own })
+    return openLocalAccess(this.#accessKey, systemClock, {
+      ...options,
+      ...own,
+      statements: this.#statements,
+    })
   }
 
   collectMetrics(): Promise<NodeMetrics> {
@@ -233,6 +243,7 @@ class WorkerNode implements Node {
       openBlocks: (location) => this.#openBlocks(location),
       askToBootstrap: async (isBootstrapNode) => listeners.askToBootstrap?.(isBootstrapNode),
       askToRestart: async (disk) => listeners.askToRestart?.(disk),
+      flushStatements: async () => this.#statements.flush(),
       onReady: (info) => {
         this.#info = info
         this.#heartbeat.watch(timing.electionTimeoutMs)

@@ -6,6 +6,7 @@ import type { NodeLimits } from '../api/resolve-limits.ts'
 import type { MemoryMonitor } from '../monitoring/memory-monitor.ts'
 import type { MetricRegistry } from '../monitoring/metric-registry.ts'
 import type { StallDetector } from '../monitoring/stall-detector.ts'
+import type { StatementStatistics } from '../monitoring/statement-statistics.ts'
 import type { CommitHistory } from './apply/commit-history.ts'
 import type { Leadership } from './leadership/create-leadership.ts'
 import type { Membership } from './membership/create-membership.ts'
@@ -50,6 +51,7 @@ export interface Replica {
   readonly memory: MemoryMonitor
   readonly stalls: StallDetector
   readonly metrics: MetricRegistry
+  readonly statements: StatementStatistics
   /**
    * The error for requests while corrupt pages are repaired; undefined otherwise. During a repair
    * the node answers only requests about the cluster.

@@ -52,10 +52,9 @@ export function peekCoalesced(statements: Uint8Array, count: number): string[] {
 export function createRedactor(): (texts: readonly string[]) => string {
   let unitsLeft = LIST_UNITS_MAX
   const redact = (text: string): string => {
-    const isCut = unitsLeft <= 0 && text.length > SHORT_UNITS
+    const isCut = unitsLeft <= 0
     unitsLeft -= text.length
-    if (!isCut) return redactSql(text)
-    return `${redactSql(text.slice(0, SHORT_UNITS).replace(/[\ud800-\udbff]$/, ''))}…`
+    return isCut ? redactSql(text, SHORT_UNITS) : redactSql(text)
   }
   // Each text is redacted separately. If they were joined first, an unclosed quote in one text
   // would make the literals of the next look like SQL words, which are shown.

@@ -31,6 +31,7 @@ import { Uploads } from './quotas/uploads.ts'
 import { ReadHandler } from './read-handler.ts'
 import { requestCountOf } from './request-validation.ts'
 import { type Responder, ResponseStream } from './responder.ts'
+import { handleStatisticsRequest } from './statistics-handler.ts'
 import { TransactionHandler } from './transaction-handler.ts'
 import type { TransactionRegistry } from './transaction-registry.ts'
 import { WriteHandler } from './write-handler.ts'
@@ -42,7 +43,7 @@ import { WriteHandler } from './write-handler.ts'
 const SMALL_REQUEST_BYTES = 16 * 1024
 
 /**
- * The maximum number of unanswered requests for metrics on one stream. Such a request is tiny, but
+ * The maximum number of unanswered requests for metrics or statistics on one stream. Such a request is tiny, but
  * its response is large.
  */
 const METRICS_PER_STREAM_MAX = 4
@@ -440,6 +441,14 @@ export class ClientConnection implements ActiveClient {
         return responder.send(DONE)
       case 'metrics':
         return this.#sendMetrics(responder)
+      case 'statements':
+      case 'explainStatements':
+      case 'resetStatements':
+        this.#admitReport(responder)
+        return void handleStatisticsRequest(this.#replica, this.#login.principal, body).then(
+          (toResponse) => responder.scheduleSend(toResponse),
+          (cause: unknown) => responder.fail(cause),
+        )
       case 'activity':
       case 'cancelActivity':
       case 'tokenUses':
@@ -478,13 +487,17 @@ export class ClientConnection implements ActiveClient {
     }
   }
 
-  #sendMetrics(responder: Responder): void {
+  #admitReport(responder: Responder): void {
     if (this.#metricsInFlight >= METRICS_PER_STREAM_MAX) {
       const message = `${METRICS_PER_STREAM_MAX} metrics requests are already in flight on this stream`
       throw limitExceeded('TOO_MANY_REQUESTS', 'metricsPerStreamMax', message)
     }
     this.#metricsInFlight++
     responder.whenAnswered(() => this.#metricsInFlight--)
+  }
+
+  #sendMetrics(responder: Responder): void {
+    this.#admitReport(responder)
     const { memory, currentMetrics } = this.#replica
     memory.refresh(() =>
       responder.scheduleSend(() => ({ kind: 'metrics', value: currentMetrics() })),
@@ -551,6 +564,8 @@ const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'cancel',
   'status',
   'metrics',
+  'statements',
+  'resetStatements',
   'reportArchive',
   'activity',
   'cancelActivity',

@@ -161,7 +161,8 @@ export class ResultStream {
   #query(database: number, request: QueryRequest): void {
     const { statement } = request
     const attach = requireAttached(this.#replica.state, request.attach)
-    const rows = !attach && this.#replica.reader.query(database, statement)
+    const { principal } = this.#responder.stream
+    const rows = !attach && this.#replica.reader.query(database, statement, principal)
     if (rows) {
       const origin = this.#originAt(rows.index)
       return this.#sendRows({ ...rows, last: true, unfinished: false, ...origin })

@@ -8,6 +8,7 @@ import { BudgetedReader } from '../reader/budgeted-reader.ts'
 import { READ_BUDGET } from '../reader/thread-budget.ts'
 import type { ReaderAttached } from '../protocol/page-messages.ts'
 import type { SqlClient } from './sql-client.ts'
+import type { StatementRecorder } from '../execution/statement-recorder.ts'
 
 /** Starts SQLite in this thread, on the pages of the SQL worker. */
 export type OpenReader = (attached: ReaderAttached) => Promise<ReaderEngine>
@@ -18,6 +19,7 @@ export interface ReplicaReaderOptions {
   readonly openReader: OpenReader | undefined
   readonly limits: Pick<NodeLimits, 'connectionMemoryBytes'>
   readonly clock: Clock
+  readonly statements?: StatementRecorder
   readonly onFailure: (cause: unknown) => void
 }
 
@@ -84,7 +86,7 @@ export class ReplicaReader {
    * Returns all rows of a query, or undefined if the SQL worker has to run it. `statement` is an
    * encoded Statement.
    */
-  query(database: number, statement: Uint8Array): BudgetedRows | undefined {
+  query(database: number, statement: Uint8Array, principal?: number): BudgetedRows | undefined {
     if (!this.#engine || !this.#reader) {
       void this.attach()
       return undefined
@@ -93,7 +95,7 @@ export class ReplicaReader {
     if (!address || statement.length > BYTES_MAX) return undefined
     const decoded = decodeStatement(statement)
     if (!this.#knownTexts.has(decoded.sql)) return undefined
-    const rows = this.#reader.query(database, address, decoded)
+    const rows = this.#reader.query(database, address, decoded, principal)
     if (this.#engine.closed) this.#detach()
     if (isSlowPath(rows)) return undefined
     this.queries++
@@ -141,6 +143,7 @@ export class ReplicaReader {
         connections: new ConnectionBudget(engine, limits.connectionMemoryBytes),
         clock,
         bytesMax: BYTES_MAX,
+        statements: this.#env.statements,
         // Raft must keep running even if the disk hangs.
         readsDisk: 'never',
       })

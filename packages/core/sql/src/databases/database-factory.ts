@@ -95,7 +95,7 @@ export class DatabaseFactory {
   }
 
   /**
-   * A store name begins with the database id, from which `reportSlowStatements` finds the database.
+   * A store name begins with the database id, from which `StatementCounter` finds the database.
    */
   #newStoreName(database: number): string {
     return `${database}.${++this.#storeCount}`

@@ -67,6 +67,7 @@ export function runPrepared(
   { parameters, columnTypes }: StatementText,
   room: ResultBudget,
 ): StatementResult {
+  statement.observeRun()
   if (parameters.many) return runMany(connection, statement, parameters)
   bindParameters(statement, parameters)
   const result = run(connection, statement, room)
@@ -108,6 +109,7 @@ export function runWithoutRows(
   statement: Statement,
   { parameters }: StatementText,
 ): StatementResult {
+  statement.observeRun()
   if (parameters.many) return runMany(connection, statement, parameters)
   bindParameters(statement, parameters)
   return runToEnd(connection, statement)

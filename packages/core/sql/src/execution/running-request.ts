@@ -1,5 +1,7 @@
 import type { Clock } from '@quorumlite/runtime'
 import type { SqlTime, SqlTimeReport } from '../protocol/request-messages.ts'
+import type { StatementCountsReport } from '../protocol/statistics-messages.ts'
+import { StatementRecorder, type StatementRecorderOptions } from './statement-recorder.ts'
 import { NO_REQUEST, SQL_WORKER_THREAD, type ThreadSignals } from './thread-signals.ts'
 
 export interface RunningRequestOptions {
@@ -7,7 +9,8 @@ export interface RunningRequestOptions {
   /** The number of this thread in `signals`. */
   readonly thread: number
   readonly clock: Pick<Clock, 'nowMs' | 'wallMs'>
-  readonly report: (report: SqlTimeReport) => void
+  readonly limits: StatementRecorderOptions['limits']
+  readonly report: (report: SqlTimeReport | StatementCountsReport) => void
 }
 
 /**
@@ -22,6 +25,7 @@ const OWNERS_MAX = 1_024
  */
 export class RunningRequest {
   readonly signals: ThreadSignals
+  readonly statements: StatementRecorder
   readonly #options: RunningRequestOptions
   readonly #times = new Map<string, SqlTime>()
   /** The entry of `#times` that was used last, which saves a lookup. */
@@ -35,6 +39,7 @@ export class RunningRequest {
 
   constructor(options: RunningRequestOptions) {
     this.signals = options.signals
+    this.statements = new StatementRecorder(options)
     this.#options = options
   }
 
@@ -58,6 +63,7 @@ export class RunningRequest {
       // not read it.
       if (thread !== SQL_WORKER_THREAD) this.#startedWallMs = clock.wallMs()
     }
+    this.statements.beginRequest(database, principal)
     this.#cancellable = requestId
     this.signals.setRunning(thread, requestId, this.#startedWallMs)
   }
@@ -90,8 +96,9 @@ export class RunningRequest {
     this.#last.ms += ms
   }
 
-  /** Reports the times since the last report. */
+  /** Reports the times and the statements since the last report. */
   reportTimes(): void {
+    this.statements.flush()
     if (this.#times.size === 0) return
     this.#options.report({ kind: 'sqlTime', times: [...this.#times.values()] })
     this.#times.clear()

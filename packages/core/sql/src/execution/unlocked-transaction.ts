@@ -18,6 +18,7 @@ import {
 import { KeyQueue, parseKey, type SpareKeys } from './key-ranges.ts'
 import type { PrivateConnection, PrivateConnections } from './private-connections.ts'
 import type { FirstRun } from './recorded-inputs.ts'
+import type { StatementRecorder } from './statement-recorder.ts'
 
 type TakeKey = NonNullable<FirstRun['takeKey']>
 
@@ -34,6 +35,7 @@ export interface UnlockedHost {
   readonly owner: object
   readonly connections: PrivateConnections
   readonly spareKeys: SpareKeys
+  readonly statements?: StatementRecorder | undefined
   /** Begins to write on the newest committed version. It opens `slot.connection` if necessary. */
   begin(slot: { connection: Connection | undefined }): PrivateWriter | SlowPath
 }
@@ -65,14 +67,17 @@ export class UnlockedTransaction implements UnlockedWriter {
     statement: Statement,
     log: readonly LoggedStatement[],
   ): ReturnType<UnlockedWriter['attempt']> {
-    const { connections, owner } = this.#host
+    const { connections, owner, statements } = this.#host
     const attached = (this.#attached ??= {
       slot: connections.take(owner, () => this.release()),
       applied: 0,
     })
+    statements?.beginAttempt('unlocked')
     const attempt = connections.use(attached.slot, () => this.#step(attached, statement, log))
+    statements?.endAttempt(typeof attempt !== 'string')
     if (attempt !== 'again' && typeof attempt === 'string') this.release()
-    return attempt
+    if (!statements || typeof attempt === 'string') return attempt
+    return { ...attempt, statement: { ...attempt.statement, isCounted: true } }
   }
 
   keysToReserve(): readonly KeyRequest[] {

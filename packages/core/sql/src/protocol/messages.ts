@@ -115,7 +115,7 @@ export type ReaderReport = Extract<
       | 'stepped'
       | 'rolledBack'
       | 'transactionEnded'
-      | 'slowStatement'
+      | 'statementCounts'
       | 'sqlTime'
   }
 >

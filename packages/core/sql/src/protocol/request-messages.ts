@@ -11,6 +11,7 @@ import type {
   PinnedSnapshot,
   TableList,
 } from '@quorumlite/wire'
+import type { StatementCountsReport } from './statistics-messages.ts'
 
 // Requests of clients: writes, interactive transactions, queries, and exports.
 
@@ -47,7 +48,7 @@ export type RequestReport =
   | ReadDelayed
   | ExportChunkReport
   | FetchedPagesReport
-  | SlowStatementReport
+  | StatementCountsReport
   | SqlTimeReport
 
 /**
@@ -415,17 +416,6 @@ export interface SqlTime {
   readonly database: number
   readonly principal: number
   ms: number
-}
-
-/** A statement has run for `slowStatementMs` or longer, whether it succeeded or not. */
-export interface SlowStatementReport {
-  readonly kind: 'slowStatement'
-  readonly database: number
-  /** The SQL text, or only its beginning if `isTruncated`. */
-  readonly sql: string
-  readonly isTruncated: boolean
-  readonly parameterCount: number
-  readonly durationMs: number
 }
 
 /** Reads pages for the page cache of a driver. */

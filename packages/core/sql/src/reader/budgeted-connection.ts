@@ -193,6 +193,7 @@ export class BudgetedConnection {
     // The time limit cannot stop a function in JavaScript.
     if (statement.mayCallFunction || !statement.readonly) return 'unsuitable_sql'
     engine.setTimeLimit(READ_BUDGET.runMs)
+    statement.observeRun()
     bindParameters(statement, text.parameters)
     // SQLite reports the end only when it is asked for a further row.
     const { rowCount, cells, done } = statement.stepCells(READ_BUDGET.rowsMax + 1, bytesMax)

@@ -51,10 +51,20 @@ export class BudgetedReader {
   }
 
   /** Returns all rows of a query on the store at `address`, or why the workers have to run it. */
-  query(database: number, address: StoreAddress, statement: Statement): BudgetedRows | SlowPath {
+  query(
+    database: number,
+    address: StoreAddress,
+    statement: Statement,
+    principal?: number,
+  ): BudgetedRows | SlowPath {
     if (statement.describe) return 'option'
     if (statement.parameters.cells.length > this.#budget.bytesMax) return 'large_request'
-    return this.#use(database, address, ({ connection }) => connection.query(statement))
+    const { statements } = this.#budget
+    statements?.beginRequest(database, principal)
+    statements?.beginAttempt()
+    const rows = this.#use(database, address, ({ connection }) => connection.query(statement))
+    statements?.endAttempt(!isSlowPath(rows))
+    return rows
   }
 
   /**

@@ -102,7 +102,14 @@ export class BudgetedTransactions {
     this.#store = store
     this.#storeId = storeId
     const spareKeys = new SpareKeys(budget.clock)
-    this.#unlocked = { owner: this, connections, spareKeys, begin: (it) => this.#beginPrivate(it) }
+    const { statements } = budget
+    this.#unlocked = {
+      owner: this,
+      connections,
+      spareKeys,
+      statements,
+      begin: (it) => this.#beginPrivate(it),
+    }
   }
 
   get isIdle(): boolean {
@@ -225,7 +232,9 @@ export class BudgetedTransactions {
   #read(version: OpenVersion, statement: Statement): LocalOutcome | SlowPath {
     assert(version.users > 0, 'a version is read only while it is pinned')
     const { connection, runner, lostBy } = version
+    this.#budget.statements?.beginAttempt()
     const outcome = lostBy ?? this.#run(connection, runner, statement)
+    this.#budget.statements?.endAttempt(!isSlowPath(outcome))
     if (isSlowPath(outcome) && (connection.closed || connection.autocommit))
       version.lostBy = outcome
     return outcome

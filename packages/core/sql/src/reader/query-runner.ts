@@ -1,6 +1,7 @@
 import { freeBuffer } from '@quorumlite/runtime'
 import { SqliteError, type CellBatch, type Connection, type Statement } from '@quorumlite/sqlite'
 import {
+  type Failure,
   limitExceeded,
   rowChunkCount,
   QuorumliteError,
@@ -57,6 +58,7 @@ export class QueryRunner {
         return pool.release(connection)
       }
       const statement = prepareQuery(connection, text)
+      if (isOfClient(owner)) statement.observeRun()
       const hasTypes = text.columnTypes === true
       const stepped = { requestId, index, owner, statement, hasTypes }
       const { done, bytes } = this.#stepSlice(stepped)
@@ -74,7 +76,7 @@ export class QueryRunner {
     } catch (error) {
       this.#services.running.end()
       if (connection) pool.release(connection)
-      this.#refuse(requestId, error, text.sql)
+      this.#countFailure(owner, text, this.#refuse(requestId, error, text.sql))
     }
   }
 
@@ -82,7 +84,26 @@ export class QueryRunner {
    * Runs a query that ends within one slice and the engine's time limit. Otherwise returns false,
    * without any report. Only the SQL worker calls it, so no commit is published meanwhile.
    */
-  tryShort(requestId: number, pool: ConnectionSource, text: StatementText): boolean {
+  tryShort(
+    requestId: number,
+    pool: ConnectionSource,
+    text: StatementText,
+    owner: RequestOwner,
+  ): boolean {
+    const { statements } = this.#services.running
+    statements.beginRequest(owner.database, owner.principal)
+    statements.beginAttempt()
+    const isAnswered = this.#runShort(requestId, pool, text, owner)
+    statements.endAttempt(isAnswered)
+    return isAnswered
+  }
+
+  #runShort(
+    requestId: number,
+    pool: ConnectionSource,
+    text: StatementText,
+    owner: RequestOwner,
+  ): boolean {
     const { sliceRowsMax } = this.#services.limits
     const { index } = this.#services.versions
     let connection: Connection | undefined
@@ -93,13 +114,14 @@ export class QueryRunner {
         return true
       }
       const statement = prepareQuery(connection, text)
+      if (isOfClient(owner)) statement.observeRun()
       const batch = statement.stepCells(sliceRowsMax, ROWS_CHUNK_BYTES)
       if (batch.done)
         this.#reportRows(requestId, index, statement, batch, text.columnTypes === true)
       return batch.done
     } catch (error) {
       if (error instanceof SqliteError && error.interruptedBy === 'time-limit') return false
-      this.#refuse(requestId, error, text.sql)
+      this.#countFailure(owner, text, this.#refuse(requestId, error, text.sql))
       return true
     } finally {
       if (connection) pool.release(connection)
@@ -259,10 +281,20 @@ export class QueryRunner {
     this.#services.snapshots.remove(query)
   }
 
-  #refuse(requestId: number, error: unknown, sql: string): void {
+  #refuse(requestId: number, error: unknown, sql: string): Failure {
     const failure = toStatementFailure(error, { sql, readOnly: true })
     this.#services.report({ kind: 'refused', requestId, failure })
+    return failure
   }
+
+  #countFailure(owner: RequestOwner, { sql }: StatementText, why: Failure): void {
+    if (isOfClient(owner)) this.#services.running.statements.fail(sql, why)
+  }
+}
+
+/** False for the node's own queries, which statistics leave out. */
+function isOfClient({ stream }: RequestOwner): boolean {
+  return stream !== undefined
 }
 
 /**

@@ -95,6 +95,7 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
     } catch (error) {
       running.end()
       const refusal = toStatementFailure(error, { sql: statement.sql, readOnly: true })
+      running.statements.fail(statement.sql, refusal)
       report({ kind: 'refused', requestId, failure: refusal })
       if (!this.#connection.closed && !this.#connection.autocommit) return
       transactions.end(

@@ -12,7 +12,6 @@ import { OpenTransactions } from '../execution/open-transactions.ts'
 import type { TimeLimit } from '../execution/request-timer.ts'
 import { RunningRequest } from '../execution/running-request.ts'
 import { Scheduler } from '../execution/scheduler.ts'
-import { reportSlowStatements } from '../execution/detect-slow-statements.ts'
 import { threadOfReader, ThreadSignals } from '../execution/thread-signals.ts'
 import { VersionHistory } from '../execution/version-history.ts'
 import type { ReaderBegin, ReaderCommand, ReaderReport } from '../protocol/messages.ts'
@@ -51,6 +50,7 @@ export class ReaderService {
       signals: new ThreadSignals(signals),
       thread: threadOfReader(reader),
       clock,
+      limits,
       report,
     })
     const scheduler = new Scheduler(clock, limits.sliceMs, rethrow, () => {
@@ -86,7 +86,7 @@ export class ReaderService {
     engine.setOnPoll(() => running.isCancelled)
     setTimeLimit(readerTimeLimit(limits))
     engine.setMemoryLimit(limits.readerMemoryBytesMax)
-    reportSlowStatements(engine, limits.slowStatementMs, report)
+    running.statements.observe(engine)
     port.onBatch((batch) => scheduler.runAll(batch, (command) => this.#handle(command)))
   }
 

@@ -348,7 +348,7 @@ class ReaderThread implements ThreadLoad {
   }
 
   #onReport(report: ReaderReport): void {
-    if (report.kind === 'slowStatement') return this.#report(report)
+    if (report.kind === 'statementCounts') return this.#running.statements.merge(report)
     if (report.kind === 'sqlTime') {
       for (const { database, principal, ms } of report.times)
         this.#running.addTime(database, principal, ms)

@@ -14,6 +14,7 @@ import { QuorumliteError, type SlowPath } from '@quorumlite/wire'
 import { isUnreadable, RowError } from '../execution/errors.ts'
 import type { VersionHistory } from '../execution/version-history.ts'
 import { FastDiskReads } from './fast-disk-reads.ts'
+import type { StatementRecorder } from '../execution/statement-recorder.ts'
 
 export const READ_BUDGET = {
   /** The time for running a query. */
@@ -58,6 +59,8 @@ export interface ThreadBudgetOptions {
   readonly readsDisk: 'never' | 'while it is fast'
   /** The counters of the page cache, if the engine reads from one. */
   readonly cacheReads?: { readonly misses: number }
+  /** Counts the statements of the engine from now on. */
+  readonly statements?: StatementRecorder | undefined
 }
 
 /** Runs the work of all connections of one thread within `READ_BUDGET`. */
@@ -66,10 +69,21 @@ export class ThreadBudget {
   readonly versions: VersionHistory
   readonly clock: Clock
   readonly bytesMax: number
+  readonly statements: StatementRecorder | undefined
   readonly #pages: FastDiskReads | undefined
   readonly #cacheReads: ThreadBudgetOptions['cacheReads']
 
-  constructor({ engine, versions, clock, bytesMax, readsDisk, cacheReads }: ThreadBudgetOptions) {
+  constructor({
+    engine,
+    versions,
+    clock,
+    bytesMax,
+    readsDisk,
+    cacheReads,
+    statements,
+  }: ThreadBudgetOptions) {
+    this.statements = statements
+    statements?.observe(engine)
     this.engine = engine
     this.versions = versions
     this.clock = clock

@@ -124,11 +124,8 @@ export class ReadRouter {
       this.#services.snapshots.allowRemote(store, time.durationMs)
   }
 
-  #tryShort(
-    { requestId, database, principal }: QueryCommand,
-    readers: Database['readers'],
-    statement: Statement,
-  ): boolean {
+  #tryShort(command: QueryCommand, readers: Database['readers'], statement: Statement): boolean {
+    const { requestId, database, principal } = command
     const { limits, scheduler, running } = this.#services
     const engine = this.#engine
     const { traps } = engine
@@ -137,7 +134,7 @@ export class ReadRouter {
     if (principal && deficits.has(`principal ${principal}`)) return false
     const startedMs = scheduler.clock.nowMs()
     engine.setTimeLimit(limits.shortReadMs)
-    const isAnswered = this.#queries.tryShort(requestId, readers, statement)
+    const isAnswered = this.#queries.tryShort(requestId, readers, statement, command)
     engine.setTimeLimit(limits.statementTimeLimitMs, 'statementTimeLimitMs')
     const tookMs = scheduler.clock.nowMs() - startedMs
     running.addTime(database, principal ?? 0, tookMs)

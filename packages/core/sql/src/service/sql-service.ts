@@ -26,7 +26,6 @@ import { RecentCommits } from '../execution/recent-commits.ts'
 import { RunningRequest } from '../execution/running-request.ts'
 import { Scheduler } from '../execution/scheduler.ts'
 import { SizeLimits } from '../execution/size-limit-settings.ts'
-import { reportSlowStatements } from '../execution/detect-slow-statements.ts'
 import { SQL_WORKER_THREAD, ThreadSignals } from '../execution/thread-signals.ts'
 import { VersionHistory } from '../execution/version-history.ts'
 import type { SendReport, SqlCommand, SqlReport } from '../protocol/messages.ts'
@@ -106,7 +105,13 @@ export class SqlService {
     this.#report = report
     this.#scheduler = scheduler
     const signals = new ThreadSignals()
-    const running = new RunningRequest({ signals, thread: SQL_WORKER_THREAD, clock, report })
+    const running = new RunningRequest({
+      signals,
+      thread: SQL_WORKER_THREAD,
+      clock,
+      limits,
+      report,
+    })
     this.#running = running
     engine.setOnPoll(() => running.isCancelled)
 
@@ -183,7 +188,7 @@ export class SqlService {
     this.#exports = new DatabaseExports(readServices, memory, report)
     this.#reads = new ReadRouter(engine, readServices, databases, this.#queries, threads)
 
-    reportSlowStatements(engine, limits.slowStatementMs, report)
+    running.statements.observe(engine)
     port.onBatch((batch) => scheduler.runAll(batch, (command) => this.#receive(command)))
     port.onClosed(() => this.close())
     scheduler.run(() => this.#start(limits, steps))

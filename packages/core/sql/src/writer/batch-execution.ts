@@ -159,6 +159,7 @@ export function executeBatch(
       statementIndex === undefined ? source : { ...source, statementIndex },
     )
     writer.rollback()
+    if (sql !== undefined) rules.running.statements.fail(sql, failure)
     return failedOutcome(failure)
   }
 }

@@ -487,6 +487,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
         const { connection } = this.#writer
         const { limits, scheduler, running, unsentResults, shortWrites } = this.services
         const batch = task.writes[0]!
+        running.statements.beginAttempt()
         const outcome = shortWrites.limit(startedMs, (ms) =>
           executeBatch(connection, batch, {
             budget: unsentResults.budgetFor(task, batch.statements[0]),
@@ -498,6 +499,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
           }),
         )
         running.protect()
+        running.statements.endAttempt(!outcome.needsThread, scheduler.clock.nowMs() - startedMs)
         if (!outcome.needsThread) this.conclude(task, outcome)
         else if (task.runsAgain || !shortWrites.wasStarved) this.#move(task)
         else this.#queue.putBack(Object.assign(task, { runsAgain: true }))

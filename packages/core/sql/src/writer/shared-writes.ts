@@ -40,6 +40,7 @@ export class SharedWrites {
     const requests = tasks.flatMap(({ writes }) => writes.map(soleStatement))
     if (requests.length < 2) return false
     const startedMs = scheduler.clock.nowMs()
+    running.statements.beginAttempt()
     const { results, failedAt, isLong, stopped } = shortWrites.limit(startedMs, () =>
       executeShared(this.#writer.connection, requests, {
         isOver: () => scheduler.isSliceOver,
@@ -48,6 +49,7 @@ export class SharedWrites {
       }),
     )
     running.end()
+    running.statements.endAttempt(failedAt === undefined, scheduler.clock.nowMs() - startedMs)
     // The time is charged to the write that ran last, because a slow write ends the time slice.
     const last = queue.taskOf(failedAt ?? results.length - 1)
     if (last) this.#host.services.deficits.chargeWrite(last.task, startedMs)

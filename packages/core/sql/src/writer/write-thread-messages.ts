@@ -1,14 +1,10 @@
 import type { OverlayChanges, StoreAddress } from '@quorumlite/sqlite'
 import type { Failure, Statement, StatementBatch, KeyRange } from '@quorumlite/wire'
 import type { TimeLimit } from '../execution/request-timer.ts'
-import type {
-  RequestOwner,
-  SlowStatementReport,
-  SqlTimeReport,
-  UploadedFile,
-} from '../protocol/request-messages.ts'
+import type { RequestOwner, SqlTimeReport, UploadedFile } from '../protocol/request-messages.ts'
 import type { WriteOutcome } from './batch-execution.ts'
 import type { StepOutcome } from './step-outcome.ts'
+import type { StatementCountsReport } from '../protocol/statistics-messages.ts'
 
 /** What a write thread needs to know of a write. */
 export interface LongWriteSetup {
@@ -81,5 +77,5 @@ export type WriteThreadAnswer = WriteThreadAnswers[keyof WriteThreadAnswers]
 
 export type WriteThreadReport =
   | { readonly kind: 'answer'; readonly answer: WriteThreadAnswer }
-  | SlowStatementReport
+  | StatementCountsReport
   | SqlTimeReport

@@ -185,7 +185,7 @@ export class WriteThread {
   #onReport(report: WriteThreadReport): void {
     const { running } = this.#options
     if (this.#isTerminated) return
-    if (report.kind === 'slowStatement') return this.#options.report(report)
+    if (report.kind === 'statementCounts') return running.statements.merge(report)
     if (report.kind === 'answer')
       return (this.#listeners.shift() as ((answer: WriteThreadAnswer) => void) | undefined)?.(
         report.answer,

@@ -68,6 +68,8 @@ export interface Statement extends Disposable {
    * names[i]. Throws ParameterError if the cells do not fit the statement's parameters.
    */
   bindCells(cells: Uint8Array, names?: readonly string[]): void
+  /** Reports the next run to the engine's `RunObserver`. */
+  observeRun(): void
   /** Like `bindCells`, but takes JavaScript values. */
   bind(parameters: SqlParameters): void
   /** Runs the statement to its end, discards rows, and resets it. */

@@ -41,6 +41,7 @@ import type { IntegerMode, SqlParameter, SqlParameters, SqlValue } from './value
 export interface StatementConnection {
   readonly runtime: Runtime
   readonly storeName: string
+  readonly writable: boolean
   readonly integers: IntegerMode
   /**
    * Updates the connection's autocommit state, change count and last rowid from the header of the
@@ -98,8 +99,13 @@ export class WasmStatement implements Statement {
     this.mayCallFunction = this.#runtime.engineFunctions?.mayBeCalledBy(sql) ?? false
     const parameterCount = this.#runtime.exports.sqlite3_bind_parameter_count(pointer)
     this.parameterCount = parameterCount
-    const timed = { store: connection.storeName, sql, parameterCount }
-    this.#timer = new StatementTimer(this.#runtime.interrupts, timed)
+    this.#timer = new StatementTimer(this.#runtime.interrupts, {
+      store: connection.storeName,
+      sql,
+      parameterCount,
+      isReadOnly: this.#runtime.exports.sqlite3_stmt_readonly(pointer) !== 0,
+      isOnWritableConnection: connection.writable,
+    })
   }
 
   get closed(): boolean {
@@ -170,6 +176,10 @@ export class WasmStatement implements Statement {
     this.#bind(pointer, { address, bytes: ordered.length })
   }
 
+  observeRun(): void {
+    this.#timer.observeNext()
+  }
+
   bind(parameters: SqlParameters): void {
     this.#bind(this.usePointer(), this.#encode(parameters))
   }
@@ -230,10 +240,14 @@ export class WasmStatement implements Statement {
     const pointer = this.usePointer()
     const { exports, interrupts } = this.#runtime
     interrupts.begin()
+    if (!this.#running) this.#timer.observeNext()
+    this.#timer.beforeCall()
     this.#isExecuting = true
     const code = exports.ql_step(pointer)
     this.#isExecuting = false
     this.#running = code === SQLITE_ROW
+    this.#timer.addRows(Number(this.#running), 0)
+    this.#timer.afterCall(this.#running, !this.#running && code !== SQLITE_DONE)
     this.#connection.invalidateState()
     if (this.#closed !== undefined) {
       exports.sqlite3_finalize(pointer)
@@ -360,7 +374,14 @@ export class WasmStatement implements Statement {
     const { exports, interrupts } = this.#runtime
     if (bytes > 0) this.#bound = true
     interrupts.begin()
-    return this.#readOutput(exports.ql_query(pointer, address, bytes, maxRows, BATCH_BYTES) >>> 0)
+    this.#timer.beforeCall()
+    let output: Pointer | undefined
+    try {
+      const written = exports.ql_query(pointer, address, bytes, maxRows, BATCH_BYTES)
+      return (output = this.#readOutput(written >>> 0))
+    } finally {
+      this.#timer.afterCall(this.#running, output === undefined)
+    }
   }
 
   #pointerForStep(maxRows: number): Pointer {
@@ -380,11 +401,17 @@ export class WasmStatement implements Statement {
 
   #timed<T>(call: () => T): T {
     this.#runtime.interrupts.begin()
+    this.#timer.beforeCall()
+    let hasFailed = true
     try {
       const functions = this.#runtime.engineFunctions
-      return functions ? functions.run(this.#connection, this.mayCallFunction, call) : call()
+      const result = functions
+        ? functions.run(this.#connection, this.mayCallFunction, call)
+        : call()
+      hasFailed = false
+      return result
     } finally {
-      this.#timer.afterCall(this.#running)
+      this.#timer.afterCall(this.#running, hasFailed)
     }
   }
 
@@ -398,6 +425,8 @@ export class WasmStatement implements Statement {
     this.#connection.readState(output, this)
     this.#running = code === SQLITE_ROW
     if (code !== SQLITE_ROW && code !== SQLITE_DONE && code !== SQLITE_OK) throw this.#error(code)
+    const word = output >>> 2
+    this.#timer.addRows(heap.i32[word + 1]!, this.#running ? 0 : heap.i32[word + 6]!)
     return output
   }
 

@@ -6,7 +6,7 @@ import { DefinedFunctions } from '../functions/defined-functions.ts'
 import type { FunctionDefinition } from '../functions/definition-types.ts'
 import { type Pointer, PAGE_BYTES } from '../module/abi.ts'
 import type { StatementInputs } from '../module/instantiate.ts'
-import type { TimedStatement } from '../module/interrupts.ts'
+import type { RunObserver } from '../module/run-observer.ts'
 import { type PageStoreOwner, WasmPageStore } from '../page-store/wasm-page-store.ts'
 import type { PageSource, Runtime } from '../module/runtime.ts'
 import type { WebAssemblyMemory, WebAssemblyModule } from '../module/web-assembly.ts'
@@ -128,13 +128,8 @@ export interface EngineBase extends Disposable {
   withInputs<T>(inputs: StatementInputs, run: () => T): T
   /** Replaces the option `onPoll`: statements are interrupted while it returns true. */
   setOnPoll(onPoll: () => boolean): void
-  /**
-   * Reports the duration of statements: calls `listener` after `run`, `runMany` or the last step of
-   * a statement, also after an error. Durations come from the clock of the time limit, so a time
-   * limit must be set, and most statements of less than a thousand steps are not reported. The
-   * listener must not use the engine.
-   */
-  timeStatements(listener: (statement: TimedStatement) => void): void
+  /** Sets the observer of the runs for which `Statement.observeRun` is called. */
+  observeRuns(observer: RunObserver): void
 }
 
 export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
@@ -260,8 +255,8 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
     this.#runtime.interrupts.onPoll = onPoll
   }
 
-  timeStatements(listener: (statement: TimedStatement) => void): void {
-    this.#runtime.interrupts.onTimed = listener
+  observeRuns(observer: RunObserver): void {
+    this.#runtime.interrupts.observer = observer
   }
 
   [Symbol.dispose](): void {

@@ -3,6 +3,7 @@
 // `watchdog` from its loops.
 import { type InterruptReason, SqliteError } from '../errors.ts'
 import { SQLITE_INTERRUPT } from './abi.ts'
+import type { RunObserver } from './run-observer.ts'
 
 /**
  * An overdue run may continue for this many calls of `watchdog`, about a millisecond in all. Most
@@ -16,18 +17,9 @@ export interface InterruptSources {
   readonly monotonicMs: () => number
 }
 
-/** A run of a statement that has ended. */
-export interface TimedStatement {
-  /** The name of the page store that the statement ran on. */
-  readonly store: string
-  readonly sql: string
-  readonly parameterCount: number
-  /** Time in SQLite, from the first poll of each call. */
-  readonly durationMs: number
-}
-
 export class Interrupts {
-  onTimed: ((statement: TimedStatement) => void) | undefined = undefined
+  readonly monotonicMs: () => number
+  observer: RunObserver | undefined = undefined
   onPoll: (() => boolean) | undefined
   timeLimitMs: number | undefined = undefined
   timeLimitName: string | undefined = undefined
@@ -52,6 +44,7 @@ export class Interrupts {
 
   constructor(sources: InterruptSources) {
     this.#sources = sources
+    this.monotonicMs = sources.monotonicMs
     this.onPoll = sources.onPoll
   }
 
@@ -66,14 +59,6 @@ export class Interrupts {
     this.#watchdogCalls = 0
     this.#overdueCalls = 0
     this.#reason = undefined
-  }
-
-  /**
-   * The time since the first poll of this run. It is 0 before that poll, or if there is no time
-   * limit.
-   */
-  get elapsedMs(): number {
-    return this.#startedMs === undefined ? 0 : this.#sources.monotonicMs() - this.#startedMs
   }
 
   /** The error of a run that was interrupted. */

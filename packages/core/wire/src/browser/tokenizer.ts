@@ -30,7 +30,7 @@ const TOKEN = new RegExp(
 const BLANKS = /(?:[ \t\n\f\r][ \t-\r]*|[;\ufeff]|--[^\n]*|\/\*[^]*?\*\/){1,1000}/y
 
 /** Returns the token that begins at `start`; undefined at the end of the text. */
-function tokenAt(sql: string, start: number): SqlToken | undefined {
+export function tokenAt(sql: string, start: number): SqlToken | undefined {
   TOKEN.lastIndex = start
   const [text, blank, opening, number, word] = TOKEN.exec(sql) ?? []
   if (text === undefined) return undefined

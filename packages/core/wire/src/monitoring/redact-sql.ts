@@ -1,18 +1,10 @@
-import { tokenize } from '../browser/tokenizer.ts'
+import { normalizeSql, withEllipsis } from './sql-normalizer.ts'
 
 const LENGTH_MAX = 2_000
 
-/**
- * SQL for logs and traces: in one line of limited length, without comments, and with `?` for each
- * text, blob and number.
- */
-export function redactSql(sql: string): string {
-  let redacted = ''
-  let wasBlank = false
-  for (const { kind, text } of tokenize(sql.slice(0, LENGTH_MAX))) {
-    if (kind !== 'blank') redacted += (wasBlank ? ' ' : '') + (kind === 'literal' ? '?' : text)
-    wasBlank = kind === 'blank' && redacted !== ''
-  }
-  // The cut may have split a surrogate pair, whose first half is removed.
-  return sql.length > LENGTH_MAX ? `${redacted.replace(/[\ud800-\udbff]$/, '')}…` : redacted
+/** SQL for logs and traces: its normalized beginning. The time does not grow with its length. */
+export function redactSql(sql: string, lengthMax: number = LENGTH_MAX): string {
+  const isPartial = sql.length > lengthMax
+  const redacted = normalizeSql(sql.slice(0, lengthMax), { isPartial })
+  return isPartial ? withEllipsis(redacted) : redacted
 }

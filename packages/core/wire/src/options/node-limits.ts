@@ -63,6 +63,8 @@ export const STABLE_LIMITS = {
   snapshotBytesPerSecond: [128 * MIB, 32 * KIB] as Setting,
   /** Statements that spend at least this long in SQLite are logged with their query plan. */
   slowStatementMs: [100, 1, Infinity] as Setting,
+  /** Number of normalized statements for which each node keeps statistics. 0 disables statement statistics. */
+  statementStatisticsMax: [5_000, 0, 100_000] as Setting,
   /** How long a non-voting member can be unreachable before it is removed, unless it is listed individually in `peers`. */
   memberExpiryMs: [HOUR, 1] as Setting,
   /** Caps the cluster version, so that an upgrade can be rolled back. */

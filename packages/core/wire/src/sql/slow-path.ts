@@ -7,7 +7,7 @@ export const SLOW_PATHS = {
   option: 'they use an option that prevents it',
   guest: 'the node runs in another process, which serves their reads',
   slow_statement:
-    'a statement is too slow; find it by setting limits.slowStatementMs to 1 and add an index, or give the process more CPU',
+    'a statement is too slow; find it with `quorumlite statements --sort mean` and add an index, or give the process more CPU',
   large_result: 'a result or value is too large; select fewer rows or columns',
   large_request:
     'their SQL and parameters are too large; write large values with execute() or batch()',

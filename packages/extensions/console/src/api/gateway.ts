@@ -3,7 +3,7 @@ import { Liveness } from './liveness.ts'
 import type { Resources } from './types.ts'
 
 /** The paths below `api/` that concern the members of one cluster. */
-const OF_CLUSTER = ['cluster', 'activity', 'slow-statements']
+const OF_CLUSTER = ['cluster', 'activity', 'statements', 'slow-statements']
 
 /** Longer than the gateway's default timeout, because the gateway's error names the cause. */
 const TIMEOUT_MS = 40_000
@@ -11,6 +11,7 @@ const TIMEOUT_MS = 40_000
 const STATUS_TIMEOUT_MS = 4_000
 
 export interface RequestOptions {
+  readonly query?: Readonly<Record<string, string>> | undefined
   readonly body?: object | undefined
   readonly signal?: AbortSignal | undefined
   /** Whether the request must not run twice. */
@@ -42,9 +43,12 @@ export class Gateway {
   async get<Path extends keyof Resources>(
     path: Path,
     signal?: AbortSignal,
+    query?: RequestOptions['query'],
   ): Promise<Resources[Path]> {
     const timeoutMs = path === 'cluster' ? STATUS_TIMEOUT_MS : TIMEOUT_MS
-    return readJson(await this.fetch('GET', ['api', ...path.split('/')], { signal, timeoutMs }))
+    return readJson(
+      await this.fetch('GET', ['api', ...path.split('/')], { query, signal, timeoutMs }),
+    )
   }
 
   /** Sends a change and parses its JSON response. `path` has the segments below `api/`. */
@@ -71,7 +75,7 @@ export class Gateway {
       headers,
       body: stream,
     } = await wait(
-      fetch(this.urlOf(path), {
+      fetch(this.urlOf(path, options.query), {
         method,
         headers: { ...this.headers(isChange), ...(body && { 'content-type': 'application/json' }) },
         body: body ? JSON.stringify(body) : null,
@@ -92,8 +96,9 @@ export class Gateway {
     throw this.toError(status, await response.text().catch(() => ''))
   }
 
-  urlOf(path: string[]): URL {
+  urlOf(path: string[], query?: RequestOptions['query']): URL {
     const url = new URL(path.map(encodeURIComponent).join('/'), this.#root)
+    url.search = String(new URLSearchParams(query))
     if (this.cluster && OF_CLUSTER.includes(path[1]!)) url.searchParams.set('cluster', this.cluster)
     return url
   }

@@ -81,6 +81,25 @@ export interface ActivityList {
   readonly unanswered: readonly number[]
 }
 
+export interface StatementStatistics {
+  readonly database: string
+  readonly sql: string
+  readonly calls: number
+  readonly totalMs: number
+  readonly meanMs: number
+  readonly maxMs: number
+  readonly rows: number
+  readonly errors: number
+  readonly writeLockMs: number
+  readonly plan: readonly string[]
+}
+
+export interface StatementList {
+  readonly statements: readonly StatementStatistics[]
+  readonly since: string
+  readonly unanswered: readonly number[]
+}
+
 export interface SlowStatement {
   readonly nodeId: number
   readonly database: string
@@ -156,6 +175,7 @@ export interface Resources {
     readonly obstacles: readonly string[]
   }
   readonly activity: ActivityList
+  readonly statements: StatementList
   readonly 'slow-statements': { readonly statements: readonly SlowStatement[] }
   readonly databases: { readonly databases: readonly Database[] }
   readonly principals: { readonly principals: readonly Principal[] }

@@ -95,6 +95,8 @@ export function endpoint<
   handle: (call: Call<v.InferOutput<Body>, v.InferOutput<Query>>) => Promise<Output<Result>>,
 ): Endpoint {
   const { body, query = v.object({}) } = description
+  const withCluster =
+    description.isOfCluster && v.object({ ...query.entries, ...CLUSTER_QUERY.entries })
   const answer: Endpoint['answer'] = async (c, gateway) => {
     const { exchange } = c.env
     if (description.isForReaders) {
@@ -103,7 +105,7 @@ export function endpoint<
       await c.var.caller.authorize(exchange, { role: 'read', database: database ?? ALL_DATABASES })
     } else if (typeof body === 'object')
       await c.var.caller.authorize(exchange, { role: 'admin', database: ALL_DATABASES })
-    checkQuery(c, Object.keys((description.isOfCluster ? CLUSTER_QUERY : query).entries))
+    checkQuery(c, Object.keys((withCluster || query).entries))
     const parsedQuery = validate(query, c.req.query())
     const { signal } = c.req.raw
     const name = description.isOfCluster && c.req.query('cluster')
@@ -131,7 +133,7 @@ export function endpoint<
     if (description.method === 'GET') exchange.hold(2 * text.length)
     return c.body(text, 200, { 'content-type': JSON_TYPE, 'cache-control': 'no-store' })
   }
-  return { ...description, ...(description.isOfCluster && { query: CLUSTER_QUERY }), answer }
+  return { ...description, ...(withCluster && { query: withCluster }), answer }
 }
 
 const CLUSTER_QUERY = v.object({

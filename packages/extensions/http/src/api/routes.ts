@@ -9,11 +9,13 @@ import { CLUSTER_ENDPOINTS } from './cluster.ts'
 import { DATABASE_ENDPOINTS } from './databases.ts'
 import { FLEET_ENDPOINTS } from './fleet.ts'
 import { LIVE_QUERY_ENDPOINTS } from './live-query.ts'
+import { STATEMENT_ENDPOINTS } from './statements.ts'
 
 const ENDPOINTS = {
   cluster: CLUSTER_ENDPOINTS,
   fleet: FLEET_ENDPOINTS,
   activity: ACTIVITY_ENDPOINTS,
+  statements: STATEMENT_ENDPOINTS,
   databases: DATABASE_ENDPOINTS,
   live: LIVE_QUERY_ENDPOINTS,
   changes: CHANGES_ENDPOINTS,

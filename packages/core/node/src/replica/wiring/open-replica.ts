@@ -6,7 +6,6 @@ import type { ReplicaContext } from '../raft/replica-context.ts'
 import { ReadConsistency } from '../reads/read-consistency.ts'
 import { describeStatus } from '../replica-status.ts'
 import { BOOTSTRAP_TERM, type Replica } from '../replica.ts'
-import { SlowStatementLog } from '../reporting/slow-statement-log.ts'
 import { type MetricSources, registerStateMetrics } from '../reporting/state-metrics.ts'
 import { Teardown } from '../teardown.ts'
 import { createPurges } from './create-purges.ts'
@@ -180,10 +179,10 @@ async function connectPeers({
 
 function createReplica(parts: Parts): Replica {
   const { options, teardown, core } = parts
-  const { nodeId, clock, random, limits, timing, metrics, onEvent } = parts.context
+  const { nodeId, clock, random, limits, timing, metrics } = parts.context
   const { raft, state, sql, published, checkpointer } = core
   const { databases, diskSpace, proposals, writes, readIndexes, reader, messages } = parts.requests
-  const { stalls, leases } = parts.requests
+  const { stalls, leases, statistics } = parts.requests
   const { leadership, membership } = parts.cluster
   const { snapshots, repair, scrubber } = parts.pages
   const memory = new MemoryMonitor(sql, clock, options.readProcessMemory)
@@ -233,10 +232,9 @@ function createReplica(parts: Parts): Replica {
     startMs: core.startMs,
   }
   registerStateMetrics(sources)
-  const slow = new SlowStatementLog({ sql, state, clock, onEvent })
   const currentMetrics: Replica['currentMetrics'] = () => ({
     metrics: metrics.collect(),
-    slowStatements: slow.statements,
+    slowStatements: statistics.slowStatements,
   })
   return {
     nodeId,
@@ -270,6 +268,7 @@ function createReplica(parts: Parts): Replica {
       ...options.nodeStatus(),
       unlistedVoters: withoutDatabases ? [] : membership.unlistedMajority(),
     }),
+    statements: statistics,
     currentMetrics,
     collectMetrics: () =>
       new Promise<void>((resolve) => memory.refresh(resolve)).then(currentMetrics),

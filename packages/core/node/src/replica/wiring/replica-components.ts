@@ -31,6 +31,8 @@ import { createReadLeases } from './create-read-leases.ts'
 import { createStallDetector } from './create-stall-detector.ts'
 import type { ReplicaCore } from './replica-core.ts'
 import type { ReplicaOptions } from './replica-options.ts'
+import { createStatistics } from './create-statistics.ts'
+import type { StatementStatistics } from '../../monitoring/statement-statistics.ts'
 
 export interface ReplicaComponents {
   readonly requests: RequestComponents
@@ -47,6 +49,7 @@ interface RequestComponents {
   readonly readIndexes: ReadIndexBatcher
   readonly leases: ReadLeases
   readonly reader: ReplicaReader
+  readonly statistics: StatementStatistics
   readonly messages: RaftMessageReceiver
   readonly stalls: StallDetector
 }
@@ -106,7 +109,15 @@ function buildRequests(
   // request of an earlier run of this node may still arrive.
   const firstContext = Math.floor(random.next() * 2 ** 51)
   const readIndexes = new ReadIndexBatcher(raft, clock, firstContext, timing.electionTimeoutMs)
-  const reader = new ReplicaReader({ sql, openReader, limits: context.limits, clock, onFailure })
+  const { statistics, statements } = createStatistics(context, core)
+  const reader = new ReplicaReader({
+    sql,
+    openReader,
+    limits: context.limits,
+    clock,
+    statements,
+    onFailure,
+  })
   const stalls = createStallDetector(context, core, { disk, storage }, databases)
   const leases = createReadLeases(context, options, core, { readIndexes, stalls, databases })
   const storeConflict = async (nodeId: number): Promise<void> => {
@@ -132,6 +143,7 @@ function buildRequests(
     readIndexes,
     leases,
     reader,
+    statistics,
     messages,
     stalls,
   }

@@ -66,6 +66,8 @@ const ROUTINE = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
   'checkTerm',
   'status',
   'metrics',
+  'statements',
+  'explainStatements',
   'listDatabases',
   'listAccess',
   'locate',

@@ -99,6 +99,13 @@ export function authorize(
       return undefined
     case 'metrics':
       return needsRole(principal, 'read', ALL_DATABASES)
+    // `handleStatisticsRequest` leaves out the databases that the principal may not see.
+    case 'statements':
+      return needsStatisticsRole(principal, value.database)
+    case 'explainStatements':
+      return needsStatisticsRole(principal, '')
+    case 'resetStatements':
+      return needsRole(principal, 'admin', value.database || ALL_DATABASES)
     case 'reportArchive':
     case 'listAccess':
     case 'exportAccess':
@@ -159,6 +166,19 @@ export function mayCancel(principal: Principal, owner: Principal, database: stri
  */
 export function maySee(principal: Principal, owner: Principal, database: string): boolean {
   return mayCancel(principal, owner, database) || hasRole(principal, 'read', ALL_DATABASES)
+}
+
+/** Statistics show the statements of all principals, so they need the same roles as their activity. */
+export function maySeeStatistics(principal: Principal, database: string): boolean {
+  return hasRole(principal, 'admin', database) || hasRole(principal, 'read', ALL_DATABASES)
+}
+
+/** With an empty name, the statistics of any one database are enough. */
+function needsStatisticsRole(principal: Principal, database: string): Refusal {
+  const names = database ? [database] : [...principal.grants.keys()]
+  if (names.some((name) => maySeeStatistics(principal, name))) return undefined
+  const message = `principal '${principal.name}' may not view statement statistics, which require the role 'admin' for the database or 'read' for all databases`
+  return new QuorumliteError('PERMISSION_DENIED', message)
 }
 
 function needsRole(principal: Principal, role: AccessRole, database: string): Refusal {

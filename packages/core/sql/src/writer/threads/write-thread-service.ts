@@ -24,7 +24,6 @@ import { skippingTo } from '../../execution/key-ranges.ts'
 import { RequestTimer } from '../../execution/request-timer.ts'
 import { encodeDone, ResultBudget, transferable } from '../../execution/result-encoding.ts'
 import { RunningRequest } from '../../execution/running-request.ts'
-import { reportSlowStatements } from '../../execution/detect-slow-statements.ts'
 import { threadOfReader, ThreadSignals } from '../../execution/thread-signals.ts'
 import { checkContent, requireEmpty } from '../../import/content-check.ts'
 import { adoptLeases, readLeases } from '../carried-leases.ts'
@@ -91,6 +90,7 @@ export class WriteThreadService implements CapacityErrors {
       signals: new ThreadSignals(signals),
       thread,
       clock,
+      limits,
       report,
     })
     this.#options = options
@@ -98,7 +98,7 @@ export class WriteThreadService implements CapacityErrors {
     engine.setOnPoll(() => running.isCancelled)
     const workingBytes = Math.min(WORKING_MEMORY_BYTES, limits.memoryBytesMax / 2)
     engine.setMemoryLimit(Math.max(limits.readerMemoryBytesMax, Math.floor(workingBytes)))
-    reportSlowStatements(engine, limits.slowStatementMs, report)
+    running.statements.observe(engine)
     port.onBatch((batch) => {
       for (const command of batch) {
         const answer = this.#handle(command)

@@ -84,6 +84,7 @@ export class TransactionStatements {
     around?: AroundStatement,
   ): StepOutcome {
     const writer = this.#writer
+    this.#running.statements.isReplay = statement.isCounted === true
     try {
       this.#beginCapture()
       const run = (): StatementResult => this.#runner.step(statement, budget, timer)
@@ -93,6 +94,7 @@ export class TransactionStatements {
     } catch (error) {
       this.#running.protect()
       const failure = toStatementFailure(error, { sql: statement.sql, capacity: this.#capacity })
+      this.#running.statements.fail(statement.sql, failure)
       const isIncomplete = RESULT_REFUSALS.has(failure.code) && !this.#readsOnly(statement.sql)
       const isBroken = wasStopped(failure) || DISK_FAULTS.has(failure.code) || writer.closed
       return { failure, endsTransaction: isIncomplete || isBroken || writer.autocommit }

@@ -71,6 +71,7 @@ export class UnlockedExecutor implements TransactionExecutor {
       owner: host,
       connections,
       spareKeys: host.spareKeys,
+      statements: host.services.running.statements,
       begin: (slot) => this.#beginPrivate(slot),
     })
     this.transaction = new WriteTransaction(host, begin, this)

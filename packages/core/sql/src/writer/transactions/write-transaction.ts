@@ -10,6 +10,7 @@ import type { GrowthLimits } from '../growth-limits.ts'
 import type { StepOutcome } from '../step-outcome.ts'
 import type { BeginTask } from '../writer-queue.ts'
 import type { WriterServices } from '../writer-services.ts'
+import { WriteLockTime } from './write-lock-time.ts'
 
 export type TransactionOwner = FromStream & Pick<BeginTask, 'cache'>
 
@@ -66,6 +67,7 @@ export class WriteTransaction implements OpenTransaction {
   readonly #host: TransactionHost
   readonly #owner: TransactionOwner
   readonly #deadline: TransactionDeadline
+  readonly #lockTime: WriteLockTime
   #executor: TransactionExecutor
   /** The time spent running the logs of the grant. */
   #logsMs = 0
@@ -79,7 +81,9 @@ export class WriteTransaction implements OpenTransaction {
     this.transaction = transaction
     this.#host = host
     this.#executor = executor
-    const { scheduler, limits, transactions } = host.services
+    const { scheduler, limits, transactions, running } = host.services
+    const isLocked = !executor.isUnlocked
+    this.#lockTime = new WriteLockTime(running.statements, scheduler.clock, host.database, isLocked)
     this.#deadline = new TransactionDeadline(
       scheduler,
       limits,
@@ -90,10 +94,15 @@ export class WriteTransaction implements OpenTransaction {
     transactions.add(this)
   }
 
-  step(requestId: number, statement: Statement): void {
+  step(requestId: number, given: Statement): void {
     const { unsentResults, report } = this.#host.services
+    // The holder of a token must not hide its statements from the statistics.
+    const statement =
+      given.isCounted && this.#owner.principal ? { ...given, isCounted: false } : given
+    this.#lockTime.endIdle()
     this.#executor.step(requestId, statement, (outcome) => {
       this.touch(false)
+      if (!this.#executor.isUnlocked) this.#lockTime.afterStatement(statement.sql)
       if ('result' in outcome) {
         const { result } = outcome
         unsentResults.add(requestId, this.#owner, result)
@@ -121,6 +130,7 @@ export class WriteTransaction implements OpenTransaction {
     if (grant) return this.#commitLogs(requestId, grant)
     this.#unregister()
     this.#executor.commit(requestId, (outcome) => {
+      this.#lockTime.endIdle()
       this.#host.reportExecuted(requestId, outcome)
       this.#host.onTransactionEnd(this)
     })
@@ -128,6 +138,7 @@ export class WriteTransaction implements OpenTransaction {
 
   rollback(): void {
     this.#executor.rollback()
+    this.#lockTime.endIdle()
     this.#unregister()
     this.#host.onTransactionEnd(this)
   }
@@ -137,8 +148,10 @@ export class WriteTransaction implements OpenTransaction {
    * driver then runs each transaction by itself, and so learns which one fails, and why.
    */
   #commitLogs(requestId: number, { logs, keepsWriteLock }: GrantLogs): void {
-    const { transactions, report, scheduler } = this.#host.services
+    const { transactions, report, scheduler, running } = this.#host.services
+    running.statements.beginAttempt()
     const refuse = (why: Failure): void => {
+      this.#lockTime.afterLogs(false)
       const lost = failure('TRANSACTION_LOST', why.message)
       transactions.end(this, lost)
       const refusal = why.code === 'TRANSACTION_CONFLICT' ? why : lost
@@ -151,6 +164,7 @@ export class WriteTransaction implements OpenTransaction {
     if (why) return refuse(why)
     executor.commit(requestId, (outcome) => {
       if (outcome.failed) return refuse(decodeRecordedFailure(outcome.result)!)
+      this.#lockTime.afterLogs(true)
       this.#host.reportExecuted(requestId, outcome)
       if (!keepsWriteLock) {
         this.#unregister()

@@ -1,0 +1,211 @@
+// Counts the statements of clients in one thread. A statement can run several times, and counts once:
+// - A run that may be repeated elsewhere belongs to an *attempt*, which is kept or discarded.
+// - A transaction that holds the write lock in the calling thread counts when the leader replays it.
+//   That covers page caches, without trusting their clients.
+// - A concurrent transaction counts where it runs first. Its replay adds only write lock time.
+
+import type { EngineBase, ObservedStatement, RunObserver } from '@quorumlite/sqlite'
+import { addTotals, type NodeLimits, type StatementTotals } from '@quorumlite/wire'
+import type { SlowRun, StatementCountsReport } from '../protocol/statistics-messages.ts'
+import { StatementCounter } from './statement-counter.ts'
+
+export interface StatementRecorderOptions {
+  readonly limits: Pick<NodeLimits, 'slowStatementMs' | 'statementStatisticsMax'>
+  readonly report: (report: StatementCountsReport) => void
+  /** Set for the thread of the application, whose writes are replayed by the leader. */
+  readonly isCallingThread?: boolean
+}
+
+/** The counters are reported without a `flush` when their texts reach this size. */
+const LISTED_UNITS_MAX = 1024 * 1024
+/** The size of a counter without its texts. */
+const COUNTER_UNITS = 1024
+
+export class StatementRecorder implements RunObserver {
+  /** Set while a statement runs that has been counted elsewhere. */
+  isReplay = false
+  readonly #options: StatementRecorderOptions
+  readonly #slowMs: number
+  /** False if only slow runs are recorded. */
+  readonly #countsAll: boolean
+  readonly #listed = new Map<string, StatementCounter>()
+  #listedUnits = 0
+  #slowRuns: SlowRun[] = []
+  #database = 0
+  #principal = 0
+  /** The statement of the present request that has run last. */
+  #last: ObservedStatement | undefined
+  #attempt: 'none' | 'ordinary' | 'unlocked' = 'none'
+  #tentative: StatementCounter | undefined
+  #tentativeCalls = 0
+  #tentativeMs = 0
+
+  constructor(options: StatementRecorderOptions) {
+    this.#options = options
+    this.#slowMs = options.limits.slowStatementMs
+    this.#countsAll = options.limits.statementStatisticsMax > 0
+  }
+
+  observe(engine: Pick<EngineBase, 'observeRuns'>): void {
+    if (this.#countsAll || this.#slowMs < Infinity) engine.observeRuns(this)
+  }
+
+  /** Attributes the statements that follow to a request. */
+  beginRequest(database: number, principal: number = 0): void {
+    this.#database = database
+    this.#principal = principal
+    this.#last = undefined
+    this.isReplay = false
+  }
+
+  /** With `unlocked`, the statements may write, but on a private connection. */
+  beginAttempt(kind: 'ordinary' | 'unlocked' = 'ordinary'): void {
+    if (this.#attempt !== 'none') this.endAttempt(false)
+    this.#attempt = kind
+  }
+
+  /** @param lockedMs how long the attempt has held the write lock, which its statements share */
+  endAttempt(isKept: boolean, lockedMs: number = 0): void {
+    const idleMs = Math.max(0, lockedMs - this.#tentativeMs) / (this.#tentativeCalls || 1)
+    for (let counter = this.#tentative; counter; counter = counter.leaveAttempt()) {
+      if (!isKept) continue
+      const { tentative } = counter
+      tentative.writeLockMs += idleMs * counter.tentativeRuns
+      addTotals(this.#list(counter).totals, tentative)
+    }
+    this.#attempt = 'none'
+    this.#tentative = undefined
+    this.#tentativeCalls = this.#tentativeMs = 0
+    if (!isKept && this.#slowRuns.length > 0) this.#slowRuns = []
+    this.#reportIfDue()
+  }
+
+  begin(statement: ObservedStatement): number | undefined {
+    const isReplayedLater = statement.isOnWritableConnection && this.#attempt !== 'unlocked'
+    if (isReplayedLater && this.#options.isCallingThread) return undefined
+    this.#last = statement
+    return this.#principal
+  }
+
+  end(statement: ObservedStatement): void {
+    const { durationMs } = statement
+    this.#last = statement
+    const isSlow = durationMs >= this.#slowMs && !this.isReplay
+    const counter = (this.#countsAll || isSlow) && this.#counterOf(statement)
+    if (!counter) return
+    const totals = this.#totalsOf(counter)
+    if (this.#attempt !== 'none') {
+      counter.tentativeRuns++
+      this.#tentativeCalls++
+      this.#tentativeMs += durationMs
+    }
+    if (statement.isOnWritableConnection && this.#attempt !== 'unlocked')
+      totals.writeLockMs += durationMs
+    if (!this.isReplay) {
+      totals.calls++
+      totals.totalMs += durationMs
+      if (durationMs > totals.maxMs) totals.maxMs = durationMs
+      if (statement.hasFailed) totals.errors++
+      else if (counter.hasPlan && !statement.isReadOnly) totals.rows += statement.rowsChanged
+      else totals.rows += statement.rowsReturned
+    }
+    if (isSlow) {
+      const { database, sql } = counter
+      this.#slowRuns.push({ database, sql, principal: statement.owner, durationMs })
+    }
+    this.#reportIfDue()
+  }
+
+  /** Counts the failure of a text of the present request, unless it was that of a run. */
+  fail(sql: string, { message }: { readonly message: string }): void {
+    const last = this.#last
+    this.#last = undefined
+    if (!this.#countsAll || this.isReplay || last?.hasFailed) return
+    const totals = this.#totalsOf(this.#list(StatementCounter.ofText(this.#database, sql, message)))
+    totals.errors++
+    if (!isTextOf(last, sql)) totals.calls++
+    this.#reportIfDue()
+  }
+
+  /** As `fail`, for `db.local`, whose reads are not requests. */
+  failLocally(database: number, sql: string, error: Error): void {
+    // The last run may be that of an earlier read.
+    if (!this.#last?.hasFailed || !sql.startsWith(this.#last.sql)) this.#last = undefined
+    this.#database = database
+    this.fail(sql, error)
+  }
+
+  /** Returns the counter of a text that has just run here or in a write thread, if it has a plan. */
+  find(database: number, sql: string): StatementCounter | undefined {
+    if (!this.#countsAll) return undefined
+    const memo = isTextOf(this.#last, sql) ? (this.#last?.memo as StatementCounter) : undefined
+    const counter = memo?.database === database ? memo : StatementCounter.ofText(database, sql)
+    return counter.hasPlan ? counter : undefined
+  }
+
+  addLockTime(counter: StatementCounter, ms: number): void {
+    this.#list(counter).totals.writeLockMs += ms
+    this.#reportIfDue()
+  }
+
+  /** Adds the report of another thread. */
+  merge({ counts, slowRuns }: StatementCountsReport): void {
+    for (const each of counts) addTotals(this.#list(new StatementCounter(each)).totals, each.totals)
+    for (const run of slowRuns) this.#slowRuns.push(run)
+    this.#reportIfDue()
+  }
+
+  /** Reports what was counted since the last report. */
+  flush(): void {
+    if (this.#listed.size === 0 || this.#attempt !== 'none') return
+    const counts = Array.from(this.#listed.values(), (counter) => counter.take()).filter(
+      ({ totals }) => totals.calls > 0 || totals.errors > 0 || totals.writeLockMs > 0,
+    )
+    const slowRuns = this.#slowRuns
+    this.#listed.clear()
+    this.#listedUnits = 0
+    this.#slowRuns = []
+    this.#options.report({ kind: 'statementCounts', counts, slowRuns })
+  }
+
+  #reportIfDue(): void {
+    if (this.#slowRuns.length > 0 || this.#listedUnits > LISTED_UNITS_MAX) this.flush()
+  }
+
+  #counterOf(statement: ObservedStatement): StatementCounter | undefined {
+    const known = statement.memo as StatementCounter | undefined
+    if (known?.isListed) return known
+    const counter = known ?? StatementCounter.ofCompiled(statement)
+    return (statement.memo = counter && this.#list(counter))
+  }
+
+  /** Returns the listed counter for the same normalized statement. */
+  #list(counter: StatementCounter): StatementCounter {
+    if (counter.isListed) return counter
+    const listed = this.#listed.get(counter.key)
+    if (listed) {
+      listed.sample ??= counter.sample
+      return listed
+    }
+    this.#listed.set(counter.key, counter)
+    this.#listedUnits += COUNTER_UNITS + counter.sql.length + (counter.sample?.sql.length ?? 0)
+    counter.isListed = true
+    return counter
+  }
+
+  #totalsOf(counter: StatementCounter): StatementTotals {
+    if (this.#attempt === 'none') return counter.totals
+    if (!counter.isTentative) {
+      counter.isTentative = true
+      counter.nextTentative = this.#tentative
+      this.#tentative = counter
+    }
+    return counter.tentative
+  }
+}
+
+/** A text can have comments and other statements before the compiled one, and blanks after it. */
+function isTextOf(statement: ObservedStatement | undefined, sql: string): boolean {
+  if (!statement) return false
+  return statement.sql === sql || sql.trimEnd().endsWith(statement.sql.trimEnd())
+}
