@@ -3,6 +3,7 @@
 
 /* The functions of ours that the patches call. */
 #include "sql/generated-keys.h"
+#include "sql/grants.h"
 #include "sql/planning.h"
 #include "sql/schema-steps.h"
 #include "sql/settings.h"
@@ -12,5 +13,6 @@
 #include "sqlite3-patched.c"
 
 /* The functions of ours that use SQLite's private structures and static functions. */
+#include "sql/grants-internals.h"
 #include "sql/schema-steps-internals.h"
 #include "sql/sqlite-internals.h"

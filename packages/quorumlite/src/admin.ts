@@ -14,12 +14,14 @@ export {
   type ClusterStatements,
   type ClusterStatus,
   type CreatedToken,
+  type GrantOptions,
   type MemberPurge,
   openCluster,
   type PrincipalInfo,
   PurgeError,
   type RolePolicy,
   type StatementStatistics,
+  type TableGrantInfo,
   type TokenInfo,
 } from '@quorumlite/cluster'
 export { dryRunMigrations, type DryRunOptions, type DryRunResult } from '@quorumlite/migrations'

@@ -46,6 +46,20 @@ test('tokens are created, used, replaced and revoked on the command line, over T
   expect(await run('principals', 'revoke', 'app', 'main', '--json')).toBe(
     '{"revoked":{"principal":"app","database":"main"}}',
   )
+  await ql.db.execute('create table u (id, "a,b", password); create view w as select * from u')
+  const grant = (...flags: string[]) => run('principals', 'grant', 'app', 'read', 'main', ...flags)
+  await expect(grant('--columns', 'id')).rejects.toThrow('requires exactly one --table')
+  await expect(grant('--table', 'u', '--columns', '')).rejects.toThrow('at least one column')
+  expect(await grant('--table', 'u', '--columns', 'id, "a,b"')).toBe(
+    'granted role read on main.u (id, a,b) to app',
+  )
+  await expect(db.query('select v from t')).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
+  await grant('--all-tables')
+  await run('principals', 'revoke', 'app', 'main', '--table', 'u', '--columns', 'password')
+  await run('principals', 'audit', 'app', 'on')
+  expect(await run('principals')).toMatch(
+    /\napp +read +main +u +id, a,b +on\napp +read +main +t +v +on$/,
+  )
   expect(await run('principals', 'remove', 'app')).toBe('removed app and its tokens')
   await expect(db.query('select 1')).rejects.toMatchObject({ code: 'AUTHENTICATION_FAILED' })
 })

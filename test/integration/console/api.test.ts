@@ -113,6 +113,7 @@ test('a token is created, sees only its own, and gets 401 everywhere after its r
   expect(await call(token, 'GET /me')).toEqual({
     name: 'bob',
     grants,
+    tableRoles: [],
     fleet: null,
     hasArchive: true,
   })
@@ -129,6 +130,13 @@ test('a token is created, sees only its own, and gets 401 everywhere after its r
     expect(await call(token, `GET ${path}`), path).toBe('401 AUTHENTICATION_FAILED')
   }
   await call(admin, 'DELETE /principals/bob/grants/main')
+  const scope = { database: 'first', table: 'note', columns: ['text'] }
+  await call(admin, 'POST /principals/bob/grant-table', { ...scope, role: 'read' })
+  await call(admin, 'PUT /principals/bob/audit', { audit: true })
+  expect(await call(admin, 'GET /principals')).toMatchObject({
+    principals: [{ name: 'ada' }, { audit: true, tableGrants: [{ ...scope, wholeTable: false }] }],
+  })
+  await call(admin, 'POST /principals/bob/revoke-table', scope)
   await call(admin, 'DELETE /principals/bob')
   expect(await call(admin, 'GET /principals')).toMatchObject({ principals: [{ name: 'ada' }] })
 })

@@ -5,6 +5,7 @@
 #include <stddef.h>
 
 #include "sql/connection.h"
+#include "sql/grants.h"
 
 #define COUNT(array) (sizeof array / sizeof *array)
 
@@ -144,7 +145,13 @@ static int authorize_function(ql_conn *conn, const char *name) {
   if (is_one_of(name, denied_functions, COUNT(denied_functions))) {
     return deny(conn, "%s() is not allowed", name, 0);
   }
-  return SQLITE_OK;
+  return ql_is_granted_function(conn->db, name) ? SQLITE_OK : deny(conn, QL_DENIED "to call %s()", name, 0);
+}
+
+/* Applies table grants to a PRAGMA for which authorize_pragma has returned `code`. */
+static int restrict_pragma(ql_conn *conn, int code, const char *name, const char *argument) {
+  if (code == SQLITE_DENY || !ql_is_restricted(conn->db) || ql_is_granted_pragma(name, argument)) return code;
+  return deny(conn, QL_DENIED "to run PRAGMA %s", name, 0);
 }
 
 static int authorize_module(ql_conn *conn, const char *module) {
@@ -211,7 +218,7 @@ int ql_authorize(void *context, int action, const char *a, const char *b, const 
       return authorize_function(conn, b);
 
     case SQLITE_PRAGMA:
-      return authorize_pragma(conn, a, b, schema);
+      return restrict_pragma(conn, authorize_pragma(conn, a, b, schema), a, b);
 
     case SQLITE_TRANSACTION:
     case SQLITE_SAVEPOINT:

@@ -4,6 +4,7 @@
 #include "base/bytes.h"
 #include "memory/heap.h"
 #include "base/wasm-imports.h"
+#include "sql/grants.h"
 #include "sql/planning.h"
 
 #define CLIENT_DATA "quorumlite"
@@ -68,6 +69,8 @@ int ql_conn_setup(sqlite3 *db, uint32_t flags) {
     code = sqlite3_create_function_v2(db, "changes", 0, SQLITE_UTF8 | SQLITE_INNOCUOUS, conn, changes_function, 0, 0, 0);
     if (code != SQLITE_OK) return code;
     code = sqlite3_create_function_v2(db, "last_insert_rowid", 0, SQLITE_UTF8 | SQLITE_INNOCUOUS, conn, last_rowid_function, 0, 0, 0);
+    if (code != SQLITE_OK) return code;
+    code = sqlite3_create_function_v2(db, "quorumlite_readable", -1, SQLITE_UTF8 | SQLITE_DIRECTONLY, 0, ql_sql_readable, 0, 0, 0);
     if (code != SQLITE_OK) return code;
     /* The authorizer is set only once, because setting it again makes SQLite recompile all
     ** statements. */

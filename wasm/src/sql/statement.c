@@ -3,6 +3,7 @@
 
 #include "base/bytes.h"
 #include "sql/connection.h"
+#include "sql/grants.h"
 #include "memory/heap.h"
 
 enum { CELL_NULL, CELL_INT32, CELL_INT64, CELL_DOUBLE, CELL_TEXT, CELL_BLOB };
@@ -23,6 +24,7 @@ void ql_set_row_limit(uint32_t bytes) { row_limit = bytes; }
 ** of the text, so that caches of statements and the logs of transactions keep it. */
 static void apply_quoting_rule(sqlite3 *db, const char *sql) {
   static const char mark[] = " /*legacy quotes*/";
+  sql = ql_skip_restriction(sql);
   while (*sql && *sql <= ' ') sql++;
   while (*sql >= 'A') sql++;
   ql_allow_quoted_strings(db, sql[0] == mark[0] && sql[1] == mark[1] && strncmp(sql, mark, sizeof mark - 1) == 0);

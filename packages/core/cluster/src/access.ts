@@ -23,11 +23,24 @@ import {
   type TokenUse,
 } from '@quorumlite/wire'
 import { askMembers, MEMBER_TIMEOUT_MS } from './ask-members.ts'
+import {
+  type GrantOptions,
+  resolveTableGrants,
+  type TableGrantInfo,
+  targetOf,
+  toTableGrant,
+  toTableRevocation,
+} from './table-grants.ts'
 
 /** A principal (a named client identity) and the roles granted to it. */
 export interface PrincipalInfo {
   readonly name: string
+  /** Its roles on whole databases. */
   readonly grants: readonly Grant[]
+  /** Its roles on single tables and views. Omitted if it has none. */
+  readonly tableGrants?: readonly TableGrantInfo[]
+  /** True if each of its statements produces an audit event. Omitted otherwise. */
+  readonly audit?: boolean
 }
 
 /** A token's metadata. The token itself is not stored and cannot be listed. */
@@ -92,25 +105,38 @@ export interface ClusterAccess {
    * Sets the role of a principal for one database, or for all databases if `database` is `*`.
    * Creates the principal if it does not exist. Dropping a database deletes its grants.
    *
-   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_ARGUMENT,
-   *   LIMIT_REACHED
+   * With `table`, it instead adds the role `read` or `write` on one table or view. The principal
+   * must not have that role on the whole database.
+   *
+   * @throws QuorumliteError DATABASE_NOT_FOUND, NOT_FOUND, INVALID_ARGUMENT, LIMIT_REACHED,
+   *   UPGRADE_REQUIRED
    * @example
    * await cluster.access.grant('reports', 'read', '*')
+   * await cluster.access.grant('bi', 'read', 'main', { table: 'users', columns: ['id', 'name'] })
    */
   grant(
     principal: string,
     role: AccessRole,
     database: string,
-    options?: OperationOptions,
+    options?: GrantOptions,
   ): Promise<void>
   /**
-   * Removes the grant that a principal has for one database, or its grant for `*`.
+   * Removes all grants that a principal has for one database and its tables, or its grant for `*`.
+   * With `table`, it removes only the grants for that table, or for some of its `columns`.
    *
    * @throws QuorumliteError NOT_FOUND, INVALID_ARGUMENT
    * @example
    * await cluster.access.revokeGrant('shop-api', 'shop')
    */
-  revokeGrant(principal: string, database: string, options?: OperationOptions): Promise<void>
+  revokeGrant(principal: string, database: string, options?: GrantOptions): Promise<void>
+  /**
+   * Sets whether each statement of a principal produces an audit event.
+   *
+   * @throws QuorumliteError NOT_FOUND, INVALID_ARGUMENT, UPGRADE_REQUIRED
+   * @example
+   * await cluster.access.setAudit('support', true)
+   */
+  setAudit(principal: string, audit: boolean, options?: OperationOptions): Promise<void>
   /**
    * Removes a principal with its grants, and revokes its tokens.
    *
@@ -193,20 +219,39 @@ export function accessOf(client: Client): ClusterAccess {
     return Object.defineProperty(created, 'token', { enumerable: false })
   }
   return {
-    async grant(principal, role, database, options) {
+    async grant(principal, role, database, given = {}) {
       if (!ACCESS_ROLES.includes(role))
         throw invalid(`the role must be one of ${ACCESS_ROLES.join(', ')}`)
-      await change({ kind: 'grant', value: { principal, role, database } }, options)
+      const [target, options] = targetOf(principal, database, given)
+      if (!target) return change({ kind: 'grant', value: { principal, role, database } }, options)
+      if (role === 'admin') throw invalid('the role on a table must be read or write')
+      await change(await toTableGrant(client, target, role, options), options)
     },
-    async revokeGrant(principal, database, options) {
-      await change({ kind: 'revokeGrant', value: { principal, database } }, options)
+    async revokeGrant(principal, database, given = {}) {
+      const [target, options] = targetOf(principal, database, given)
+      if (!target) return change({ kind: 'revokeGrant', value: { principal, database } }, options)
+      await change(await toTableRevocation(client, target, options), options)
+    },
+    async setAudit(principal, audit, options) {
+      if (typeof audit !== 'boolean') throw invalid('audit must be true or false')
+      await change({ kind: 'setAudit', value: { principal, audit } }, options)
     },
     async removePrincipal(principal, options) {
       await change({ kind: 'removePrincipal', value: { principal } }, options)
     },
     async principals(options) {
       const { principals } = await accessRequestsOf(client).listAccess(options)
-      return principals.map(({ name, grants }) => ({ name, grants }))
+      const tableGrantsOf = await resolveTableGrants(client, principals, options)
+      return principals.map((principal) => {
+        const { name, grants, audit } = principal
+        const tableGrants = tableGrantsOf(principal)
+        return {
+          name,
+          grants,
+          ...(tableGrants.length > 0 && { tableGrants }),
+          ...(audit && { audit }),
+        }
+      })
     },
     async createToken(principal, options = {}) {
       checkPrincipalName(principal)

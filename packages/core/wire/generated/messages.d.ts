@@ -26,9 +26,31 @@ export interface PrincipalState {
   readonly id: number
   readonly name: string
   readonly grants: readonly Grant[]
+  /** These are kept apart from `grants`, so that code without table grants reads them as no access. */
+  readonly tableGrants?: readonly TableGrant[] | undefined
+  /** Whether each statement of the principal produces an audit event. */
+  readonly audit?: boolean | undefined
 }
 
 export declare const PrincipalState: MessageCodec<PrincipalState>
+
+/** A role on columns of a table or view. */
+export interface TableGrant {
+  readonly database: string
+  /** "read" or "write". */
+  readonly role: string
+  /** An entry in the catalog of the database: see table-grants.ts. */
+  readonly id: string
+  /** A hex number. Bit 0 stands for the whole table, and bit N for the entry's Nth column. */
+  readonly mask: string
+  /**
+   * 16 random hex digits, which change when the grant gains a column. They tell a grant from an
+   * equal one that was revoked.
+   */
+  readonly nonce: string
+}
+
+export declare const TableGrant: MessageCodec<TableGrant>
 
 /** The token metadata that is visible to clients. */
 export interface TokenDescription {
@@ -71,6 +93,11 @@ export interface AccessChangeAlternatives {
   /** The leader sets `id` and `createdAtMs`, and ignores those of a request. */
   readonly createToken: TokenState
   readonly revokeToken: RevokeToken
+  /** Creates the principal if it does not exist, and adds to its table grants. */
+  readonly grantTable: TableAccess
+  /** Takes both roles away for these columns. */
+  readonly revokeTable: TableAccess
+  readonly setAudit: SetAudit
   readonly claimToken: ClaimToken
 }
 
@@ -91,6 +118,38 @@ export interface RevokeGrant {
 }
 
 export declare const RevokeGrant: MessageCodec<RevokeGrant>
+
+export interface TableAccess {
+  readonly principal: string
+  readonly database: string
+  /** Empty in a revocation. */
+  readonly role: string
+  readonly parts: readonly TableAccessPart[]
+  /** Ids that are no longer in the catalog. The principal's grants with these ids are deleted. */
+  readonly obsolete: readonly string[]
+  /** The names as the caller has given them. They are only used in audit events and errors. */
+  readonly table: string
+  readonly columns: string
+  /** For `TableGrant.nonce`. Empty in a revocation. */
+  readonly nonce: string
+}
+
+export declare const TableAccess: MessageCodec<TableAccess>
+
+/** As in TableGrant. */
+export interface TableAccessPart {
+  readonly id: string
+  readonly mask: string
+}
+
+export declare const TableAccessPart: MessageCodec<TableAccessPart>
+
+export interface SetAudit {
+  readonly principal: string
+  readonly audit: boolean
+}
+
+export declare const SetAudit: MessageCodec<SetAudit>
 
 /** Removes a principal, and revokes its tokens. */
 export interface RemovePrincipal {

@@ -67,6 +67,11 @@ export const PrincipalState = {
       for (var i = 0; i < m.grants.length; ++i)
         Grant.encode(m.grants[i], w.uint32(26).fork(), q + 1).ldelim()
     }
+    if (m.tableGrants != null && m.tableGrants.length) {
+      for (var i = 0; i < m.tableGrants.length; ++i)
+        TableGrant.encode(m.tableGrants[i], w.uint32(34).fork(), q + 1).ldelim()
+    }
+    if (m.audit != null && m.audit !== false) w.uint32(40).bool(m.audit)
 
     return w
   },
@@ -103,6 +108,90 @@ export const PrincipalState = {
           if (u !== 2) break
           if (!(m.grants && m.grants.length)) m.grants = []
           m.grants.push(Grant.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if (!(m.tableGrants && m.tableGrants.length)) m.tableGrants = []
+          m.tableGrants.push(TableGrant.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.audit = v
+          else delete m.audit
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const TableGrant = {
+  create: () => ({ database: '', role: '', id: '', mask: '', nonce: '' }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.role != null && m.role !== '') w.uint32(18).string(m.role)
+    if (m.id != null && m.id !== '') w.uint32(26).string(m.id)
+    if (m.mask != null && m.mask !== '') w.uint32(34).string(m.mask)
+    if (m.nonce != null && m.nonce !== '') w.uint32(42).string(m.nonce)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TableGrant.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.role = v
+          else m.role = ''
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.id = v
+          else m.id = ''
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.mask = v
+          else m.mask = ''
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.nonce = v
+          else m.nonce = ''
           continue
         }
       }
@@ -297,6 +386,12 @@ export const AccessChange = {
       TokenState.encode(m.change.value, w.uint32(34).fork(), q + 1).ldelim()
     if (m.change.kind === 'revokeToken')
       RevokeToken.encode(m.change.value, w.uint32(42).fork(), q + 1).ldelim()
+    if (m.change.kind === 'grantTable')
+      TableAccess.encode(m.change.value, w.uint32(50).fork(), q + 1).ldelim()
+    if (m.change.kind === 'revokeTable')
+      TableAccess.encode(m.change.value, w.uint32(58).fork(), q + 1).ldelim()
+    if (m.change.kind === 'setAudit')
+      SetAudit.encode(m.change.value, w.uint32(66).fork(), q + 1).ldelim()
     if (m.change.kind === 'claimToken')
       ClaimToken.encode(m.change.value, w.uint32(482).fork(), q + 1).ldelim()
 
@@ -377,6 +472,42 @@ export const AccessChange = {
             m.change?.kind === 'revokeToken' ? m.change.value : undefined,
           )
           m.change = { kind: 'revokeToken', value }
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          const value = TableAccess.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.change?.kind === 'grantTable' ? m.change.value : undefined,
+          )
+          m.change = { kind: 'grantTable', value }
+          continue
+        }
+        case 7: {
+          if (u !== 2) break
+          const value = TableAccess.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.change?.kind === 'revokeTable' ? m.change.value : undefined,
+          )
+          m.change = { kind: 'revokeTable', value }
+          continue
+        }
+        case 8: {
+          if (u !== 2) break
+          const value = SetAudit.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.change?.kind === 'setAudit' ? m.change.value : undefined,
+          )
+          m.change = { kind: 'setAudit', value }
           continue
         }
         case 60: {
@@ -498,6 +629,215 @@ export const RevokeGrant = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.database = v
           else m.database = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const TableAccess = {
+  create: () => ({
+    principal: '',
+    database: '',
+    role: '',
+    parts: [],
+    obsolete: [],
+    table: '',
+    columns: '',
+    nonce: '',
+  }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.principal != null && m.principal !== '') w.uint32(10).string(m.principal)
+    if (m.database != null && m.database !== '') w.uint32(18).string(m.database)
+    if (m.role != null && m.role !== '') w.uint32(26).string(m.role)
+    if (m.parts != null && m.parts.length) {
+      for (var i = 0; i < m.parts.length; ++i)
+        TableAccessPart.encode(m.parts[i], w.uint32(34).fork(), q + 1).ldelim()
+    }
+    if (m.obsolete != null && m.obsolete.length) {
+      for (var i = 0; i < m.obsolete.length; ++i) w.uint32(42).string(m.obsolete[i])
+    }
+    if (m.table != null && m.table !== '') w.uint32(50).string(m.table)
+    if (m.columns != null && m.columns !== '') w.uint32(58).string(m.columns)
+    if (m.nonce != null && m.nonce !== '') w.uint32(66).string(m.nonce)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TableAccess.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.principal = v
+          else m.principal = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.role = v
+          else m.role = ''
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if (!(m.parts && m.parts.length)) m.parts = []
+          m.parts.push(TableAccessPart.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          if (!(m.obsolete && m.obsolete.length)) m.obsolete = []
+          m.obsolete.push(r.stringVerify())
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.table = v
+          else m.table = ''
+          continue
+        }
+        case 7: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.columns = v
+          else m.columns = ''
+          continue
+        }
+        case 8: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.nonce = v
+          else m.nonce = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const TableAccessPart = {
+  create: () => ({ id: '', mask: '' }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.id != null && m.id !== '') w.uint32(10).string(m.id)
+    if (m.mask != null && m.mask !== '') w.uint32(18).string(m.mask)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TableAccessPart.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.id = v
+          else m.id = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.mask = v
+          else m.mask = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const SetAudit = {
+  create: () => ({ principal: '', audit: false }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.principal != null && m.principal !== '') w.uint32(10).string(m.principal)
+    if (m.audit != null && m.audit !== false) w.uint32(16).bool(m.audit)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || SetAudit.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.principal = v
+          else m.principal = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.audit = v
+          else m.audit = false
           continue
         }
       }

@@ -1,4 +1,5 @@
 import { malformed, NEWER_FORMAT_HINT, QuorumliteError, unknownFormat } from './errors.ts'
+import type { AccessChange } from './messages/access.ts'
 import type { ClientRequestBody, WriteOperation } from './messages/client-request.ts'
 import type { FleetChange } from './messages/fleet.ts'
 
@@ -35,6 +36,9 @@ const CLUSTER_FORMATS: readonly ClusterFormats[] = [
 
 /** From this cluster version on, every leader skips the keys of concurrent transactions. */
 export const RESERVED_KEYS_VERSION = 7
+
+/** From this cluster version on, a principal can have table grants and the audit setting. */
+export const TABLE_GRANTS_VERSION = 7
 
 /** The highest cluster version of this code. */
 export const CLUSTER_VERSION: number = CLUSTER_FORMATS.length - 1
@@ -131,13 +135,19 @@ export function requireKnownRequest(
   nodeId: number,
 ): void {
   const request = body.kind === 'write' ? body.value.operation : body
-  const { kind } = request.kind === 'changeFleet' ? request.value : request
+  const change = request.kind === 'changeFleet' ? request.value : request
+  const isAccess = change.kind === 'changeAccess' || change.kind === 'changeFleetAccess'
+  const { kind } = isAccess ? change.value : change
   if (protocol === PROTOCOL_VERSION || protocol >= (FIRST_PROTOCOL_OF[kind] ?? 0)) return
   const message = `node ${nodeId} is running an older release that does not support '${kind}' requests`
   throw new QuorumliteError('UPGRADE_REQUIRED', message)
 }
 
-type RequestKind = ClientRequestBody['kind'] | WriteOperation['kind'] | FleetChange['kind']
+type RequestKind =
+  | ClientRequestBody['kind']
+  | WriteOperation['kind']
+  | FleetChange['kind']
+  | AccessChange['kind']
 
 /** The protocol version that introduced each request which `PROTOCOL_VERSION_MIN` does not have. */
 const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {
@@ -146,4 +156,7 @@ const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {
   resetStatements: 8,
   checkTerm: 8,
   reportForeignKeys: 8,
+  grantTable: 8,
+  revokeTable: 8,
+  setAudit: 8,
 }

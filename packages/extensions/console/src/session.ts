@@ -34,3 +34,8 @@ export function hasRole({ grants }: Me, role: AccessRole, database = ALL_DATABAS
       ROLES.indexOf(grant.role) >= ROLES.indexOf(role),
   )
 }
+
+/** As `hasRole`, but a role on some tables of the database is enough. */
+export function hasAccess(me: Me, role: AccessRole, database: string): boolean {
+  return hasRole({ ...me, grants: [...me.grants, ...me.tableRoles] }, role, database)
+}

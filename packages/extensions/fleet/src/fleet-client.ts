@@ -244,7 +244,7 @@ export class FleetClient extends RemoteClient implements Fleet {
     const { link, fleet, isFenced } = await clusters.list(clusters.homeName, 'none', deadline)
     if (isFenced) throw fencedCluster(link.name)
     if (!fleet) return await link.client.changeAccess(change, options)
-    if (kind !== 'grant' || value.database === ALL_DATABASES)
+    if ((kind !== 'grant' && kind !== 'grantTable') || value.database === ALL_DATABASES)
       return await changeAccess(clusters, change, deadline)
     const { copy } = await router.findCopy(value.database, deadline)
     await changeAccess(clusters, change, deadline)

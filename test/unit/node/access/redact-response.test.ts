@@ -4,7 +4,13 @@ import { allowing } from '../../../../packages/core/node/src/server/access/field
 import { SECRET_HOLDER } from '../../../../packages/core/node/src/server/access/login-identity.ts'
 import { redact } from '../../../../packages/core/node/src/server/access/redact-response.ts'
 
-const tenant = { id: 7, name: 'app', grants: new Map([['shop', 'admin' as const]]) }
+const tenant = {
+  id: 7,
+  name: 'app',
+  grants: new Map([['shop', 'admin' as const]]),
+  tableGrants: new Map(),
+  audit: false,
+}
 
 test('the error of a corrupted node does not name another database to a tenant', () => {
   const value = errorToFailure(new QuorumliteError('DIVERGED', "page 2 of 'bank' is corrupt"))

@@ -4,6 +4,7 @@ import {
   type AccessChanges,
   type AccessList,
   JOIN_PRINCIPAL,
+  TABLE_ROLES,
 } from '@quorumlite/wire'
 import fc, { type Arbitrary } from 'fast-check'
 import { bytesOf, list, natural, oneOf, text } from './fields.ts'
@@ -16,7 +17,33 @@ const description = {
   expiresAtMs: natural,
 }
 
-export const principalState = fc.record({ id: natural, name: text, grants: list(fc.record(grant)) })
+const part = {
+  id: fc.stringMatching(/^[0-9a-f]{12}$/),
+  mask: fc.stringMatching(/^[0-9a-f]{1,32}$/),
+}
+const nonce = fc.stringMatching(/^[0-9a-f]{16}$/)
+const tableRole = fc.constantFrom(...TABLE_ROLES)
+const tableAccess = {
+  principal: text,
+  database: text,
+  parts: list(fc.record(part)),
+  obsolete: list(text),
+  table: text,
+  columns: text,
+  nonce,
+}
+const principal = { id: natural, name: text, grants: list(fc.record(grant)) }
+export const principalState = fc.oneof(
+  fc.record(principal),
+  fc.record({
+    ...principal,
+    tableGrants: fc.array(fc.record({ database: text, role: tableRole, nonce, ...part }), {
+      minLength: 1,
+      maxLength: 3,
+    }),
+    audit: fc.constant(true),
+  }),
+)
 const token = { ...description, storedKey: bytesOf(32), serverKey: bytesOf(32) }
 export const tokenState = fc.oneof(
   fc.record(token),
@@ -28,6 +55,9 @@ export const accessChange: Arbitrary<AccessChange> = oneOf<AccessChanges>({
   grant: fc.record({ ...grant, principal: text }),
   revokeGrant: fc.record({ principal: text, database: text }),
   removePrincipal: fc.record({ principal: text }),
+  grantTable: fc.record({ ...tableAccess, role: tableRole }),
+  revokeTable: fc.record({ ...tableAccess, role: text }),
+  setAudit: fc.record({ principal: text, audit: fc.boolean() }),
   claimToken: fc.record({ id: text, peer: text }),
   createToken: tokenState,
   revokeToken: fc.record({ id: text }),

@@ -2,6 +2,7 @@ import {
   ALL_DATABASES,
   QuorumliteError,
   type ActivityWait,
+  type CommitRecord,
   type CommitsRequest,
 } from '@quorumlite/wire'
 import { ANY_ENTRY } from '../replica/apply/commit-history.ts'
@@ -9,7 +10,7 @@ import { CommitReader } from '../replica/page-streams/commit-reader.ts'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Database } from '../replica/state-machine/database-catalog.ts'
-import { hasRole, type Login } from './access/login-identity.ts'
+import { hasAccess, hasRole, type Login } from './access/login-identity.ts'
 import { CreditStream } from './credit-stream.ts'
 import type { Responder } from './responder.ts'
 
@@ -86,7 +87,13 @@ export class CommitStream extends CreditStream {
       if (isProgress || records.length > 0 || nowMs >= sentAtMs + 2 * PROGRESS_MS) {
         sentAtMs = nowMs
         const termStart = pages ? state.termStarts.at(-1) : undefined
-        const value = { records, position: reads.positionAt(index), isProgress, timeMs, termStart }
+        const value = {
+          records: this.#redact(records),
+          position: reads.positionAt(index),
+          isProgress,
+          timeMs,
+          termStart,
+        }
         await this.send({ kind: 'commitsChunk', value })
       }
       if (end === 'full') {
@@ -137,7 +144,16 @@ export class CommitStream extends CreditStream {
     const { principal } = this.#login
     if (hasRole(principal, role, ALL_DATABASES)) return true
     if (!database || !this.replica.state.databases.get(database.id)) return false
-    return hasRole(principal, role, database.name)
+    return hasAccess(principal, role, database.name)
+  }
+
+  /** Table grants do not let a principal see which tables a commit has written. */
+  #redact(records: CommitRecord[]): CommitRecord[] {
+    const { principal } = this.#login
+    if (principal.tableGrants.size === 0) return records
+    return records.map((it) =>
+      hasRole(principal, 'read', it.name) ? it : { ...it, tables: undefined },
+    )
   }
 
   /**

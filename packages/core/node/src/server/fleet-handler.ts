@@ -18,6 +18,7 @@ import {
   type ListDatabasesRequest,
   MESSAGE_OVERHEAD_BYTES_MAX,
   PAGE_BYTES,
+  TABLE_GRANTS_VERSION,
   toHistoryMark,
 } from '@quorumlite/wire'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
@@ -112,8 +113,17 @@ export class FleetHandler {
     if (this.#digests?.revision === access.revision) return this.#digests
     const sums = new Map<string, bigint>()
     for (const principal of access.principals()) {
-      const { id, name, grants } = principal
-      const describe = (): unknown => [id, name, [...grants].map(String).toSorted()]
+      const { id, name, grants, tableGrants, audit } = principal
+      const describe = (): unknown => [
+        id,
+        name,
+        [...grants].map(String).toSorted(),
+        ...[...tableGrants.values()]
+          .flat()
+          .map((it) => `${it.database} ${it.id} ${it.role} ${it.mask} ${it.nonce}`)
+          .toSorted(),
+        ...(audit ? ['audit'] : []),
+      ]
       sums.set(name, hashOf(principal, describe))
     }
     for (const token of access.tokens()) {
@@ -166,9 +176,14 @@ export function toLocateQuery({ state }: Replica, name: string): ClientRequestBo
  *
  * @throws QuorumliteError INVALID_ARGUMENT
  */
-export function checkedFleetChange(change: FleetChange, clock: TokenClock): FleetChange {
+export function checkedFleetChange(
+  change: FleetChange,
+  clock: TokenClock,
+  cluster: { readonly clusterVersion: number },
+): FleetChange {
   const { kind, value } = change
-  if (kind === 'changeFleetAccess') return { kind, value: checkedAccessChange(value, clock) }
+  if (kind === 'changeFleetAccess')
+    return { kind, value: checkedAccessChange(value, clock, cluster) }
   if (kind === 'createCopy' || kind === 'changePlacement') {
     checkDatabaseName(value.name)
     if (value.name === DIRECTORY_DATABASE)
@@ -176,8 +191,12 @@ export function checkedFleetChange(change: FleetChange, clock: TokenClock): Flee
   }
   if (kind === 'changePlacement') checkedSizeLimit({ database: '', pagesMax: value.pagesMax ?? 0 })
   if (kind === 'putPrincipals') for (const { name } of value.principals) checkPrincipalName(name)
-  if (encodeFleetChange(change).length <= FLEET_CHANGE_BYTES_MAX) return change
-  throw invalid(`a fleet change must not exceed ${FLEET_CHANGE_BYTES_MAX} bytes`)
+  if (encodeFleetChange(change).length > FLEET_CHANGE_BYTES_MAX)
+    throw invalid(`a fleet change must not exceed ${FLEET_CHANGE_BYTES_MAX} bytes`)
+  if (kind !== 'putPrincipals' || cluster.clusterVersion >= TABLE_GRANTS_VERSION) return change
+  // Older members would ignore the other fields. A refusal would also hold back revocations.
+  const principals = value.principals.map(({ id, name, grants }) => ({ id, name, grants }))
+  return { kind, value: { ...value, principals } }
 }
 
 /** A change has to fit into a log entry. */

@@ -222,6 +222,10 @@ export class ResponseStream implements WriteOrigin {
     return this.#options.login.hasEnded
   }
 
+  get login(): Login {
+    return this.#options.login
+  }
+
   get requestsInFlight(): number {
     return this.#inFlight.size
   }

@@ -12,6 +12,7 @@ import {
   type Rows,
 } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
+import { restrictQuery } from './access/restrict-statements.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { QuerySlots } from './quotas/query-slots.ts'
 import { requireAttached, requireDatabase } from './request-validation.ts'
@@ -159,9 +160,9 @@ export class ResultStream {
   }
 
   #query(database: number, request: QueryRequest): void {
-    const { statement } = request
     const attach = requireAttached(this.#replica.state, request.attach)
-    const { principal } = this.#responder.stream
+    const { principal, login } = this.#responder.stream
+    const statement = restrictQuery(login.principal, request)
     const rows = !attach && this.#replica.reader.query(database, statement, principal)
     if (rows) {
       const origin = this.#originAt(rows.index)

@@ -25,6 +25,7 @@ import type { WriteOperation } from '../replica/writes/write-operation-types.ts'
 import { unconfirmed } from '../replica/writes/write-errors.ts'
 import type { ReadBasis } from '../replica/writes/writer-epochs.ts'
 import { hasRole, type Login } from './access/login-identity.ts'
+import { restrictionOf, restrictStatement } from './access/restrict-statements.ts'
 import { peekLogs, peekStatement, sqlOfStep } from './activity-sql.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { Uploads } from './quotas/uploads.ts'
@@ -44,6 +45,8 @@ export interface OpenTransaction {
   readonly name: string
   readonly readOnly: boolean
   readonly concurrent: boolean
+  /** What has to precede its SQL. Table grants that are added later do not apply to it. */
+  readonly restriction: string
   /**
    * The term in which the transaction began. A rollback uses it to confirm that what the transaction
    * has read was current. Undefined if the transaction is read-only.
@@ -282,6 +285,12 @@ export class TransactionHandler {
       name,
       readOnly,
       concurrent,
+      restriction: restrictionOf(
+        this.#login.principal,
+        readOnly ? 'read' : 'write',
+        name,
+        request.attach,
+      ),
       basis,
       isUnlocked: concurrent,
       startedMs,
@@ -351,7 +360,7 @@ export class TransactionHandler {
                 timeMs: clock.wallMs(),
                 release: PRODUCT_VERSION,
                 cacheUpdate: isUnread ? undefined : report.cacheUpdate,
-                freeKeys: report.freeKeys,
+                freeKeys: open.restriction ? undefined : report.freeKeys,
                 allowsCache: Boolean(lacksCache) && allowsCache,
               }
           return responder.send({ kind: 'begun', value: { transaction, position, nodeId, grant } })
@@ -398,18 +407,19 @@ export class TransactionHandler {
       throw limitExceeded('TOO_MANY_REQUESTS', 'stepsPerTransactionMax', message)
     }
     const sent = 'upload' in statement ? this.#uploads.take(statement.upload, responder) : statement
-    const encoded = open.readOnly ? sent : this.#mark(open.name, sent)
+    const restricted = restrictStatement(open.restriction, sent)
+    const encoded = open.readOnly ? restricted : this.#mark(open.name, restricted)
     const command = { kind: 'step' as const, transaction, statement: encoded }
     const isUpload = 'upload' in statement
     const transfer = isUpload && encoded === sent ? [sent.buffer as ArrayBuffer] : undefined
-    if (isUpload) responder.uploadedSql = peekStatement(encoded)
+    if (isUpload) responder.uploadedSql = peekStatement(sent)
     responder.stream.attribute(
       responder,
       open.name,
       open.readOnly ? 'reads' : 'writes',
       encoded.length,
     )
-    this.#endIdleTime(open, () => peekStatement(encoded))
+    this.#endIdleTime(open, () => peekStatement(sent))
     open.lastStep = responder
     open.steps.add(responder)
     responder.transaction = transaction
@@ -471,7 +481,7 @@ export class TransactionHandler {
     // The transaction was rolled back before its first COMMIT arrived, so no copy of this request
     // can have succeeded.
     if (ended) throw ended
-    if (grant && open?.mayCommitLogs === false) {
+    if (grant && (open?.mayCommitLogs === false || open?.restriction)) {
       const message = 'committing a statement log requires the cluster secret or a page cache'
       throw new QuorumliteError('PERMISSION_DENIED', message)
     }

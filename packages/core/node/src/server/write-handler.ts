@@ -2,6 +2,7 @@ import {
   checkDatabaseName,
   decodeBatch,
   type ClientRequest,
+  type EncodedWrites,
   type EntryPayload,
   type KeepSessions,
   type RequestKey,
@@ -15,6 +16,7 @@ import type { TokenClock } from './access/token-clock.ts'
 import { checkedAccessChange } from './access/check-access-change.ts'
 import { authorizeWrite } from './access/authorization.ts'
 import type { Login } from './access/login-identity.ts'
+import { restrictWrites } from './access/restrict-statements.ts'
 import { peekBatch } from './activity-sql.ts'
 import type { CascadeGuard } from './cascade-guard.ts'
 import { ImportHandler } from './import-handler.ts'
@@ -103,7 +105,7 @@ export class WriteHandler {
     const origin = responder.stream
     switch (operation.kind) {
       case 'execute': {
-        const writes = this.#cascades.markWrites(this.#login, operation.value)
+        const writes = this.#mark(operation.value)
         return { kind: 'execute', writes, timeoutMs, origin }
       }
       case 'executeUploaded': {
@@ -113,7 +115,7 @@ export class WriteHandler {
         if (refusal) throw refusal
         origin.attribute(responder, writes.database, 'writes', batch.length)
         responder.uploadedSql = peekBatch(writes.statements)
-        const marked = this.#cascades.markWrites(this.#login, writes)
+        const marked = this.#mark(writes)
         if (marked !== writes) return { kind: 'execute', writes: marked, timeoutMs, origin }
         return { kind: 'execute', writes, timeoutMs, origin, upload: batch.buffer }
       }
@@ -139,11 +141,11 @@ export class WriteHandler {
       case 'changeAccess':
         return {
           kind: 'changeAccess',
-          change: checkedAccessChange(operation.value, this.#tokenClock),
+          change: checkedAccessChange(operation.value, this.#tokenClock, this.#replica.state),
           origin,
         }
       case 'changeFleet': {
-        const change = checkedFleetChange(operation.value, this.#tokenClock)
+        const change = checkedFleetChange(operation.value, this.#tokenClock, this.#replica.state)
         return { kind: 'changeFleet', change, origin }
       }
       case 'putCommit':
@@ -152,6 +154,10 @@ export class WriteHandler {
         checkDatabaseName(operation.value.name)
         return { kind: 'dropDatabase', ...operation.value, origin }
     }
+  }
+
+  #mark(writes: EncodedWrites): EncodedWrites {
+    return this.#cascades.markWrites(this.#login, restrictWrites(this.#login.principal, writes))
   }
 
   #submit(request: RequestKey, operation: WriteOperation, responder: Responder): void {

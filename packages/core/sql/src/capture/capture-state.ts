@@ -7,6 +7,7 @@ import {
   type CaptureSettings,
   CHANGES_TABLE,
   foldName,
+  GRANTABLE_TABLE,
   QuorumliteError,
   quoteName,
   STORED_CURSOR_PREFIX,
@@ -47,6 +48,7 @@ const IS_RESERVED = ['name', 'tbl_name']
     ),
   )
   .join(' OR ')
+const IS_OF_FEED = `(${IS_RESERVED}) AND name <> '${GRANTABLE_TABLE}'`
 
 /**
  * Runs the request as one transaction. Returns whether it has changed something. Throws the same
@@ -86,9 +88,9 @@ export function readCaptureState(connection: Connection): CaptureState {
  */
 export function adoptCaptureState(file: Connection, state: CaptureState): void {
   const own = new OwnStatements(file)
-  if (state.size === 0 && !hasReservedObjects(own)) return
+  if (state.size === 0 && !hasObjects(own, IS_RESERVED)) return
   file.begin()
-  recreate(file, own, state)
+  recreate(file, own, state, IS_RESERVED)
   const settings = readSettings(own)
   if (settings) new CapturedSchema(own, settings).refuseReferences()
   file.commit()
@@ -159,7 +161,7 @@ function enable(writer: Connection, capture: ChangeCapture, wanted: CaptureSetti
   if (old) {
     capture.changeSettings(settings)
     writeState(own, CAPTURE_SETTINGS_NAME, text)
-  } else recreate(writer, own, readAllState(own).set(CAPTURE_SETTINGS_NAME, text))
+  } else recreate(writer, own, readAllState(own).set(CAPTURE_SETTINGS_NAME, text), IS_OF_FEED)
   return true
 }
 
@@ -171,7 +173,7 @@ function disable(writer: Connection, capture: ChangeCapture): boolean {
   if (!capture.isEnabled()) return false
   const { own } = capture
   writeState(own, CAPTURE_SETTINGS_NAME, undefined)
-  drop(writer, own, countState(own) > 0 ? `name = '${CHANGES_TABLE}'` : IS_RESERVED)
+  drop(writer, own, countState(own) > 0 ? `name = '${CHANGES_TABLE}'` : IS_OF_FEED)
   return true
 }
 
@@ -208,16 +210,21 @@ function storeCursor(
   return true
 }
 
-function hasReservedObjects(own: OwnStatements): boolean {
-  return own.once(`SELECT 1 FROM main.sqlite_schema WHERE ${IS_RESERVED} LIMIT 1`).length > 0
+function hasObjects(own: OwnStatements, condition: string): boolean {
+  return own.once(`SELECT 1 FROM main.sqlite_schema WHERE ${condition} LIMIT 1`).length > 0
 }
 
 /**
- * Drops all objects with a reserved name, and writes `state` into a new state table. If the state
+ * Drops the objects that match `condition`, and writes `state` into a new state table. If the state
  * has settings, this also begins a new history of the feed.
  */
-function recreate(connection: Connection, own: OwnStatements, state: CaptureState): void {
-  if (hasReservedObjects(own)) drop(connection, own, IS_RESERVED)
+function recreate(
+  connection: Connection,
+  own: OwnStatements,
+  state: CaptureState,
+  condition: string,
+): void {
+  if (hasObjects(own, condition)) drop(connection, own, condition)
   if (state.size > 0) createStateTable(own)
   for (const [name, text] of state) writeState(own, name, text)
   if (state.has(CAPTURE_SETTINGS_NAME)) createChangesTable(own)

@@ -1,5 +1,5 @@
 import type { ObservedStatement } from '@quorumlite/sqlite'
-import { normalizeSql, noTotals, type StatementTotals } from '@quorumlite/wire'
+import { normalizeSql, noTotals, type StatementTotals, withoutRestriction } from '@quorumlite/wire'
 import type { StatementCounts, StatementSample } from '../protocol/statistics-messages.ts'
 
 /** The queries of an ORM can differ only after thousands of characters. */
@@ -48,7 +48,11 @@ export class StatementCounter {
   }
 
   static ofText(database: number, text: string, error?: string): StatementCounter {
-    return new StatementCounter({ database, sql: normalize(text, error), sample: undefined })
+    return new StatementCounter({
+      database,
+      sql: normalize(withoutRestriction(text), error),
+      sample: undefined,
+    })
   }
 
   constructor({ database, sql, sample }: Omit<StatementCounts, 'totals'>) {

@@ -11,9 +11,12 @@ import {
   QuorumliteError,
   type Statement as StatementText,
   type StatementResult,
+  tableToCatalog,
   withoutOpenComment,
 } from '@quorumlite/wire'
 import { describeStatement } from './describe-statement.ts'
+import { CatalogUpdater, parseCreateOrDrop } from './grant-catalog-updater.ts'
+import { addToCatalog } from './grant-catalog.ts'
 import { SETTING_HINT, TEMPORARY_HINT, TRANSACTION_HINT } from './refusal-hints.ts'
 import type { RequestTimer } from './request-timer.ts'
 import { EMPTY_RESULT, type ResultBudget } from './result-encoding.ts'
@@ -43,7 +46,11 @@ export interface RunnerOptions {
  * transaction control nor a setting.
  */
 export function needsRunner(sql: string): boolean {
-  return parseVectorIndex(sql) !== undefined || parseSchemaChange(sql) !== undefined
+  return (
+    parseVectorIndex(sql) !== undefined ||
+    parseSchemaChange(sql) !== undefined ||
+    parseCreateOrDrop(sql)?.kind === 'drop'
+  )
 }
 
 /**
@@ -69,6 +76,8 @@ export class StatementRunner {
   #isSchemaWritable = false
   /** Created by the first statement that it has to follow. */
   #guard: TableGuard | undefined
+  /** Created by the first schema change, if the database has table grants. */
+  #catalog: CatalogUpdater | undefined
   /**
    * The settings that were changed from their default, and that no statement has followed yet.
    * `endBatch` refuses them as useless.
@@ -117,6 +126,7 @@ export class StatementRunner {
   /** Refuses a transaction whose schema changes have destroyed more than they named. */
   beforeCommit(): void {
     this.#guard?.check()
+    this.#catalog?.beforeCommit()
   }
 
   /**
@@ -170,6 +180,8 @@ export class StatementRunner {
         },
       )
     }
+    const granted = this.#isInteractive || this.#lastSql ? undefined : tableToCatalog(text.sql)
+    if (granted !== undefined) return addToCatalog(this.#connection, granted)
     let last = EMPTY_RESULT
     let changes = 0
     for (const statement of this.#connection.statements(text.sql, { hostControl: true })) {
@@ -197,7 +209,11 @@ export class StatementRunner {
     if (this.#lastSql !== undefined) connection.nextStatement()
     this.#lastSql = statement.sql
     this.#unusedSettings = NO_SETTINGS
-    const run = (): StatementResult => runPrepared(connection, statement, text, budget)
+    const mayChangeSchema = !changesRows(statement) && !statement.readonly
+    if (mayChangeSchema) this.#catalog ??= CatalogUpdater.startingWith(connection, sql)
+    const plain = (): StatementResult => runPrepared(connection, statement, text, budget)
+    const catalog = this.#catalog
+    const run = catalog ? (): StatementResult => catalog.around(sql, plain) : plain
     const observed = (): StatementResult => this.#observer?.around(statement, run) ?? run()
     const change = changesRows(statement) ? undefined : parseSchemaChange(statement.sql)
     if (!change) return observed()

@@ -4,12 +4,17 @@ import { type Pointer, SQLITE_ERROR } from '../module/abi.ts'
 import { SqliteError } from '../errors.ts'
 import type { Heap } from '../module/heap.ts'
 
+/** The start of a comment that restricts a text to table grants: see wasm/src/sql/grants.h. */
+const RESTRICTION_START = '/*quorumlite:grants'
+
+/** If the text begins with a restriction, then so does each of its statements in memory. */
 export class SqlText {
   readonly #heap: Heap
   readonly #sql: string
   readonly #address: Pointer
   readonly #bytes: number
   readonly #ascii: boolean
+  readonly #restrictionBytes: number
   #byteOffset = 0
   #offset: number
 
@@ -35,16 +40,21 @@ export class SqlText {
     this.#address = heap.allocate(bytes + 1)
     heap.text.write(rest, this.#address, bytes, 'utf8')
     heap.u8[this.#address + bytes] = 0
+    const end = rest.startsWith(RESTRICTION_START) ? rest.indexOf('*/') : -1
+    this.#restrictionBytes = end < 0 ? 0 : Buffer.byteLength(rest.slice(0, end + 2))
+    if (end >= 0)
+      [this.#byteOffset, this.#offset] = [this.#restrictionBytes, this.#offset + end + 2]
   }
 
-  /** Address of the unread text. */
+  /** Address of the unread text, including its restriction. */
   get address(): Pointer {
-    return this.#address + this.#byteOffset
+    return this.#address + this.#byteOffset - this.#restrictionBytes
   }
 
-  /** Length of the unread text. */
+  /** Length of the unread text, including its restriction. It is 0 if all was read. */
   get bytes(): number {
-    return this.#bytes - this.#byteOffset
+    const unread = this.#bytes - this.#byteOffset
+    return unread && unread + this.#restrictionBytes
   }
 
   /** Offset of the unread text, in UTF-16 code units. */
@@ -54,17 +64,21 @@ export class SqlText {
 
   /** Converts an offset in the unread text to an offset in the whole text, in UTF-16 code units. */
   offsetAt(byteOffset: number): number {
-    if (this.#ascii) return this.#offset + byteOffset
+    const bytes = Math.max(0, byteOffset - this.#restrictionBytes)
+    if (this.#ascii) return this.#offset + bytes
     this.#heap.refresh()
-    const { address } = this
-    return this.#offset + this.#heap.text.toString('utf8', address, address + byteOffset).length
+    const address = this.#address + this.#byteOffset
+    return this.#offset + this.#heap.text.toString('utf8', address, address + bytes).length
   }
 
   /** Reads and returns the next `bytes` bytes. */
   read(bytes: number): string {
     const begin = this.#offset
+    const { address } = this
     this.#offset = this.offsetAt(bytes)
-    this.#byteOffset += bytes
+    this.#byteOffset += Math.max(0, bytes - this.#restrictionBytes)
+    if (this.#restrictionBytes > 0)
+      this.#heap.u8.copyWithin(this.address, address, address + this.#restrictionBytes)
     return this.#sql.slice(begin, this.#offset).trim()
   }
 

@@ -7,7 +7,12 @@ import {
   ACCESS_ROLES,
   type AccessChange,
   type Grant,
+  GRANT_ID,
+  GRANT_MASK,
+  GRANT_NONCE,
   type PrincipalState,
+  TABLE_ROLES,
+  type TableGrant,
 } from '../messages/access.ts'
 import { MAC_BYTES } from './handshake-codec.ts'
 import { readEnum, readOneOf } from './protobuf.ts'
@@ -16,11 +21,19 @@ export function readAccessChange(message: pb.AccessChange): AccessChange {
   const change = readOneOf(message.change, 'access change')
   if (change.kind === 'grant') return { ...change, value: readGrant(change.value) }
   if (change.kind === 'createToken') return { ...change, value: readTokenState(change.value) }
+  if (change.kind === 'grantTable' || change.kind === 'revokeTable')
+    change.value.parts.forEach(checkPart)
+  if (change.kind === 'grantTable') return { ...change, value: readTableRole(change.value) }
   return change
 }
 
-export function readPrincipalState(principal: pb.PrincipalState): PrincipalState {
-  return { ...principal, grants: principal.grants.map(readGrant) }
+export function readPrincipalState({
+  tableGrants,
+  ...principal
+}: pb.PrincipalState): PrincipalState {
+  tableGrants?.forEach(checkPart)
+  const tables = tableGrants && { tableGrants: tableGrants.map(readTableRole) }
+  return { ...principal, grants: principal.grants.map(readGrant), ...tables }
 }
 
 export function readTokenState(token: pb.TokenState): pb.TokenState {
@@ -29,6 +42,17 @@ export function readTokenState(token: pb.TokenState): pb.TokenState {
 
 function readGrant<Message extends pb.Grant>(grant: Message): Message & Grant {
   return { ...grant, role: readEnum(ACCESS_ROLES, grant.role, 'grant role') }
+}
+
+function readTableRole<Message extends { readonly role: string; readonly nonce: string }>(
+  message: Message,
+): Message & Pick<TableGrant, 'role'> {
+  if (!GRANT_NONCE.test(message.nonce)) throw malformed('invalid table grant')
+  return { ...message, role: readEnum(TABLE_ROLES, message.role, 'table grant role') }
+}
+
+function checkPart({ id, mask }: pb.TableAccessPart): void {
+  if (!GRANT_ID.test(id) || !GRANT_MASK.test(mask)) throw malformed('invalid table grant')
 }
 
 /**

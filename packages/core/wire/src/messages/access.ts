@@ -2,7 +2,12 @@
 
 import type * as pb from '../../generated/messages.js'
 
-export type { TokenDescription, TokenState, TokenUse } from '../../generated/messages.js'
+export type {
+  TableAccess,
+  TokenDescription,
+  TokenState,
+  TokenUse,
+} from '../../generated/messages.js'
 
 /** The roles that a principal can have on a database. Each role includes the preceding roles. */
 export const ACCESS_ROLES = ['read', 'write', 'admin'] as const
@@ -21,14 +26,28 @@ export interface Grant extends pb.Grant {
   readonly role: AccessRole
 }
 
+/** The roles that a principal can have on a table. */
+export const TABLE_ROLES = ['read', 'write'] as const
+
+export interface TableGrant extends pb.TableGrant {
+  readonly role: (typeof TABLE_ROLES)[number]
+}
+
+/** The forms of a `TableGrant`'s `id`, `mask` and `nonce`. They become part of SQL text. */
+export const GRANT_ID: RegExp = /^[0-9a-f]{12}$/
+export const GRANT_MASK: RegExp = /^[0-9a-f]{1,32}$/
+export const GRANT_NONCE: RegExp = /^[0-9a-f]{16}$/
+
 export interface PrincipalState extends pb.PrincipalState {
   readonly grants: readonly Grant[]
+  readonly tableGrants?: readonly TableGrant[] | undefined
 }
 
 export type AccessChange = pb.OneOf<AccessChanges>
 
 export interface AccessChanges extends pb.AccessChangeAlternatives {
   readonly grant: pb.GrantRole & Grant
+  readonly grantTable: pb.TableAccess & Pick<TableGrant, 'role'>
 }
 
 export interface AccessList extends pb.AccessList {

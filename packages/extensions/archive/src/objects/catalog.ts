@@ -10,7 +10,12 @@ import {
   DATABASE_PAGES_MAX,
   DATABASES_MAX,
   type Grant,
+  GRANT_ID,
+  GRANT_MASK,
+  GRANT_NONCE,
   type PrincipalState,
+  TABLE_ROLES,
+  type TableGrant,
   type TermStart,
   type TokenState,
 } from '@quorumlite/wire'
@@ -212,6 +217,19 @@ const PRINCIPAL = v.object({
     } satisfies Fields<Grant>),
     ACCESS_RECORDS_MAX,
   ),
+  tableGrants: v.optional(
+    list(
+      v.object({
+        database: NAME,
+        role: v.picklist(TABLE_ROLES),
+        id: text(GRANT_ID),
+        mask: text(GRANT_MASK),
+        nonce: text(GRANT_NONCE),
+      } satisfies Fields<TableGrant>),
+      ACCESS_RECORDS_MAX,
+    ),
+  ),
+  audit: v.optional(v.boolean()),
 } satisfies Fields<PrincipalState>)
 
 const TOKEN = v.object({

@@ -131,5 +131,8 @@ function principalsOf({ catalog, events }: PastState): PrincipalState[] {
   return catalog.principals.map((principal) => ({
     ...principal,
     grants: principal.grants.filter(({ database }) => !dropped.has(database)),
+    ...(principal.tableGrants && {
+      tableGrants: principal.tableGrants.filter(({ database }) => !dropped.has(database)),
+    }),
   }))
 }

@@ -50,10 +50,13 @@ type CursorEntry =
 
 /** Runs SQL on one database through the gateway. No call leaves a Hrana stream open there. */
 export class SqlClient {
+  /** Whether the user may read only the tables and columns that were granted. */
+  readonly isRestricted: boolean
   readonly #gateway: Gateway
   readonly #database: string
 
-  constructor(gateway: Gateway, database: string) {
+  constructor(gateway: Gateway, database: string, isRestricted = false) {
+    this.isRestricted = isRestricted
     this.#gateway = gateway
     this.#database = database
   }

@@ -8,12 +8,22 @@ export interface Grant {
   readonly role: AccessRole
 }
 
+export interface TableGrant extends Grant {
+  readonly table: string
+  readonly columns: readonly string[]
+  readonly wholeTable: boolean
+}
+
 export interface Principal {
   readonly name: string
   readonly grants: readonly Grant[]
+  readonly tableGrants?: readonly TableGrant[] | undefined
+  readonly audit?: boolean | undefined
 }
 
-export interface Me extends Principal {
+export interface Me extends Pick<Principal, 'name' | 'grants'> {
+  /** Its roles on some tables of a database. */
+  readonly tableRoles: readonly Grant[]
   readonly hasArchive: boolean
   readonly fleet: { readonly cluster: string; readonly clusters: readonly string[] } | null
 }

@@ -1,6 +1,6 @@
 import { Copy, KeyRound, Plus, Trash2, UserPlus, X } from 'lucide'
 import { useState } from 'preact/hooks'
-import type { Grant, Principal, Token } from '../api/types.ts'
+import type { Grant, Principal, TableGrant, Token } from '../api/types.ts'
 import { useSession } from '../session.ts'
 import { Badge, Button, Card, Field, Icon, ListTable, PageHeader } from '../ui/controls.tsx'
 import { Dialog, showDialog } from '../ui/dialogs.tsx'
@@ -39,7 +39,7 @@ export function AccessPage() {
       <Card title="Principals" aside={names.input}>
         <Loaded from={principals}>
           {() => (
-            <ListTable label="Principals" headings={['Name', 'Roles', '']}>
+            <ListTable label="Principals" headings={['Name', 'Roles', 'Audit', '']}>
               {names.matches.map((principal) => (
                 <PrincipalRow key={principal.name} principal={principal} change={change} />
               ))}
@@ -67,12 +67,22 @@ export function AccessPage() {
   )
 }
 
+const REVOCATION_EFFECT =
+  "The principal's connections will be closed, and its open transactions will be rolled back."
+
 function askToDelete(
   { gateway, reload, self }: Change,
-  ask: { principal: string; title: string; action: string; effect: string; path: string[] },
+  ask: {
+    principal: string
+    title: string
+    action: string
+    effect: string
+    path: string[]
+    body?: object
+  },
 ): void {
   const remove = async (): Promise<void> => {
-    await gateway.send('DELETE', ask.path)
+    await gateway.send(ask.body ? 'POST' : 'DELETE', ask.path, ask.body)
     reload()
   }
   showDialog(
@@ -84,7 +94,7 @@ function askToDelete(
 }
 
 function PrincipalRow({
-  principal: { name, grants },
+  principal: { name, grants, tableGrants = [], audit = false },
   change,
 }: {
   principal: Principal
@@ -95,10 +105,33 @@ function PrincipalRow({
       principal: name,
       title: `Revoke the ${role} role on ${scopeOf(database)} from ${name}?`,
       action: 'Revoke role',
-      effect:
-        "The principal's connections will be closed, and its open transactions will be rolled back.",
+      effect: tableGrants.some((it) => it.database === database)
+        ? `Its roles on the tables of ${database} will be revoked too. ${REVOCATION_EFFECT}`
+        : REVOCATION_EFFECT,
       path: ['principals', name, 'grants', database],
     })
+  const revokeTable = ({ database, table }: TableGrant): void =>
+    askToDelete(change, {
+      principal: name,
+      title: `Revoke all roles on ${database}.${table} from ${name}?`,
+      action: 'Revoke roles',
+      effect: REVOCATION_EFFECT,
+      path: ['principals', name, 'revoke-table'],
+      body: { database, table },
+    })
+  const toggleAudit = (): void =>
+    showDialog(
+      <Dialog
+        title={`Turn ${audit ? 'off' : 'on'} statement auditing for ${name}?`}
+        action={audit ? 'Turn off' : 'Turn on'}
+        onSubmit={async () => {
+          await change.gateway.send('PUT', ['principals', name, 'audit'], { audit: !audit })
+          change.reload()
+        }}
+      >
+        <p>While it is on, each of the principal's statements produces an audit event.</p>
+      </Dialog>,
+    )
   const remove = (): void =>
     askToDelete(change, {
       principal: name,
@@ -126,6 +159,19 @@ function PrincipalRow({
               </button>
             </span>
           ))}
+          {tableGrants.map((grant) => (
+            <span class="chip" title={grant.columns.join(', ')}>
+              <b>{grant.role}</b> {grant.database}.{grant.table}
+              {!grant.wholeTable && ` (${grant.columns.join(', ')})`}
+              <button
+                type="button"
+                aria-label={`Revoke the roles on ${grant.database}.${grant.table} from ${name}`}
+                onClick={() => revokeTable(grant)}
+              >
+                <Icon of={X} size={12} />
+              </button>
+            </span>
+          ))}
           <Button
             look="quiet"
             icon={Plus}
@@ -133,6 +179,11 @@ function PrincipalRow({
             onClick={() => showDialog(<GrantDialog principal={name} grants={grants} {...change} />)}
           />
         </div>
+      </td>
+      <td>
+        <Button look="quiet" label={`Statement auditing for ${name}`} onClick={toggleAudit}>
+          {audit ? 'On' : 'Off'}
+        </Button>
       </td>
       <td class="row-actions">
         <Button

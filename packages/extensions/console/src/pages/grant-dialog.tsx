@@ -7,6 +7,7 @@ import { Field, NameInput } from '../ui/controls.tsx'
 import { Dialog, toast } from '../ui/dialogs.tsx'
 import { Notice } from '../ui/states.tsx'
 import { useResource } from '../ui/use-resource.ts'
+import { type TableChoice, TablePicker } from './table-picker.tsx'
 
 export interface Change {
   readonly gateway: Gateway
@@ -21,12 +22,19 @@ const ROLE_TEXTS = {
   admin: 'admin: write, plus export, import and drop',
 }
 
+const TABLE_ROLE_TEXTS: Partial<typeof ROLE_TEXTS> = {
+  read: 'read: run queries',
+  write: 'write: read, plus modify rows',
+}
+
 /** Without a `principal`, the dialog creates one. */
 export function GrantDialog(props: Change & { principal?: string; grants?: readonly Grant[] }) {
   const { gateway, reload, self, principal } = props
   const list = useResource((signal) => gateway.get('databases', signal), [])
   const [chosen, choose] = useState('')
-  const replaced = props.grants?.find(({ database }) => database === chosen)
+  const [table, chooseTable] = useState<TableChoice>()
+  const replaced = table ? undefined : props.grants?.find(({ database }) => database === chosen)
+  const roleTexts = table ? TABLE_ROLE_TEXTS : ROLE_TEXTS
   return (
     <Dialog
       title={principal ? `Grant a role to ${principal}` : 'New principal'}
@@ -37,7 +45,9 @@ export function GrantDialog(props: Change & { principal?: string; grants?: reado
         const { principals } = await gateway.get('principals')
         const existing = principals.find((each) => each.name === name)
         if (!principal && existing) throw alreadyExists(name)
-        const current = existing?.grants.find(({ database }) => database === field('database'))
+        const current = table
+          ? undefined
+          : existing?.grants.find(({ database }) => database === field('database'))
         if (
           principal &&
           (!existing || (current?.role !== replaced?.role && current?.role !== field('role')))
@@ -45,9 +55,16 @@ export function GrantDialog(props: Change & { principal?: string; grants?: reado
           reload()
           throw new Error(`Another client has changed ${name}. Close this dialog and try again.`)
         }
-        const path = ['principals', name, 'grants', field('database')]
-        await gateway.send('PUT', path, { role: field('role') })
-        toast(`Granted ${name} the ${field('role')} role on ${scopeOf(field('database'))}`)
+        const [database, role] = [field('database'), field('role')]
+        if (table)
+          await gateway.send('POST', ['principals', name, 'grant-table'], {
+            database,
+            role,
+            ...table,
+          })
+        else await gateway.send('PUT', ['principals', name, 'grants', database], { role })
+        const scope = table ? `${database}.${table.table}` : scopeOf(database)
+        toast(`Granted ${name} the ${role} role on ${scope}`)
         reload()
       }}
     >
@@ -60,7 +77,10 @@ export function GrantDialog(props: Change & { principal?: string; grants?: reado
         <select
           name="database"
           required
-          onChange={({ currentTarget }) => choose(currentTarget.value)}
+          onChange={({ currentTarget }) => {
+            choose(currentTarget.value)
+            chooseTable(undefined)
+          }}
         >
           <option value="">Choose…</option>
           {list.data?.databases.map(({ name }) => (
@@ -69,13 +89,24 @@ export function GrantDialog(props: Change & { principal?: string; grants?: reado
           <option value={ALL_DATABASES}>All databases</option>
         </select>
       </Field>
+      {chosen !== '' && chosen !== ALL_DATABASES && (
+        <TablePicker
+          key={chosen}
+          gateway={gateway}
+          database={chosen}
+          choice={table}
+          onChange={chooseTable}
+        />
+      )}
       <Field
         label="Role"
         help="The admin role on all databases also allows managing cluster members, the archive and access."
       >
         <select name="role">
-          {ROLES.map((role) => (
-            <option value={role}>{ROLE_TEXTS[role]}</option>
+          {ROLES.filter((role) => roleTexts[role]).map((role) => (
+            <option key={role} value={role}>
+              {roleTexts[role]}
+            </option>
           ))}
         </select>
       </Field>

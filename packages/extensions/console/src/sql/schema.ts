@@ -43,8 +43,14 @@ export interface TableDetails {
 const USER_TABLES = `select name, type, wr, strict from temp.pragma_table_list
   where schema = 'main' and type <> 'shadow' and name not like 'sqlite\\_%' escape '\\'`
 
+/** A condition for what the user may read. Older nodes lack the function, and have no table grants. */
+function isReadable({ isRestricted }: SqlClient, names: string): string {
+  return isRestricted ? `quorumlite_readable(${names})` : '1'
+}
+
 export async function listTables(client: SqlClient, signal?: AbortSignal): Promise<TableEntry[]> {
-  const rows = await client.query({ sql: `${USER_TABLES} order by name collate nocase` }, signal)
+  const sql = `${USER_TABLES} and ${isReadable(client, 'name')} order by name collate nocase`
+  const rows = await client.query({ sql }, signal)
   return rows.map(([name, kind, withoutRowid, strict]) => ({
     name: name as string,
     kind: kind as TableEntry['kind'],
@@ -58,22 +64,25 @@ export async function describeTable(
   entry: TableEntry,
   signal?: AbortSignal,
 ): Promise<Table> {
-  const sql = `select name, type, "notnull", dflt_value, pk, hidden from temp.pragma_table_xinfo(?)
-    where hidden <> 1`
+  const sql = `select name, type, "notnull", dflt_value, pk, hidden, ${isReadable(client, '?1, name')}
+    from temp.pragma_table_xinfo(?1) where hidden <> 1`
   const read = (text: string) => client.query({ sql: text, args: [entry.name] }, signal)
   const [rows, definitions] = await Promise.all([
     read(sql),
     read(`select sql from sqlite_schema where type = 'table' and name = ?`),
   ])
   const definition = (definitions[0]?.[0] ?? '') as string
-  const columns = rows.map(([name, type, notNull, defaultSql, keyPosition, hidden]) => ({
-    name: name as string,
-    type: type as string,
-    notNull: Boolean(notNull),
-    defaultSql: defaultSql as string | null,
-    keyPosition: Number(keyPosition),
-    isGenerated: Boolean(hidden),
-  }))
+  const isKeyHidden = rows.some((row) => row[4] && !row[6])
+  const columns = rows
+    .filter((row) => row[6])
+    .map(([name, type, notNull, defaultSql, keyPosition, hidden]) => ({
+      name: name as string,
+      type: type as string,
+      notNull: Boolean(notNull),
+      defaultSql: defaultSql as string | null,
+      keyPosition: Number(keyPosition),
+      isGenerated: Boolean(hidden),
+    }))
   const isCollated = entry.kind === 'table' && !entry.hasRowid && /collate/i.test(definition)
   const key = isCollated
     ? (
@@ -81,7 +90,7 @@ export async function describeTable(
       ).map(([name, collation]) => ({ name: name as string, collation: collation as string }))
     : keyOf(entry, columns).map((name) => ({ name }))
   const hasConflictClause = /\bconflict\b[^]*\b(ignore|replace)\b/i.test(definition)
-  return { ...entry, columns, key, hasConflictClause }
+  return { ...entry, columns, key: isKeyHidden ? [] : key, hasConflictClause }
 }
 
 /**
@@ -134,7 +143,8 @@ export async function listColumns(
   signal: AbortSignal,
 ): Promise<Map<string, string[]>> {
   const read = (condition: string) => {
-    const sql = `select t.name, c.name from (${USER_TABLES} ${condition}) t, temp.pragma_table_xinfo(t.name) c`
+    const sql = `select t.name, c.name from (${USER_TABLES} ${condition}) t, temp.pragma_table_xinfo(t.name) c
+      where c.hidden <> 1 and ${isReadable(client, 't.name, c.name')}`
     return client.query({ sql }, signal) as Promise<[string, string][]>
   }
   // A view on a dropped table makes the whole query fail, so the second attempt leaves views out.

@@ -9,6 +9,8 @@ import {
   type ClientResponseBodies,
   JOIN_PRINCIPAL,
   QuorumliteError,
+  requireClusterVersion,
+  TABLE_GRANTS_VERSION,
   toHex,
 } from '@quorumlite/wire'
 import { type ClusterLink, hasCode } from '../clusters/cluster-link.ts'
@@ -80,6 +82,8 @@ export async function changeAccess(
   deadline: Deadline,
 ): Promise<void> {
   const home = await clusters.home(deadline)
+  if (change.kind === 'grantTable' || change.kind === 'setAudit')
+    await requireUpgraded(clusters, deadline)
   const { principal, takesAway } = await describeChange(home, change, deadline)
   // A revocation that is repeated after PARTIALLY_APPLIED finds nothing to revoke at the home. It
   // must not report that before all clusters have lost the permission.
@@ -117,6 +121,20 @@ export async function changeAccess(
   if (refusal) throw refusal
 }
 
+/**
+ * Checks that the clusters can store table grants and the audit setting. One that does not answer is
+ * skipped: if it is older, it ignores them, and so grants nothing.
+ */
+async function requireUpgraded(clusters: Clusters, deadline: Deadline): Promise<void> {
+  const check = async (name: string): Promise<void> => {
+    using limit = clusters.deadline(GRANT_TIMEOUT_MS, deadline)
+    const listing = await clusters.list(name, 'none', limit).catch(() => undefined)
+    const feature = `table grants and statement auditing in cluster ${name}`
+    if (listing) requireClusterVersion(listing, TABLE_GRANTS_VERSION, feature)
+  }
+  await Promise.all(clusters.members.map(check))
+}
+
 async function describeChange(
   home: ClusterLink,
   { kind, value }: AccessChange,
@@ -127,7 +145,8 @@ async function describeChange(
     return { principal: tokens.find(({ id }) => id === value.id)?.principal, takesAway: true }
   }
   const { principal } = value
-  if (kind !== 'grant') return { principal, takesAway: kind !== 'createToken' }
+  if (kind !== 'grant')
+    return { principal, takesAway: kind !== 'createToken' && kind !== 'grantTable' }
   const { principals } = await exportAccess(home, [principal], deadline)
   const before = principals[0]?.grants.find(({ database }) => database === value.database)
   const isLower = before && ACCESS_ROLES.indexOf(value.role) <= ACCESS_ROLES.indexOf(before.role)

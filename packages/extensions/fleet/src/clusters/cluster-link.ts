@@ -39,6 +39,7 @@ export interface Listing {
   /** Undefined for a client that may not read all databases. */
   readonly load: ClusterLoad | undefined
   readonly databasePagesMax: number
+  readonly clusterVersion: number
   readonly position: LogPosition
   /** The timeline in hexadecimal. */
   readonly timeline: string
@@ -117,7 +118,7 @@ export class ClusterLink {
     const value =
       typeof selection === 'string' ? { copies: selection } : { copies: 'all', ...selection }
     const list = await this.client.ask({ kind: 'listDatabases', value }, 'databases', deadline)
-    const { fleet, load, databasePagesMax, termStarts = [] } = list
+    const { fleet, load, databasePagesMax, clusterVersion = 0, termStarts = [] } = list
     const misnamed = misnamedCluster(this.name, fleet)
     if (misnamed) throw misnamed
     const position = this.context.reads.observe(list.position)
@@ -134,6 +135,7 @@ export class ClusterLink {
       fleet,
       load,
       databasePagesMax,
+      clusterVersion,
       position,
       timeline,
       termStarts,

@@ -1,9 +1,16 @@
-import { ACCESS_ROLES } from '@quorumlite/wire'
+import { ACCESS_ROLES, TABLE_ROLES } from '@quorumlite/wire'
 import * as v from 'valibot'
 import { anyStatus } from '../any-status.ts'
 import { described, Done, endpoint, Time, toDate, toTime } from './define-endpoint.ts'
 
 const Role = v.picklist(ACCESS_ROLES)
+
+const TableRole = v.picklist(TABLE_ROLES)
+const TABLE_SCOPE = {
+  database: v.string(),
+  table: described(v.string(), 'The name of a table or view.'),
+  columns: described(v.optional(v.array(v.string())), 'By default, all current columns.'),
+}
 
 const Principal = v.object({
   name: v.string(),
@@ -17,6 +24,10 @@ const Principal = v.object({
 
 export const Me = v.object({
   ...Principal.entries,
+  tableRoles: described(
+    v.array(v.object({ database: v.string(), role: TableRole })),
+    'The roles that the principal has on some tables of a database.',
+  ),
   hasArchive: described(v.boolean(), 'Whether this gateway can read the archive.'),
   fleet: described(
     v.nullable(v.object({ cluster: v.string(), clusters: v.array(v.string()) })),
@@ -24,7 +35,25 @@ export const Me = v.object({
   ),
 })
 
-export const PrincipalList = v.object({ principals: v.array(Principal) })
+export const PrincipalList = v.object({
+  principals: v.array(
+    v.object({
+      ...Principal.entries,
+      tableGrants: v.optional(
+        v.array(
+          v.object({
+            database: v.string(),
+            table: v.string(),
+            role: TableRole,
+            columns: v.array(v.string()),
+            wholeTable: described(v.boolean(), 'Whether it was granted without a column list.'),
+          }),
+        ),
+      ),
+      audit: described(v.optional(v.boolean()), 'Whether each statement is audited.'),
+    }),
+  ),
+})
 
 export const TokenList = v.object({
   tokens: v.array(
@@ -56,10 +85,14 @@ export const ACCESS_ENDPOINTS = [
       const clusters = (fleet?.config.clusters ?? [])
         .filter(({ state, timeline }) => state !== 'drained' && timeline !== '')
         .map(({ name }) => name)
-      const { name, grants } = caller!
+      const { name, grants, tableGrants = [] } = caller!
+      const tableRoles = new Map(
+        tableGrants.map(({ database, role }) => [`${database} ${role}`, { database, role }]),
+      )
       return {
         name,
         grants: [...grants],
+        tableRoles: [...tableRoles.values()],
         hasArchive,
         fleet: fleet ? { cluster: fleet.cluster, clusters } : null,
       }
@@ -76,7 +109,13 @@ export const ACCESS_ENDPOINTS = [
     },
     async ({ cluster, signal }) => {
       const all = await cluster.access.principals({ signal })
-      return { principals: all.map(({ name, grants }) => ({ name, grants: [...grants] })) }
+      const principals = all.map(({ name, grants, tableGrants, audit }) => ({
+        name,
+        grants: [...grants],
+        tableGrants: tableGrants?.map((it) => ({ ...it, columns: [...it.columns] })),
+        audit,
+      }))
+      return { principals }
     },
   ),
   endpoint(
@@ -114,12 +153,58 @@ export const ACCESS_ENDPOINTS = [
       method: 'DELETE',
       path: '/principals/:principal/grants/:database',
       operationId: 'revokeGrant',
-      summary: 'Revoke the role granted on a database, or on *',
+      summary: 'Revoke the roles granted on a database and its tables, or on *',
       needs,
       result: Done,
     },
     async ({ cluster, param, timeLimit }) => {
       await cluster.access.revokeGrant(param('principal'), param('database'), timeLimit)
+      return {}
+    },
+  ),
+  endpoint(
+    {
+      method: 'POST',
+      path: '/principals/:principal/grant-table',
+      operationId: 'grantTable',
+      summary:
+        'Add a role on a table, a view or their columns, creating the principal if necessary',
+      needs,
+      body: v.strictObject({ role: TableRole, ...TABLE_SCOPE }),
+      result: Done,
+    },
+    async ({ cluster, param, body: { role, database, ...scope }, timeLimit }) => {
+      await cluster.access.grant(param('principal'), role, database, { ...timeLimit, ...scope })
+      return {}
+    },
+  ),
+  endpoint(
+    {
+      method: 'POST',
+      path: '/principals/:principal/revoke-table',
+      operationId: 'revokeTable',
+      summary: 'Revoke the roles granted on a table, a view or their columns',
+      needs,
+      body: v.strictObject(TABLE_SCOPE),
+      result: Done,
+    },
+    async ({ cluster, param, body: { database, ...scope }, timeLimit }) => {
+      await cluster.access.revokeGrant(param('principal'), database, { ...timeLimit, ...scope })
+      return {}
+    },
+  ),
+  endpoint(
+    {
+      method: 'PUT',
+      path: '/principals/:principal/audit',
+      operationId: 'setAudit',
+      summary: "Set whether each of a principal's statements produces an audit event",
+      needs,
+      body: v.strictObject({ audit: v.boolean() }),
+      result: Done,
+    },
+    async ({ cluster, param, body, timeLimit }) => {
+      await cluster.access.setAudit(param('principal'), body.audit, timeLimit)
       return {}
     },
   ),

@@ -217,6 +217,8 @@ export class TokenClient {
     const caller = status.caller!
     this.principal = caller.name
     this.#grants = new Map(caller.grants.map(({ database, role }) => [database, role]))
+    for (const grant of caller.tableGrants ?? [])
+      if (!this.#has(grant)) this.#grants.set(grant.database, grant.role)
     this.#budget.assign(this.#results, caller.name, RESULTS)
   }
 

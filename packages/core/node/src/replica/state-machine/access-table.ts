@@ -9,9 +9,14 @@ import {
   type PrincipalState,
   type PutPrincipals,
   type ReplicatedState,
+  type TableAccess,
+  type TableGrant,
+  TABLE_GRANTS_MAX,
   type TokenState,
   JOIN_PRINCIPAL,
+  quoteName,
 } from '@quorumlite/wire'
+import { includesGrants, withGrants, withoutColumns } from './table-grant-list.ts'
 
 /**
  * A named user with its grants. The object is immutable: a change of the grants replaces it, so
@@ -23,6 +28,15 @@ export interface Principal {
   readonly name: string
   /** The principal's roles, by the name of a database or by `ALL_DATABASES`. */
   readonly grants: ReadonlyMap<string, AccessRole>
+  /** The principal's roles on single tables, by the name of their database. No list is empty. */
+  readonly tableGrants: ReadonlyMap<string, readonly TableGrant[]>
+  /** Whether each of its statements produces an audit event. */
+  readonly audit: boolean
+}
+
+/** Returns a principal without any grant. */
+export function newPrincipal(id: number, name: string): Principal {
+  return { id, name, grants: new Map(), tableGrants: new Map(), audit: false }
 }
 
 type AccessState = Pick<ReplicatedState, 'principals' | 'tokens'>
@@ -64,7 +78,7 @@ export class AccessTable {
 
   /** The names of the principals that have a grant for this very database. */
   granteesOf(database: string): string[] {
-    return [...this.principals()].flatMap(({ name, grants }) => (grants.has(database) ? name : []))
+    return [...this.principals()].flatMap((it) => (hasGrant(it, database) ? it.name : []))
   }
 
   /** Replaces principals and their tokens by those that another cluster has exported. */
@@ -72,12 +86,11 @@ export class AccessTable {
     this.#revision = {}
     const replaced = new Set(names)
     for (const name of replaced) {
-      this.#grantCount -= this.#principals.get(name)?.grants.size ?? 0
+      this.#grantCount -= countGrants(this.#principals.get(name))
       this.#principals.delete(name)
     }
     this.#deleteTokens((token) => replaced.has(token.principal))
-    for (const { id, name, grants } of principals)
-      this.#put({ id, name, grants: new Map(grants.map((it) => [it.database, it.role])) })
+    for (const principal of principals) this.#put(decodePrincipal(principal))
     for (const token of tokens) this.#tokens.set(token.id, token)
   }
 
@@ -93,7 +106,14 @@ export class AccessTable {
     hasDatabase: (name: string) => boolean,
   ): QuorumliteError | undefined {
     this.#revision = {}
-    if (kind === 'grant') return this.#grant(value, index, hasDatabase)
+    if (kind === 'grant' || kind === 'grantTable') {
+      const { principal: name, database } = value
+      if (database !== ALL_DATABASES && !hasDatabase(database))
+        return new QuorumliteError('DATABASE_NOT_FOUND', `database '${database}' does not exist`)
+      const old = this.#principals.get(name) ?? newPrincipal(index, name)
+      if (kind === 'grantTable') return this.#grantTable(old, value)
+      return this.#putIfRoom({ ...old, grants: new Map(old.grants).set(database, value.role) })
+    }
     if (kind === 'createToken' && isJoinToken(value)) return this.#addToken(value)
     if (kind === 'claimToken') {
       const token = this.#tokens.get(value.id)
@@ -123,9 +143,14 @@ export class AccessTable {
             hint: 'List the grants with `quorumlite principals`. To revoke a grant on all databases, use "*" as the database name.',
           },
         )
+      case 'revokeTable':
+        return this.#revokeTable(principal, value)
+      case 'setAudit':
+        this.#put({ ...principal, audit: value.audit })
+        return undefined
       case 'removePrincipal':
         this.#principals.delete(principal.name)
-        this.#grantCount -= principal.grants.size
+        this.#grantCount -= countGrants(principal)
         this.#deleteTokens((token) => token.principal === principal.name)
         return undefined
     }
@@ -174,33 +199,64 @@ export class AccessTable {
     return table
   }
 
-  #grant(
-    { principal: name, database, role }: AccessChanges['grant'],
-    index: number,
-    hasDatabase: (name: string) => boolean,
+  #grantTable(
+    principal: Principal,
+    { database, role, parts, obsolete, nonce }: AccessChanges['grantTable'],
   ): QuorumliteError | undefined {
-    if (database !== ALL_DATABASES && !hasDatabase(database)) {
-      return new QuorumliteError('DATABASE_NOT_FOUND', `database '${database}' does not exist`)
+    for (const scope of [database, ALL_DATABASES]) {
+      const held = principal.grants.get(scope)
+      if (held === undefined || (held === 'read' && role === 'write')) continue
+      const message = `a table grant would not restrict principal '${principal.name}', which has the role '${held}' for all of '${scope}'`
+      return new QuorumliteError('INVALID_ARGUMENT', message, {
+        hint: `Revoke that role first, with \`quorumlite principals revoke ${principal.name} '${scope}'\`.`,
+      })
     }
-    const old = this.#principals.get(name)
+    const dead = new Set(obsolete)
+    const kept = principal.tableGrants.get(database)?.filter(({ id }) => !dead.has(id)) ?? []
+    const grants = withGrants(
+      kept,
+      parts.map(({ id, mask }) => ({ database, role, id, mask, nonce })),
+    )
+    if (grants.length <= TABLE_GRANTS_MAX)
+      return this.#putIfRoom(withTableGrants(principal, database, grants))
+    const message = `a principal can have at most ${TABLE_GRANTS_MAX} table grants for one database`
+    return new QuorumliteError('INVALID_ARGUMENT', message)
+  }
+
+  #revokeTable(
+    principal: Principal,
+    { database, table, parts }: TableAccess,
+  ): QuorumliteError | undefined {
+    const before = principal.tableGrants.get(database) ?? []
+    const after = withoutColumns(before, parts)
+    if (!includesGrants(after, before))
+      return this.#putIfRoom(withTableGrants(principal, database, after))
+    const message = `principal '${principal.name}' has no such grant for table ${quoteName(table)}`
+    return new QuorumliteError('NOT_FOUND', message, {
+      hint: 'List the grants with `quorumlite principals`. A role on a whole database can only be revoked as a whole.',
+    })
+  }
+
+  #putIfRoom(principal: Principal): QuorumliteError | undefined {
+    const old = this.#principals.get(principal.name)
+    const added = countGrants(principal) - countGrants(old) + (old ? 0 : 1)
     // Changing an existing grant adds no record, so a role can be lowered even in a full table.
-    const refusal = old?.grants.has(database) ? undefined : this.#capacityRefusal(old ? 1 : 2)
-    if (!refusal)
-      this.#put({ id: old?.id ?? index, name, grants: new Map(old?.grants).set(database, role) })
+    const refusal = added > 0 ? this.#capacityRefusal(added) : undefined
+    if (!refusal) this.#put(principal)
     return refusal
   }
 
   #deleteGrant(principal: Principal, database: string): boolean {
-    if (!principal.grants.has(database)) return false
+    if (!hasGrant(principal, database)) return false
     const grants = new Map(principal.grants)
     grants.delete(database)
-    this.#put({ ...principal, grants })
+    this.#put(withTableGrants({ ...principal, grants }, database, []))
     return true
   }
 
   #put(principal: Principal): void {
-    const { name, grants } = principal
-    this.#grantCount += grants.size - (this.#principals.get(name)?.grants.size ?? 0)
+    const { name } = principal
+    this.#grantCount += countGrants(principal) - countGrants(this.#principals.get(name))
     this.#principals.set(name, principal)
   }
 
@@ -232,8 +288,50 @@ export class AccessTable {
   }
 }
 
-export function encodePrincipal({ id, name, grants }: Principal): PrincipalState {
-  return { id, name, grants: [...grants].map(([database, role]) => ({ database, role })) }
+export function encodePrincipal({
+  id,
+  name,
+  grants,
+  tableGrants,
+  audit,
+}: Principal): PrincipalState {
+  return {
+    id,
+    name,
+    grants: [...grants].map(([database, role]) => ({ database, role })),
+    ...(tableGrants.size > 0 && { tableGrants: [...tableGrants.values()].flat() }),
+    ...(audit && { audit }),
+  }
+}
+
+function decodePrincipal({ id, name, audit = false, ...state }: PrincipalState): Principal {
+  const grants = new Map(state.grants.map((it) => [it.database, it.role]))
+  const tableGrants = new Map<string, TableGrant[]>()
+  for (const grant of state.tableGrants ?? []) {
+    if (!tableGrants.has(grant.database)) tableGrants.set(grant.database, [])
+    tableGrants.get(grant.database)!.push(grant)
+  }
+  return { id, name, grants, tableGrants, audit }
+}
+
+function hasGrant({ grants, tableGrants }: Principal, database: string): boolean {
+  return grants.has(database) || tableGrants.has(database)
+}
+
+function countGrants(principal: Principal | undefined): number {
+  let count = principal?.grants.size ?? 0
+  for (const grants of principal?.tableGrants.values() ?? []) count += grants.length
+  return count
+}
+
+function withTableGrants(
+  principal: Principal,
+  database: string,
+  grants: readonly TableGrant[],
+): Principal {
+  const tableGrants = new Map(principal.tableGrants).set(database, grants)
+  if (grants.length === 0) tableGrants.delete(database)
+  return { ...principal, tableGrants }
 }
 
 export const EXPIRED_RETENTION_MS: number = 24 * 3_600_000

@@ -93,6 +93,7 @@ const TRANSFER_FIELDS = new Set([
   'consistency',
   'stalenessMaxMs',
   'createdAtMs',
+  'nonce',
 ])
 
 export function isAdministrative({ kind, value }: ClientRequestBody): boolean {

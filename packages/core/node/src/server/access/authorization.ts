@@ -12,7 +12,7 @@ import {
 } from '@quorumlite/wire'
 import type { Principal } from '../../replica/state-machine/access-table.ts'
 import type { SessionTable } from '../../replica/state-machine/session-table.ts'
-import { hasRole, SECRET_HOLDER } from './login-identity.ts'
+import { hasAccess, hasRole, SECRET_HOLDER } from './login-identity.ts'
 
 /** The error with which a request is refused, or undefined if it is allowed. */
 type Refusal = QuorumliteError | undefined
@@ -29,11 +29,13 @@ export function authorize(
   if (principal === SECRET_HOLDER) return undefined
   switch (kind) {
     case 'query':
-      return needsRole(principal, 'read', value.database) ?? needsAttached(principal, value.attach)
+      return (
+        needsAccess(principal, 'read', value.database) ?? needsAttached(principal, value.attach)
+      )
     // A report affects only the writes of its own token.
     case 'reportForeignKeys':
     case 'locate':
-      return needsRole(principal, 'read', value.database)
+      return needsAccess(principal, 'read', value.database)
     // Raw pages need the role `admin`, because their free space contains deleted rows.
     case 'export':
     case 'fetchPages':
@@ -45,10 +47,10 @@ export function authorize(
       if (value.pages) return needsRole(principal, 'admin', value.database)
       // A stream of all databases needs no role: `CommitStream` leaves out those that the principal
       // may not read.
-      return value.database === '' ? undefined : needsRole(principal, 'read', value.database)
+      return value.database === '' ? undefined : needsAccess(principal, 'read', value.database)
     case 'begin':
       return (
-        needsRole(principal, value.readOnly ? 'read' : 'write', value.database) ??
+        needsAccess(principal, value.readOnly ? 'read' : 'write', value.database) ??
         (value.cache && !value.cache.isOptional
           ? needsCacheRole(principal, value.database)
           : undefined) ??
@@ -127,6 +129,7 @@ export function authorize(
 export function authorizeWrite(principal: Principal, { kind, value }: WriteOperation): Refusal {
   switch (kind) {
     case 'execute':
+      return needsAccess(principal, 'write', value.database)
     case 'storeCursor':
       return needsRole(principal, 'write', value.database)
     // The database is named in the upload. When that is decoded, it is authorized as an `execute`.
@@ -190,6 +193,11 @@ function needsRole(principal: Principal, role: AccessRole, database: string): Re
   )
 }
 
+/** As `needsRole`, but a table grant is enough. No table grant has the role `admin`. */
+function needsAccess(principal: Principal, role: AccessRole, database: string): Refusal {
+  return hasAccess(principal, role, database) ? undefined : needsRole(principal, role, database)
+}
+
 function needsCacheRole(principal: Principal, database: string): Refusal {
   const refusal = needsRole(principal, 'admin', database)
   if (!refusal) return undefined
@@ -209,7 +217,7 @@ function needsSecret(kind: string): QuorumliteError {
 }
 
 function needsEach(principal: Principal, role: AccessRole, databases: readonly string[]): Refusal {
-  const lacking = databases.find((database) => !hasRole(principal, role, database))
+  const lacking = databases.find((database) => !hasAccess(principal, role, database))
   return lacking === undefined ? undefined : needsRole(principal, role, lacking)
 }
 
@@ -226,6 +234,8 @@ function needsAttached(principal: Principal, attach: readonly Attachment[] | und
 
 function needsWriteRole(principal: Principal): Refusal {
   for (const role of principal.grants.values()) if (role !== 'read') return undefined
+  for (const database of principal.tableGrants.keys())
+    if (hasAccess(principal, 'write', database)) return undefined
   return denied(principal, 'write', 'any database')
 }
 

@@ -6,6 +6,8 @@ import {
   QuorumliteError,
   type AccessChange,
   looksLikeKey,
+  requireClusterVersion,
+  TABLE_GRANTS_VERSION,
 } from '@quorumlite/wire'
 import { isExpired, isJoinToken } from '../../replica/state-machine/access-table.ts'
 import type { TokenClock } from './token-clock.ts'
@@ -17,10 +19,20 @@ const TIME_MS_MAX = 8.64e15
  * Validates a change of principals, grants or tokens, and returns it in the form in which it enters
  * the log.
  *
- * @throws QuorumliteError INVALID_ARGUMENT
+ * @throws QuorumliteError INVALID_ARGUMENT, UPGRADE_REQUIRED
  */
-export function checkedAccessChange(change: AccessChange, clock: TokenClock): AccessChange {
+export function checkedAccessChange(
+  change: AccessChange,
+  clock: TokenClock,
+  cluster: { readonly clusterVersion: number },
+): AccessChange {
   const { kind, value } = change
+  if (kind === 'grantTable' || kind === 'revokeTable') {
+    requireClusterVersion(cluster, TABLE_GRANTS_VERSION, 'table grants')
+    checkDatabaseName(value.database)
+  }
+  if (kind === 'setAudit')
+    requireClusterVersion(cluster, TABLE_GRANTS_VERSION, 'statement auditing')
   if (kind === 'revokeToken') {
     if (/^[0-9a-f]{16}$/.test(value.id)) return change
     throw invalid('invalid token ID: expected 16 hex digits')

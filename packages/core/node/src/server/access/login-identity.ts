@@ -6,7 +6,7 @@ import {
   DIRECTORY_DATABASE,
   JOIN_PRINCIPAL,
 } from '@quorumlite/wire'
-import type { Principal } from '../../replica/state-machine/access-table.ts'
+import { newPrincipal, type Principal } from '../../replica/state-machine/access-table.ts'
 
 /** Who is at the other end of a stream. `LoginRegistry` keeps it up to date. */
 export interface Login {
@@ -52,13 +52,12 @@ export function forwardedAddress(address: string, forwardedFor: string | undefin
 
 /** Stands for all holders of the cluster secret. No other principal can have this id or name. */
 export const SECRET_HOLDER: Principal = {
-  id: 0,
-  name: '(secret)',
+  ...newPrincipal(0, '(secret)'),
   grants: new Map([[ALL_DATABASES, 'admin']]),
 }
 
 /** Stands for the holders of join tokens, which open no client stream. */
-export const JOINING_NODE: Principal = { id: -1, name: JOIN_PRINCIPAL, grants: new Map() }
+export const JOINING_NODE: Principal = newPrincipal(-1, JOIN_PRINCIPAL)
 
 /**
  * Whether the principal has at least this role for a database, or with `ALL_DATABASES` for all of
@@ -68,6 +67,16 @@ export function hasRole({ grants }: Principal, role: AccessRole, database: strin
   // A wrong row in the directory of a fleet could give one name to two databases.
   if (database === DIRECTORY_DATABASE) return includes(grants.get(ALL_DATABASES), 'admin')
   return includes(grants.get(ALL_DATABASES), role) || includes(grants.get(database), role)
+}
+
+/**
+ * Whether the principal has this role for a database, or for any of its tables. Only requests whose
+ * SQL gets a restriction may rely on it: see restrict-statements.ts.
+ */
+export function hasAccess(principal: Principal, role: AccessRole, database: string): boolean {
+  if (hasRole(principal, role, database)) return true
+  const grants = database === DIRECTORY_DATABASE ? undefined : principal.tableGrants.get(database)
+  return grants?.some((grant) => includes(grant.role, role)) ?? false
 }
 
 function includes(granted: AccessRole | undefined, role: AccessRole): boolean {

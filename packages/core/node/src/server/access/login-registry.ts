@@ -6,6 +6,7 @@ import {
   type AccessTable,
   type Principal,
 } from '../../replica/state-machine/access-table.ts'
+import { includesGrants } from '../../replica/state-machine/table-grant-list.ts'
 import { hasRole, type Login } from './login-identity.ts'
 import type { TokenUses } from './token-uses.ts'
 
@@ -105,7 +106,10 @@ class TokenLogin implements Login {
     if (current === this.principal) return
     const keepsPermissions =
       current?.id === this.principal.id &&
-      [...this.principal.grants].every(([database, role]) => hasRole(current, role, database))
+      [...this.principal.grants].every(([database, role]) => hasRole(current, role, database)) &&
+      [...this.principal.tableGrants].every(([database, grants]) =>
+        includesGrants(current.tableGrants.get(database) ?? [], grants),
+      )
     if (keepsPermissions) this.principal = current
     else this.#revoke()
   }

@@ -13,10 +13,11 @@ import type {
   SnapshotProgress,
 } from '@quorumlite/wire'
 import { allowing, each, type Redaction, shown } from './field-allowlist.ts'
-import { hasRole } from './login-identity.ts'
+import { hasAccess, hasRole } from './login-identity.ts'
 
 export const OUT_OF_SERVICE = 'the node is out of service'
 const CONFLICT = 'the node has found conflicting data; an administrator can view the details'
+const ZEROS = '0'.repeat(16)
 const OBSTACLE = 'it requires attention from an administrator'
 
 const redactPlacement = allowing<Placement>({
@@ -56,7 +57,9 @@ const redactDatabase = allowing<DatabaseState>({
 
 const redactDatabases: Redaction<readonly DatabaseState[]> = (databases, principal) =>
   databases
-    .filter(({ name }) => hasRole(principal, 'read', name))
+    .filter(({ name }) => hasAccess(principal, 'read', name))
+    // With the checksum of the pages, a principal could test guesses of hidden values.
+    .map((it) => (hasRole(principal, 'read', it.name) ? it : { ...it, checksum: ZEROS }))
     .map((database) => redactDatabase(database, principal))
 
 const redactFleetCluster = allowing<FleetCluster>({
@@ -70,7 +73,7 @@ const redactFleet = allowing<FleetState>({
   config: allowing({
     ...shown(['revision', 'balance', 'foundedAtMs']),
     clusters: each(redactFleetCluster),
-    globals: (names, principal) => names.filter((name) => hasRole(principal, 'read', name)),
+    globals: (names, principal) => names.filter((name) => hasAccess(principal, 'read', name)),
   }),
   drops: () => [],
   observations: 'hidden',
@@ -138,8 +141,11 @@ export const redactStatus: Redaction<NodeStatus> = allowing<NodeStatus>({
     ...shown(['misses', 'evictions']),
   }),
   integrity: redactIntegrity,
-  // This is the principal's own record.
-  caller: (caller) => caller,
+  // This is the principal's own record. Its nonces stay on the nodes.
+  caller: ({ tableGrants, ...caller }) => ({
+    ...caller,
+    ...(tableGrants && { tableGrants: tableGrants.map((it) => ({ ...it, nonce: ZEROS })) }),
+  }),
   databases: redactDatabases,
   fleet: redactFleet,
   failure: (text) => text && OUT_OF_SERVICE,

@@ -20,6 +20,7 @@ import {
 } from '@quorumlite/wire'
 import { adoptCaptureState, readCaptureState } from '../../capture/capture-state.ts'
 import { failure, toStatementFailure, type CapacityErrors } from '../../execution/errors.ts'
+import { carryCatalog } from '../../execution/grant-catalog.ts'
 import { skippingTo } from '../../execution/key-ranges.ts'
 import { RequestTimer } from '../../execution/request-timer.ts'
 import { encodeDone, ResultBudget, transferable } from '../../execution/result-encoding.ts'
@@ -226,10 +227,12 @@ export class WriteThreadService implements CapacityErrors {
     if (file.ifEmpty) requireEmpty(replaced)
     const state = readCaptureState(replaced)
     const leases = readLeases(replaced)
+    const adoptCatalog = carryCatalog(replaced)
     const { connection } = this.#openFile(setup, file, 'encode')
     convertLibsqlIndexes(connection)
     adoptLeases(connection, leases)
     adoptCaptureState(connection, state)
+    adoptCatalog(connection)
   }
 
   #check(setup: LongWriteSetup, file: UploadedFile): void {

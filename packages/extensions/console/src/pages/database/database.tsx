@@ -2,7 +2,7 @@ import { Eye, SquareTerminal, Table2 } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import { SqlClient } from '../../api/sql-client.ts'
 import { linkTo } from '../../route.ts'
-import { useSession } from '../../session.ts'
+import { hasRole, useSession } from '../../session.ts'
 import { describeTable, listTables, type TableEntry } from '../../sql/schema.ts'
 import { Badge, Choice, Icon } from '../../ui/controls.tsx'
 import { useSearch } from '../../ui/search.tsx'
@@ -13,8 +13,11 @@ import { TableSchema } from './table-schema.tsx'
 
 export function DatabasePage(props: { database: string; table: string | undefined }) {
   const { database } = props
-  const { gateway } = useSession()
-  const client = useMemo(() => new SqlClient(gateway, database), [database])
+  const { gateway, me } = useSession()
+  const client = useMemo(
+    () => new SqlClient(gateway, database, !hasRole(me, 'read', database)),
+    [database],
+  )
   const tables = useResource((signal) => listTables(client, signal), [client])
   const search = useSearch('Find a table', tables.data ?? [], ({ name }) => name)
   const chosen =

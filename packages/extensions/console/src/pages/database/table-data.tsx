@@ -4,7 +4,7 @@ import { quoteName } from '@quorumlite/wire/browser'
 import type { SqlClient } from '../../api/sql-client.ts'
 import { Grid, type GridRow, type Position } from '../../grid/grid.tsx'
 import { ValueDialog } from '../../grid/value-dialog.tsx'
-import { hasRole, useSession } from '../../session.ts'
+import { hasAccess, useSession } from '../../session.ts'
 import { type Table, typeForAffinity } from '../../sql/schema.ts'
 import { type Filter, type Order, TableQuery } from '../../sql/table-query.ts'
 import { isInexact, type TableRow } from '../../sql/table-row.ts'
@@ -102,7 +102,7 @@ export function TableData(props: TableDataProps) {
     }
   }
 
-  const mayWrite = hasRole(me, 'write', database) && table.key.length > 0 && !edits.isLocked
+  const mayWrite = hasAccess(me, 'write', database) && table.key.length > 0 && !edits.isLocked
   const stored = rows.at(active.row - inserts.length)
   const row = rowAt(active.row)
   const column = columns[active.column] ?? columns[0]!

@@ -2,7 +2,7 @@ import { Database, ListTree, Play, Square, SquareTerminal } from 'lucide'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { SqlClient } from '../../api/sql-client.ts'
 import { linkTo } from '../../route.ts'
-import { hasRole, useSession } from '../../session.ts'
+import { hasAccess, hasRole, useSession } from '../../session.ts'
 import { listColumns } from '../../sql/schema.ts'
 import { isDestructive, type ScriptStatement, splitScript } from '../../sql/script.ts'
 import { Button, CodeBlock, Switch } from '../../ui/controls.tsx'
@@ -48,7 +48,7 @@ export function QueryPage({ database }: { database: string | undefined }) {
 
 function QueryEditor({ database, names }: { database: string; names: readonly string[] }) {
   const { gateway, me, work } = useSession()
-  const client = useMemo(() => new SqlClient(gateway, database), [])
+  const client = useMemo(() => new SqlClient(gateway, database, !hasRole(me, 'read', database)), [])
   const schema = useResource((signal) => listColumns(client, signal), [])
   const host = useRef<HTMLDivElement>(null)
   const editor = useRef<SqlEditor>(null)
@@ -81,7 +81,7 @@ function QueryEditor({ database, names }: { database: string; names: readonly st
 
   const execute = (statements: readonly ScriptStatement[]): QueryRun | undefined => {
     if (work.runs.get(database)?.blocks(statements)) return undefined
-    const started = new QueryRun(client, statements, hasRole(me, 'write', database))
+    const started = new QueryRun(client, statements, hasAccess(me, 'write', database))
     work.runs.set(database, started)
     render()
     return started

@@ -1,0 +1,320 @@
+/* Checks a restricted statement while SQLite compiles it: see grants.h and patch 12. amalgamation.c
+** includes this file after SQLite's source.
+**
+** The checks apply to the schema objects that names have resolved to. A term of a FROM clause is the
+** principal's unless SQLite has marked it as `fromDDL`, as it does in the definition of a view. */
+
+static const char *grants_restriction(const Parse *parse) { return sqlite3ParseToplevel(parse)->grants.restriction; }
+
+/* The catalog is the default value of a column. As a part of the schema, it always matches the
+** tables that SQLite compiles against. */
+static const char *grants_catalog(Schema *schema) {
+  Table *table = sqlite3HashFind(&schema->tblHash, QL_CATALOG_TABLE);
+  const Expr *span = table && IsOrdinaryTable(table) ? sqlite3ColumnExpr(table, table->aCol) : 0;
+  return span && span->op == TK_SPAN && span->pLeft && span->pLeft->op == TK_STRING ? span->pLeft->u.zToken : "";
+}
+
+static const char *grants_schema_name(sqlite3 *db, const Table *table) {
+  return db->aDb[sqlite3SchemaToIndex(db, table->pSchema)].zDbSName;
+}
+
+/* Returns QL_MAY_* for a table or view. */
+static int grants_of_table(sqlite3 *db, const char *restriction, const Table *table, int scope, const char *column) {
+  if (table->tabFlags & TF_Ephemeral) return QL_MAY_READ;
+  if (table->tabFlags & TF_Eponymous) return ql_is_granted_table_function(table->zName) ? QL_MAY_READ : 0;
+  if (IsOrdinaryTable(table) && table->tnum == SCHEMA_ROOT) return QL_MAY_READ;
+  const char *schema = grants_schema_name(db, table), *catalog = grants_catalog(table->pSchema);
+  if (!IsVirtual(table)) return ql_granted(restriction, schema, catalog, table->zName, scope, column);
+  /* A virtual table is granted entirely or not at all, because MATCH and snippet() read columns
+  ** that the statement does not name. */
+  int rights = ql_granted(restriction, schema, catalog, table->zName, QL_WHOLE_TABLE, 0);
+  for (int i = 0; i < table->nCol && rights; i++) {
+    if (IsHiddenColumn(&table->aCol[i])) continue;
+    rights &= ql_granted(restriction, schema, catalog, table->zName, QL_ONE_COLUMN, table->aCol[i].zCnName);
+  }
+  return rights;
+}
+
+static int grants_of_scope(const Parse *parse, const Table *table, int scope) {
+  return grants_of_table(parse->db, grants_restriction(parse), table, scope, 0);
+}
+
+/* A rowid that is no column can be read with any column, and written only with the whole table. */
+static int grants_of_column(const Parse *parse, const Table *table, int column) {
+  if (column < 0) column = table->iPKey;
+  if (column >= 0) {
+    return grants_of_table(parse->db, grants_restriction(parse), table, QL_ONE_COLUMN, table->aCol[column].zCnName);
+  }
+  return (grants_of_scope(parse, table, QL_ANY_COLUMN) & QL_MAY_READ) | grants_of_scope(parse, table, QL_WHOLE_TABLE);
+}
+
+static const char *grants_column_name(const Table *table, int column) {
+  if (column < 0) column = table->iPKey;
+  return column < 0 ? "rowid" : table->aCol[column].zCnName;
+}
+
+/* Keeps the first denial of a statement, and replaces any other error. Returns 1. */
+static int grants_deny(Parse *parse, const char *format, ...) {
+  if (parse->zErrMsg && sqlite3_strnicmp(parse->zErrMsg, QL_DENIED, sizeof QL_DENIED - 1) == 0) return 1;
+  va_list arguments;
+  va_start(arguments, format);
+  char *reason = sqlite3VMPrintf(parse->db, format, arguments);
+  va_end(arguments);
+  sqlite3ErrorMsg(parse, QL_DENIED "%z", reason);
+  /* SQLite then compiles again if its copy of the schema was outdated. */
+  sqlite3ParseToplevel(parse)->checkSchema = 1;
+  return 1;
+}
+
+static int grants_deny_access(Parse *parse, const char *verb, const Table *table, const char *column) {
+  const char *schema = grants_schema_name(parse->db, table);
+  const char *kind = column ? "column" : IsView(table) ? "view" : "table";
+  int is_main = schema == parse->db->aDb[0].zDbSName;
+  return grants_deny(parse, "to %s %s %s%s%s%s%s", verb, kind, is_main ? "" : schema, is_main ? "" : ".",
+                     sqlite3PreferredTableName(table->zName), column ? "." : "", column);
+}
+
+/* ---- Statements */
+
+static int grants_next_token(const char **sql, int *length) {
+  int type;
+  do {
+    *sql += *length;
+    *length = (int)sqlite3GetToken((const u8 *)*sql, &type);
+  } while (type == TK_SPACE || type == TK_COMMENT || type == TK_SEMI);
+  return type;
+}
+
+void ql_check_statement(Parse *parse, const char *text) {
+  const char *sql = ql_skip_restriction(text);
+  if (sql == text) return;
+  parse->grants.restriction = text;
+  int length = 0, type = grants_next_token(&sql, &length);
+  if (type == TK_EXPLAIN) {
+    if (grants_next_token(&sql, &length) != TK_QUERY || grants_next_token(&sql, &length) != TK_PLAN) {
+      grants_deny(parse, "to run EXPLAIN without QUERY PLAN");
+      return;
+    }
+    type = grants_next_token(&sql, &length);
+  }
+  static const u8 allowed[] = {TK_SELECT, TK_VALUES, TK_WITH,   TK_INSERT, TK_REPLACE,  TK_UPDATE,    TK_DELETE,
+                               TK_PRAGMA, TK_BEGIN,  TK_COMMIT, TK_END,    TK_ROLLBACK, TK_SAVEPOINT, TK_RELEASE};
+  /* Every statement begins with a keyword. SQLite reports any other text as a syntax error. */
+  int is_keyword = sqlite3_keyword_check(sql, length);
+  if (is_keyword && !memchr(allowed, type, sizeof allowed)) grants_deny(parse, "to run %.*s", length, sql);
+}
+
+int ql_is_restricted(sqlite3 *db) { return db->pParse && db->pParse->grants.restriction; }
+
+int ql_is_granted_function(sqlite3 *db, const char *name) {
+  const Parse *parse = db->pParse;
+  if (!parse || !grants_restriction(parse)) return 1;
+  /* A trigger would get the key of an earlier insert. */
+  if (parse->pToplevel) return !parse->pToplevel->grants.hides_rowid || sqlite3StrICmp(name, "last_insert_rowid") != 0;
+  /* One reads any R-tree by its name, and the other rewrites a full-text index. */
+  return sqlite3StrICmp(name, "rtreecheck") != 0 && sqlite3StrICmp(name, "optimize") != 0;
+}
+
+/* ---- Triggers
+**
+** A trigger may read and write anything, but none of its steps may carry what the principal cannot
+** read to where it can: into a readable table or column, or into an error. INSTEAD OF triggers are
+** exempt because they define a view, and the reads of foreign key actions as in PostgreSQL. */
+
+void ql_begin_trigger(Parse *parse, const Trigger *trigger) {
+  parse->grants.belongs_to_view = IsView(parse->pTriggerTab) || parse->pOuterParse->grants.belongs_to_view;
+  if (grants_restriction(parse) && !parse->grants.belongs_to_view) parse->grants.trigger = trigger->zName;
+}
+
+void ql_begin_trigger_step(Parse *parse) {
+  ql_parse_grants *state = &parse->grants;
+  if (!state->is_in_body) state->is_hidden_in_when = state->hidden_table != 0;
+  if (!state->is_hidden_in_when) state->hidden_table = 0;
+  state->is_in_body = 1;
+  state->has_visible_effect = 0;
+}
+
+static void grants_check_flow(Parse *parse, const ql_parse_grants *state) {
+  if (!state->hidden_table || !state->has_visible_effect) return;
+  const char *column = state->hidden_column;
+  grants_deny(parse, "to read %s %s%s%s, which trigger %s would disclose", column ? "column" : "table",
+              state->hidden_table, column ? "." : "", column, state->trigger);
+}
+
+/* An effect also counts for the triggers that have fired this one. */
+void ql_note_visible_effect(Parse *parse) {
+  for (Parse *each = parse; each && each->pToplevel; each = each->pOuterParse) {
+    each->grants.has_visible_effect = 1;
+    grants_check_flow(parse, &each->grants);
+  }
+}
+
+/* ---- Reads */
+
+/* SQLite removes the authorizer while it only determines the columns of a view. */
+static int grants_checks_reads(const Parse *parse) {
+  return parse->grants.restriction || (parse->grants.trigger && parse->db->xAuth);
+}
+
+static void grants_refuse_read(Parse *parse, const Table *table, const char *column) {
+  ql_parse_grants *state = &parse->grants;
+  if (state->restriction) {
+    grants_deny_access(parse, "read", table, column);
+  } else if (!state->hidden_table) {
+    state->hidden_table = table->zName;
+    state->hidden_column = column;
+    grants_check_flow(parse, state);
+  }
+}
+
+void ql_check_column(Parse *parse, const Table *table, int column) {
+  if (!grants_checks_reads(parse) || (grants_of_column(parse, table, column) & QL_MAY_READ)) return;
+  grants_refuse_read(parse, table, grants_column_name(table, column));
+}
+
+/* Whether SQLite has made the term itself, to count child rows or to name the columns of RETURNING.
+** Only those terms borrow the name of their table. */
+static int grants_is_internal(const SrcItem *item) { return item->zName == item->pSTab->zName; }
+
+static int grants_checks_item(const Parse *parse, const SrcItem *item) {
+  if (!grants_checks_reads(parse) || !item || grants_is_internal(item)) return 0;
+  return !(parse->grants.restriction && item->fg.fromDDL);
+}
+
+void ql_check_item_column(Parse *parse, const SrcItem *item, int column) {
+  if (grants_checks_item(parse, item)) ql_check_column(parse, item->pSTab, column);
+}
+
+static int grants_find_hidden(Walker *walker, Expr *expr) {
+  if (expr->op != TK_COLUMN || (grants_of_column(walker->pParse, walker->u.pTab, expr->iColumn) & QL_MAY_READ)) return WRC_Continue;
+  return WRC_Abort;
+}
+
+/* Whether the principal may read the keys of an index, from the key at `first` on. */
+static int grants_reads_keys(Parse *parse, const Index *index, int first) {
+  Walker walker = {.pParse = parse, .xExprCallback = grants_find_hidden, .u.pTab = index->pTable};
+  for (int i = first; i < index->nKeyCol; i++) {
+    int column = index->aiColumn[i];
+    if (column == XN_EXPR ? sqlite3WalkExpr(&walker, index->aColExpr->a[i].pExpr) == WRC_Abort
+                          : !(grants_of_column(parse, index->pTable, column) & QL_MAY_READ)) {
+      return 0;
+    }
+  }
+  return 1;
+}
+
+/* Whether the rows of the table are stored in this index. */
+static int grants_is_table_order(const Index *index) {
+  return index->idxType == SQLITE_IDXTYPE_IPK || (IsPrimaryKeyIndex(index) && !HasRowid(index->pTable));
+}
+
+void ql_check_table(Parse *parse, const SrcItem *item) {
+  if (!grants_checks_item(parse, item)) return;
+  const Table *table = item->pSTab;
+  if (!(grants_of_scope(parse, table, QL_ANY_COLUMN) & QL_MAY_READ)) grants_refuse_read(parse, table, 0);
+  if (!parse->grants.restriction || !item->fg.isIndexedBy) return;
+  const Index *index = sqlite3HashFind(&table->pSchema->idxHash, item->u1.zIndexedBy);
+  if (index && !grants_is_table_order(index) && !grants_reads_keys(parse, index, 0)) {
+    grants_deny(parse, "to read index %s", index->zName);
+  }
+}
+
+/* Whether the principal's expressions must stay outside a subquery. Inside a view, they could run on
+** rows that it hides, and reveal them through an error. */
+int ql_is_barrier(Parse *parse, const SrcItem *item) {
+  const char *restriction = parse->grants.restriction;
+  if (!restriction || item->fg.fromDDL || !IsView(item->pSTab)) return 0;
+  return !ql_reads_schema(restriction, grants_schema_name(parse->db, item->pSTab));
+}
+
+/* Offers the planner a loop over an index, unless the order of its rows would depend on a hidden
+** column. Keys that the loop compares for equality do not affect that order. */
+int ql_insert_index_loop(WhereLoopBuilder *builder, WhereLoop *loop) {
+  Parse *parse = builder->pWInfo->pParse;
+  if (parse->grants.restriction) {
+    const SrcItem *item = &builder->pWInfo->pTabList->a[loop->iTab];
+    const Index *index = loop->u.btree.pIndex;
+    /* A view's own INDEXED BY leaves no other plan. */
+    int is_required = grants_is_internal(item) || (item->fg.fromDDL && item->fg.isIndexedBy) || grants_is_table_order(index);
+    if (!is_required && !grants_reads_keys(parse, index, loop->nSkip ? 0 : loop->u.btree.nEq)) return SQLITE_OK;
+  }
+  return whereLoopInsert(builder, loop);
+}
+
+/* ---- Writes */
+
+/* Checks a write of the principal, or notes one of a trigger. Returns 1 after a denial. */
+static int grants_check_write(Parse *parse, int rights, const char *verb, const Table *table, const char *column) {
+  if (!parse->pToplevel) return rights & QL_MAY_WRITE ? 0 : grants_deny_access(parse, verb, table, column);
+  if (rights & QL_MAY_READ) ql_note_visible_effect(parse);
+  return parse->nErr > 0;
+}
+
+/* `column` is as for ql_check_column. The hidden columns of a virtual table take commands, such as
+** `rebuild`. */
+static int grants_check_assignment(Parse *parse, const char *verb, const Table *table, int column) {
+  int rights = grants_of_column(parse, table, column);
+  if (column >= 0 && IsHiddenColumn(&table->aCol[column])) rights &= QL_MAY_READ;
+  return grants_check_write(parse, rights, verb, table, grants_column_name(table, column));
+}
+
+/* SQLite reports an unknown name itself. */
+static int grants_check_name(Parse *parse, const char *verb, const Table *table, const char *name) {
+  int column = sqlite3ColumnIndex((Table *)table, name);
+  return (column >= 0 || sqlite3IsRowid(name)) && grants_check_assignment(parse, verb, table, column);
+}
+
+int ql_check_insert(Parse *parse, const Table *table, const IdList *columns, const ExprList *values, const Select *select) {
+  if (!grants_restriction(parse)) return 0;
+  if (grants_check_write(parse, grants_of_scope(parse, table, QL_ANY_COLUMN), "insert into", table, 0)) return 1;
+  for (int i = 0; columns && i < columns->nId; i++) {
+    if (grants_check_name(parse, "insert into", table, columns->a[i].zName)) return 1;
+  }
+  /* DEFAULT VALUES assigns no column. */
+  for (int i = 0; !columns && (values || select) && i < table->nCol; i++) {
+    if (!(table->aCol[i].colFlags & COLFLAG_NOINSERT) && grants_check_assignment(parse, "insert into", table, i)) return 1;
+  }
+  return 0;
+}
+
+int ql_check_update(Parse *parse, const Table *table, const ExprList *changes) {
+  if (!grants_restriction(parse)) return 0;
+  if (!parse->pToplevel && grants_check_write(parse, grants_of_scope(parse, table, QL_ANY_COLUMN), "update", table, 0)) return 1;
+  for (int i = 0; i < changes->nExpr; i++) {
+    if (grants_check_name(parse, "update", table, changes->a[i].zEName)) return 1;
+  }
+  return 0;
+}
+
+int ql_check_delete(Parse *parse, const Table *table) {
+  if (!grants_restriction(parse)) return 0;
+  int rights = grants_of_scope(parse, table, parse->pToplevel ? QL_ANY_COLUMN : QL_WHOLE_TABLE);
+  return grants_check_write(parse, rights, "delete from", table, 0);
+}
+
+/* Returns the flag with which an insert sets last_insert_rowid(), or 0 if the key is hidden. */
+int ql_last_rowid_flag(Parse *parse, const Table *table) {
+  if (!parse->grants.restriction || (grants_of_column(parse, table, -1) & QL_MAY_READ)) return OPFLAG_LASTROWID;
+  parse->grants.hides_rowid = 1;
+  return 0;
+}
+
+/* ---- quorumlite_readable() */
+
+void ql_sql_readable(sqlite3_context *context, int argc, sqlite3_value **argv) {
+  if (argc < 1 || argc > 2) {
+    sqlite3_result_error(context, "wrong number of arguments to function quorumlite_readable()", -1);
+    return;
+  }
+  sqlite3 *db = sqlite3_context_db_handle(context);
+  const char *sql = context->pVdbe->zSql, *name = (const char *)sqlite3_value_text(argv[0]);
+  const char *column = argc == 2 ? (const char *)sqlite3_value_text(argv[1]) : 0;
+  Table *table = sql && name && (argc == 1 || column) ? sqlite3FindTable(db, name, "main") : 0;
+  int is_readable = table && ql_skip_restriction(sql) == sql;
+  if (table && !is_readable) {
+    int index = column && table->nCol > 0 ? sqlite3ColumnIndex(table, column) : -1;
+    if (index >= 0) column = table->aCol[index].zCnName;
+    is_readable = grants_of_table(db, sql, table, column ? QL_ONE_COLUMN : QL_ANY_COLUMN, column) & QL_MAY_READ;
+  }
+  sqlite3_result_int(context, is_readable);
+}

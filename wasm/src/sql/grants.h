@@ -1,0 +1,82 @@
+/* Table and column permissions. A statement is checked if its text begins with a *restriction*: a
+** comment that the node puts there, and that lists the principal's grants. Being part of the text,
+** it stays with the statement in every cache and log, and applies whenever SQLite compiles it again.
+** docs/reference/formats.md describes the restriction, and the catalog that resolves its ids. */
+#ifndef QL_GRANTS_H
+#define QL_GRANTS_H
+
+#define QL_CATALOG_TABLE "sqlite_quorumlite_grantable"
+/* The host recognizes denials by this start of their message. */
+#define QL_DENIED "permission denied "
+
+enum { QL_MAY_READ = 1, QL_MAY_WRITE = 2 };
+enum { QL_ONE_COLUMN, QL_ANY_COLUMN, QL_WHOLE_TABLE };
+
+/* The state of one compilation, of a statement or of a trigger. Patch 12 adds it to `Parse`. */
+typedef struct {
+  const char *restriction; /* 0 for a trigger, and for a statement that is not checked */
+  const char *trigger;     /* the name of a trigger whose reads are followed */
+  /* Something that the trigger has read and the principal may not. The column is 0 for a table. */
+  const char *hidden_table, *hidden_column;
+  unsigned char is_in_body;        /* the trigger's WHEN clause has been compiled */
+  unsigned char is_hidden_in_when; /* that clause has made the hidden read */
+  unsigned char has_visible_effect;
+  unsigned char belongs_to_view; /* this is an INSTEAD OF trigger, or is fired by one */
+  unsigned char hides_rowid;     /* the statement does not set last_insert_rowid() */
+} ql_parse_grants;
+
+/* grants.c */
+
+/* Returns the text after the restriction, or `sql` if it has none. */
+const char *ql_skip_restriction(const char *sql);
+/* Whether the principal may read everything in a schema. */
+int ql_reads_schema(const char *restriction, const char *schema);
+/* Returns QL_MAY_* for a table of a schema. `column` is only used with QL_ONE_COLUMN. */
+int ql_granted(const char *restriction, const char *schema, const char *catalog, const char *table, int scope,
+               const char *column);
+int ql_is_granted_pragma(const char *name, const char *argument);
+int ql_is_granted_table_function(const char *name);
+
+/* grants-internals.h */
+
+struct sqlite3;
+struct sqlite3_context;
+struct sqlite3_value;
+
+/* Whether SQLite is compiling the text of a restricted principal. */
+int ql_is_restricted(struct sqlite3 *db);
+/* Whether the statement or trigger that SQLite is compiling may call a function. */
+int ql_is_granted_function(struct sqlite3 *db, const char *name);
+/* quorumlite_readable(table [, column]) */
+void ql_sql_readable(struct sqlite3_context *context, int argc, struct sqlite3_value **argv);
+
+/* The calls that patch 12 adds to SQLite. A denial becomes the error of the compilation. */
+
+struct ExprList;
+struct IdList;
+struct Parse;
+struct Select;
+struct SrcItem;
+struct Table;
+struct Trigger;
+struct WhereLoop;
+struct WhereLoopBuilder;
+
+void ql_check_statement(struct Parse *parse, const char *sql);
+void ql_check_table(struct Parse *parse, const struct SrcItem *item);
+/* `item` is 0 if the name has not resolved to a term of a FROM clause. Column -1 is the rowid. */
+void ql_check_item_column(struct Parse *parse, const struct SrcItem *item, int column);
+void ql_check_column(struct Parse *parse, const struct Table *table, int column);
+/* These three return 1 after a denial. */
+int ql_check_insert(struct Parse *parse, const struct Table *table, const struct IdList *columns,
+                    const struct ExprList *values, const struct Select *select);
+int ql_check_update(struct Parse *parse, const struct Table *table, const struct ExprList *changes);
+int ql_check_delete(struct Parse *parse, const struct Table *table);
+void ql_begin_trigger(struct Parse *parse, const struct Trigger *trigger);
+void ql_begin_trigger_step(struct Parse *parse);
+void ql_note_visible_effect(struct Parse *parse);
+int ql_is_barrier(struct Parse *parse, const struct SrcItem *item);
+int ql_last_rowid_flag(struct Parse *parse, const struct Table *table);
+int ql_insert_index_loop(struct WhereLoopBuilder *builder, struct WhereLoop *loop);
+
+#endif
