@@ -211,3 +211,39 @@ test('a dry run finds errors that depend on the data, and leaves nothing', () =>
     await expect(dryRun('create unique index i on t (n)')).rejects.toThrow('UNIQUE')
     expect(await client.databases()).toEqual(before)
   }))
+
+const increments = (count: number): string[] => Array<string>(count).fill(INCREMENT)
+
+test('a long history shares commits, and reports each migration', () =>
+  run(async ({ client, db }) => {
+    const all = list(CREATE, ...increments(199))
+    const [before, names] = [client.position!.index, []]
+    const { applied } = await migrate(db, all, { onApplied: (name) => names.push(name) })
+    expect([applied, names]).toEqual([all.map(({ name }) => name), applied])
+    const rows = await db.query('select n from t')
+    expect(rows).toEqual([{ n: 199 }])
+    expect(rows.position.index - before).toBeLessThan(40)
+  }))
+
+test.each([
+  ['insert into missing values (1)', 'at line 1: no such table'],
+  ['insert into child values (3)', 'FOREIGN KEY'],
+  ['begin; delete from child', 'BEGIN'],
+  ['create table new (n); drop table log; alter table new rename to log', 'trigger'],
+])('a long history stops exactly at %j', (failing, reason) =>
+  run(async ({ db }) => {
+    const log = 'create table log (n); create trigger kept after insert on log begin select 1; end'
+    const all = list(CREATE, ...increments(20), FAMILY, log, failing, 'commit', ...increments(5))
+    const error = await migrate(db, all).catch((cause) => cause)
+    expect(error.message).toMatch(new RegExp(`^migration 24-step failed.*${reason}`))
+    expect(await migrate(db, all.slice(0, 23))).toEqual({ applied: [], version: 23 })
+    expect(await db.query('select n from t')).toEqual([{ n: 20 }])
+  }),
+)
+
+test('a temporary table of a long history does not hide a table from later migrations', () =>
+  run(async ({ db }) => {
+    const hiding = 'create temp table t (n); insert into t values (0)'
+    await migrate(db, list(CREATE, ...increments(20), hiding, ...increments(5)))
+    expect(await db.query('select n from t')).toEqual([{ n: 25 }])
+  }))

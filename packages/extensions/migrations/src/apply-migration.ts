@@ -1,7 +1,7 @@
 import type { Database, OperationOptions, StatementInput } from '@quorumlite/client'
-import { MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
+import { mayBeCommitted, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
-import { parseMigration, type ScriptPart } from './migration-script.ts'
+import { type MigrationScript, parseMigration, type ScriptPart } from './migration-script.ts'
 
 export interface Migration {
   /** The name of the migration, for example `001-create-accounts.sql`. */
@@ -31,6 +31,10 @@ const INITIAL_SETTINGS = `PRAGMA foreign_keys = OFF; PRAGMA defer_foreign_keys =
  * This statement ends the batch, because a node refuses a batch that ends with a PRAGMA setting.
  */
 const LAST_STATEMENT = 'SELECT 1'
+const SHARED_MIGRATIONS_MAX = 64
+const SMALL_DATABASE_PAGES = 8_192
+/** What these words stand for lasts until the end of the transaction, or has to follow it. */
+const NEEDS_OWN_TRANSACTION = /\b(temp|temporary|writable_schema|vacuum)\b/i
 
 /**
  * Runs the first of the pending migrations and records it, as one batch. The record is inserted
@@ -60,14 +64,8 @@ export async function applyMigration(
   for (let count = 1; ; count *= 2) {
     const group = pending.slice(0, count)
     const scripts = group.map((migration) => parseMigration(migration.sql, group.length))
-    const statements = group.flatMap((migration, i) => [
-      i === 0 ? createTable : INITIAL_SETTINGS,
-      ...migration.inserts,
-      ...scripts[i]!.parts.map((part) => part.sql),
-    ])
     try {
-      const options = { ...call, foreignKeysOff: true, migration: true }
-      await db.batch([...statements, LAST_STATEMENT], options)
+      await runGroup(db, createTable, group, scripts, call)
     } catch (error) {
       if (!(error instanceof QuorumliteError) || 'outcome' in error.details) throw error
       const { statementIndex = -1, sqliteCode = 0 } = error.details
@@ -86,6 +84,54 @@ export async function applyMigration(
     if (withVacuum) await vacuum(db, withVacuum, call)
     return group.length
   }
+}
+
+/**
+ * Runs up to `count` of the pending migrations in one transaction, which saves a commit for each.
+ * Only a small database qualifies, because its migrations are quick, and so cheap to repeat.
+ *
+ * @returns how many migrations were applied. If 0, nothing has changed, and `applyMigration` has to
+ * run them, which reports any error
+ * @throws QuorumliteError if the migrations may have been committed
+ */
+export async function applyTogether(
+  db: Database,
+  createTable: string,
+  pending: readonly PendingMigration[],
+  count: number,
+  { timeoutMs = MIGRATION_TIMEOUT_MS, signal }: OperationOptions = {},
+): Promise<number> {
+  const call = { timeoutMs, ...(signal && { signal }) }
+  const group = pending.slice(0, Math.min(count, SHARED_MIGRATIONS_MAX))
+  const alone = group.findIndex(({ sql }) => NEEDS_OWN_TRANSACTION.test(sql))
+  if (alone >= 0) group.length = alone
+  if (group.length < 2) return 0
+  try {
+    const [size] = await db.query('PRAGMA page_count', [], call)
+    if (Number(size!['page_count']) > SMALL_DATABASE_PAGES) return 0
+    const scripts = group.map(({ sql }) => parseMigration(sql, group.length))
+    await runGroup(db, createTable, group, scripts, call)
+    return group.length
+  } catch (error) {
+    if (!(error instanceof QuorumliteError) || mayBeCommitted(error)) throw error
+    return 0
+  }
+}
+
+async function runGroup(
+  db: Database,
+  createTable: string,
+  group: readonly PendingMigration[],
+  scripts: readonly MigrationScript[],
+  call: OperationOptions,
+): Promise<void> {
+  const statements = group.flatMap((migration, i) => [
+    i === 0 ? createTable : INITIAL_SETTINGS,
+    ...migration.inserts,
+    ...scripts[i]!.parts.map((part) => part.sql),
+  ])
+  const options = { ...call, foreignKeysOff: true, migration: true }
+  await db.batch([...statements, LAST_STATEMENT], options)
 }
 
 async function vacuum(db: Database, { name }: Migration, options: OperationOptions): Promise<void> {

@@ -2,13 +2,16 @@ import { type Database, type OperationOptions, sql } from '@quorumlite/client'
 import { checkDatabase, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
 import { withoutLeftovers } from './ambiguous-files.ts'
-import { applyMigration, type PendingMigration } from './apply-migration.ts'
+import { applyMigration, applyTogether, type PendingMigration } from './apply-migration.ts'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
 import { isRepeatable } from './migration-name.ts'
 import { CREATE_TABLE, findPending, readRecords, recordBaseline } from './migration-records.ts'
 import { DRIZZLE_TABLE, ormTableOf, readAppliedByOrm } from './orm-records.ts'
 import { readAppliedByOtherTool } from './other-tool-records.ts'
 import { upSection } from './up-section.ts'
+
+/** Migrations begin to share commits after this many have succeeded in a row. */
+const SERIES_MIN = 16
 
 /** Options for `migrate`. `timeoutMs` applies to each migration, and defaults to one hour. */
 export interface MigrateOptions extends OperationOptions {
@@ -36,7 +39,7 @@ export interface MigrateResult {
 }
 
 /**
- * Applies the database's pending migrations, running each as one transaction. All of a service's
+ * Applies the database's pending migrations, each of them atomically. All of a service's
  * processes can call this concurrently: each migration runs only once, and every call resolves when
  * all migrations have been applied. It is safe to retry after any error. For a Drizzle or Prisma
  * migration directory, the ORM's history table is also kept up to date.
@@ -98,8 +101,16 @@ export async function applyMissing(
     return { name, sql: upSection(migration), inserts: ofOrm ? [insert, ofOrm] : [insert] }
   }
   let batches = pending.map(toBatch)
+  let successes = 0
   while (pending.length > 0) {
-    const count = await applyMigration(db, createTables, batches, options)
+    let count = 0
+    if (successes >= SERIES_MIN) {
+      // A group is no longer than the successes before it, so failures can at most double the work.
+      count = await applyTogether(db, createTables, batches, successes, options)
+      if (count === 0) successes = 0
+    }
+    count ||= await applyMigration(db, createTables, batches, options)
+    successes += count
     batches.splice(0, count)
     for (const migration of pending.splice(0, count)) {
       records.push(migration)
