@@ -50,6 +50,22 @@ test('a dump takes few round trips', () =>
     expect(requests.mock.calls.length).toBeLessThan(30)
   }))
 
+test('a dump without BEGIN takes few commits', () =>
+  run(async (context) => {
+    const before = context.client.position.index
+    const { code, rows } = await outcomeOf(context, `drop table child;\n${inserts(3_000)}`)
+    expect([code, rows.length]).toEqual([0, 3_000])
+    expect(context.client.position.index - before).toBeLessThan(30)
+  }))
+
+test('a later write does not repair a deferred violation outside a transaction', () =>
+  run(async (context) => {
+    const pair = (parent: number, child: number) =>
+      `insert into child values (${child});\ninsert into t values (${parent}, 0);\n`
+    const script = `${inserts(2)}${pair(10, 1)}${pair(11, 2)}${pair(12, 12)}`
+    expect((await expectSameAsOneByOne(context, script)).errors[0]).toContain('FOREIGN KEY')
+  }))
+
 test.each([
   "insert into t (v) values ('bad')",
   "insert into t (v) values ('veto')",
@@ -66,6 +82,9 @@ test.each([
     const script = `begin;\n${inserts(5)}${statement};\n${inserts(2)}select 1;\ncommit;\n`
     const outcome = await expectSameAsOneByOne(context, Buffer.from(script, 'latin1'))
     expect(outcome).toMatchObject({ code: 1, rows: [] })
+    const unwrapped = `drop table child;\n${inserts(5)}${statement};\n${inserts(2)}`
+    const kept = await expectSameAsOneByOne(context, Buffer.from(unwrapped, 'latin1'))
+    expect([kept.code, kept.rows.length]).toEqual([1, 5])
   }),
 )
 
@@ -96,6 +115,8 @@ test('random scripts print and store the same', () =>
       )
       const held = i % 3 === 0 ? 'create temp table scratch (a);\n' : ''
       await expectSameAsOneByOne(context, `${held}begin;\n${lines.join('\n')}\ncommit;`)
+      const unwrapped = lines.filter((line) => !/begin|savepoint/.test(line)).join('\n')
+      await expectSameAsOneByOne(context, `${held}drop table child;\n${unwrapped}`)
     }
   }))
 

@@ -51,6 +51,15 @@ test('a dump without BEGIN shares commits, and keeps the rows before its first e
   expect((await indexOf()) - before).toBeLessThan(300)
 })
 
+test('a later write of a long list does not repair a deferred violation', async () => {
+  await fixture.ql.db.execute(`create table late (id integer primary key);
+    create table early (id references late deferrable initially deferred)`)
+  const inserts = Array.from({ length: 20 }, (_, i) => `insert into late values (${i + 2})`)
+  const list = [...inserts, 'insert into early values (1)', 'insert into late values (1)']
+  expect(await text('/db/execute', list)).toContain('FOREIGN KEY constraint failed')
+  await fixture.ql.db.execute('drop table early; drop table late')
+})
+
 test(`a long list has the results of its statements sent one by one (seed ${SEED})`, async () => {
   const random = createSeededRandom(SEED)
   const pick = (max: number): number => randomInteger(random, 0, max)

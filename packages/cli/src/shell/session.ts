@@ -94,7 +94,11 @@ export class Session {
     return this.sql.failure ? 'lost' : this.sql.transaction ? 'open' : 'none'
   }
 
-  /** The time by the client's clock. Only for use after a statement has connected the client. */
+  get isConnected(): boolean {
+    return this.#client !== undefined
+  }
+
+  /** The time by the client's clock. Only for use if `isConnected`. */
   nowMs(): number {
     return originOf(this.#client!).clock.nowMs()
   }

@@ -139,10 +139,8 @@ class Shell {
     return this.#input.hasLine || this.#flush()
   }
 
-  /** Outside a transaction, each write is a commit of its own, which others can observe. */
   get #mayJoinWrites(): boolean {
-    const { sql, timer, transactionState } = this.#session
-    return !this.#input.isInteractive && !timer && transactionState === 'open' && !sql.isAutocommit
+    return !this.#input.isInteractive && !this.#session.timer && this.#session.isConnected
   }
 
   /** Runs the writes that are waiting to share a request. Returns false after an error. */

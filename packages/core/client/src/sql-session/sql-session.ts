@@ -12,6 +12,7 @@ import type { OpenTransaction } from '../api/transaction.ts'
 import { mayBeCommitted } from '../api/write-error.ts'
 import { settingsAfterScript } from '../sql-text/handle-settings.ts'
 import type { BeginMode, ParsedSql, SettingChange } from '../sql-text/parse-sql.ts'
+import { mayDeferViolation } from './deferred-keys.ts'
 import {
   countersAfter,
   countersAfterError,
@@ -193,26 +194,52 @@ export class SqlSession<T = Row> {
   }
 
   /**
-   * Runs INSERT, UPDATE and DELETE statements in one round trip, within the open transaction. They
-   * must not return rows, or call last_insert_rowid() or changes(). Resolves with false if nothing
-   * has changed, as after a failed statement: `run` then has to run them, which reports its error.
+   * Whether writes outside a transaction have the same results if they share a commit. They may not
+   * with deferred foreign keys, because a later write could repair the violation of an earlier one.
+   */
+  async mayShareCommit(texts: readonly string[], { signal }: SessionCall = {}): Promise<boolean> {
+    if (this.#transaction) return false
+    if (!this.hasForeignKeys) return true
+    if (this.settings.some(({ name }) => name === 'defer_foreign_keys')) return false
+    const database = await this.#options.database(signal)
+    return !(await mayDeferViolation(database, texts, signal))
+  }
+
+  /**
+   * Runs INSERT, UPDATE and DELETE statements in one request: within the open transaction, or else
+   * with one commit. They must not return rows, or call last_insert_rowid() or changes(). Resolves
+   * with false if nothing has changed, as after a failed statement: `run` then has to run them, which
+   * reports its error.
    *
-   * @throws QuorumliteError the error that has ended the transaction
+   * @throws QuorumliteError the error that has ended the transaction, or of a write that may be
+   * committed
    */
   async runSeries(texts: readonly string[], call: SessionCall = {}): Promise<boolean> {
     const open = this.#open
-    if (!open?.block || open.block.isReadOnly || open.isConcurrent) return false
+    const isPossible = open
+      ? open.block && !open.block.isReadOnly && !open.isConcurrent
+      : await this.mayShareCommit(texts, call)
+    if (!isPossible) return false
     // The line break ends a comment at the end of a statement.
     const script = ['BEGIN', ...texts, READ_COUNTERS, 'COMMIT'].join('\n;')
+    const format = { values: true, integers: 'bigint' } as const
+    const commit = async (): Promise<RunResult<[bigint, bigint]>> => {
+      const database = await this.#options.database(call.signal)
+      const options = { ...this.#settings.statementOptions(call), ...format }
+      this.#settings.endTransaction()
+      return reportingWrite(database.execute<[bigint, bigint]>(script, [], options), call)
+    }
     try {
-      const { rows } = await this.useTransaction(call, (tx) =>
-        tx.execute<[bigint, bigint]>(script, [], { values: true, integers: 'bigint' }),
-      )
+      const { rows } = await (open
+        ? this.useTransaction(call, (tx) => tx.execute<[bigint, bigint]>(script, [], format))
+        : commit())
       const [rowid, changes] = rows[0]!
       const { lastInsertRowid } = this.#counters ?? INITIAL_COUNTERS
       this.#counters = { lastInsertRowid: rowid || lastInsertRowid, changes: Number(changes) }
       return true
     } catch (error) {
+      if (mayBeCommitted(error)) throw error
+      if (!open) return false
       // Only the next statement shows whether the error has ended the transaction, as OR ROLLBACK does.
       const probe = abortingWith(call.signal, open.controller, () => open.tx.query('SELECT 1'))
       await probe.catch(() => Promise.reject(error as Error))

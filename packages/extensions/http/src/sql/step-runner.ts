@@ -165,6 +165,11 @@ export class StepRunner {
       series.push(step)
     }
     if (series.length < 2) return false
+    const texts = series.map(({ parsed }) => parsed.sql)
+    if (!(await this.#session.mayShareCommit(texts, this.#scope))) {
+      this.#successes = 0
+      return false
+    }
     let results: SqlResult[]
     try {
       results = await this.#sending(series, () =>
