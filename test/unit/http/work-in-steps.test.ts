@@ -7,6 +7,7 @@ import { expect, test } from 'vitest'
 import { PIPELINE_BODY } from '../../../packages/extensions/http/src/libsql/messages.ts'
 import { ROW_SYNTAX } from '../../../packages/extensions/http/src/libsql/encode.ts'
 import { encodeRows, PIECE_CHARS } from '../../../packages/extensions/http/src/json/encode-rows.ts'
+import { textToJson } from '../../../packages/extensions/http/src/json/encode-values.ts'
 import { parseJson } from '../../../packages/extensions/http/src/json/parse-json.ts'
 import { validate, validateInSteps } from '../../../packages/extensions/http/src/json/validate.ts'
 import {
@@ -64,7 +65,38 @@ test('JSON, also damaged, is read as JSON.parse reads it', () => {
   fc.assert(fc.property(json, fc.nat(), insertion, fc.nat(1), check), { seed: SEED, numRuns: 3000 })
 })
 
-test.each(['[]', '{}', '0', '{"1000":0}', '""'])(
+test('every number that JSON.parse would change is converted from its text', () => {
+  const digits = fc.string({
+    unit: fc.constantFrom('0', '0', '9', '9', '5'),
+    minLength: 1,
+    maxLength: 22,
+  })
+  const runs = fc
+    .tuple(fc.constantFrom('0', '9'), fc.nat(20), fc.nat(9))
+    .map(([digit, count, last]) => digit.repeat(count) + last)
+  const ending = fc.oneof(
+    fc.constantFrom('', 'e2'),
+    fc.oneof(digits, runs).map((it) => `.${it}`),
+  )
+  const toNumber = (text: string) => {
+    const isPlain = /^\d{1,14}$/.test(text) || !Number.isInteger(Number(text))
+    return isPlain ? Number(text) : text
+  }
+  const check = (whole: string, rest: string): void => {
+    const text = `${BigInt(whole)}${rest}`
+    expect(finish(parseJson(`["a",${text}]`, FREE, toNumber)).value).toEqual(['a', toNumber(text)])
+  }
+  fc.assert(fc.property(digits, ending, check), { seed: SEED, numRuns: 2000 })
+})
+
+test('a text is encoded as JSON.stringify encodes it', () => {
+  for (let code = 0; code <= 0xffff; code += code < 0x100 ? 1 : 0x7f) {
+    const text = `a${String.fromCharCode(code)}`
+    expect(textToJson(text)).toBe(JSON.stringify(text))
+  }
+})
+
+test.each(['[]', '[1,"a"]', '{}', '0', '{"1000":0}', '""'])(
   'a list of %s is paid for, and read in many steps',
   (item) => {
     let heldBytes = 0

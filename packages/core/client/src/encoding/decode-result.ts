@@ -99,6 +99,7 @@ export function decodeStatementResult(
 
 /** This many values or results take less than a millisecond to decode. */
 const VALUES_PER_STEP = 2048
+const ROWLESS_RESULTS_PER_STEP = 256
 const NO_ROWS = { cells: new Uint8Array(0), rowCount: 0 }
 
 /** Whether a gateway has to decode these results with `decodeInSteps`. */
@@ -122,7 +123,11 @@ export async function decodeInSteps(
   const decoded: ExecuteResult[] = []
   let heldBytes = 0
   try {
-    for (const result of results) {
+    for (const [i, result] of results.entries()) {
+      if (result.columns.length === 0 && i % ROWLESS_RESULTS_PER_STEP > 0) {
+        decoded.push(decodeStatementResult(result, position, format))
+        continue
+      }
       const rows: Row[] = []
       for (const slice of sliceRows(result, result.columns.length, VALUES_PER_STEP)) {
         const quantum = meter.awaitQuantum()

@@ -71,7 +71,9 @@ export function runPrepared(
   if (parameters.many) return runMany(connection, statement, parameters)
   bindParameters(statement, parameters)
   const result = run(connection, statement, room)
-  return columnTypes ? { ...result, columnTypes: statement.columnTypes } : result
+  if (!columnTypes || result.columns.length === 0) return result
+  // A spread would give each result its own hidden class in V8.
+  return Object.assign(result, { columnTypes: statement.columnTypes })
 }
 
 /**

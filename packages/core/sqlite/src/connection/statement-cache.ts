@@ -16,6 +16,8 @@ export class StatementCache {
    * The most recently used statement. It is already last in `#bySql`, so `take` need not move it.
    */
   #newest: WasmStatement | undefined
+  /** Comparing a text with this one is faster than hashing it, which each decoded text needs. */
+  #newestSql = ''
 
   constructor(statementsMax: number) {
     this.#statementsMax = statementsMax
@@ -23,11 +25,13 @@ export class StatementCache {
 
   /** Returns the statement, and marks it as most recently used. */
   take(sql: string): WasmStatement | undefined {
+    if (this.#newest && sql === this.#newestSql) return this.#newest
     const statement = this.#bySql.get(sql)
-    if (statement === undefined || statement === this.#newest) return statement
+    if (statement === undefined) return undefined
     this.#bySql.delete(sql)
     this.#bySql.set(sql, statement)
     this.#newest = statement
+    this.#newestSql = sql
     return statement
   }
 
@@ -39,6 +43,7 @@ export class StatementCache {
     this.#bySql.set(sql, statement)
     this.#sqlOf.set(statement, sql)
     this.#newest = statement
+    this.#newestSql = sql
     this.#sqlUnits += sql.length
     for (const other of this.#bySql.values()) {
       if (this.#bySql.size <= this.#statementsMax && this.#sqlUnits <= SQL_UNITS_MAX) return

@@ -29,6 +29,9 @@ const TOKEN = new RegExp(
  */
 const BLANKS = /(?:[ \t\n\f\r][ \t-\r]*|[;\ufeff]|--[^\n]*|\/\*[^]*?\*\/){1,1000}/y
 
+/** How most statements begin. */
+const PLAIN_FIRST_WORD = /^[a-z]+(?= )/i
+
 /** Returns the token that begins at `start`; undefined at the end of the text. */
 export function tokenAt(sql: string, start: number): SqlToken | undefined {
   TOKEN.lastIndex = start
@@ -80,6 +83,8 @@ export function firstWords(sql: string, count: number): string {
 
 /** The keyword that begins a statement, in lower case; empty if there is none. */
 export function firstWord(sql: string): string {
+  const plain = PLAIN_FIRST_WORD.exec(sql)
+  if (plain) return plain[0].toLowerCase()
   const [token] = firstTokens(sql, 1)
   return token?.kind === 'word' ? token.text.toLowerCase() : ''
 }

@@ -30,6 +30,20 @@ const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y
  */
 const STRING_PART = /(?:[^"\\]+|\\[^]){1,1024}/y
 
+/** A string of up to 256 characters or escapes. `JSON.parse` validates it. */
+const SHORT_STRING = /"(?:[^"\\]|\\[^]){0,256}"/
+/** A number that is neither rounded nor turned into an integer by `JSON.parse`. */
+const PLAIN_NUMBER = /-?\d{1,14}|-?\d{1,9}\.(?!0{5}|9{5}|0+\D)\d{1,20}/
+/**
+ * A short array of such values, as a statement with its parameters usually is. `JSON.parse` reads it
+ * in half the time.
+ */
+const FLAT_ARRAY = new RegExp(
+  `\\[(?:(?:${SHORT_STRING.source}|${PLAIN_NUMBER.source}|null|true|false)(?:, ?|(?=\\]))){1,32}\\]`,
+  'y',
+)
+const FLAT_ARRAY_CHARS_PER_VALUE = 64
+
 type Shape = Map<string, Shape>
 
 /** An array or object whose closing bracket has not been read yet. */
@@ -48,7 +62,8 @@ interface Open {
  * Returns what `JSON.parse` would. The values keep no reference to `text`, and their memory is
  * charged until the exchange ends.
  *
- * @param toNumber converts the text of each number
+ * @param toNumber converts the text of a number. It need not be called for an integer of up to 14
+ * digits, or for a number that is clearly not an integer
  * @throws HttpError 400, and the errors of `Exchange.hold`
  */
 export function parseJson(
@@ -85,7 +100,10 @@ class JsonParser {
   *parse(): Steps<unknown> {
     const stack = this.#stack
     for (let count = 1; ; count++) {
-      if (count % VALUES_PER_STEP === 0) yield this.#pay()
+      if (count >= VALUES_PER_STEP) {
+        count = 0
+        yield this.#pay()
+      }
       const parent = stack.at(-1)
       if (parent?.shape) {
         if (this.#peek() !== '"') throw this.#unexpected()
@@ -93,8 +111,10 @@ class JsonParser {
       }
       let value: unknown
       const first = this.#peek()
+      const start = this.#at
       if (first === '"') value = this.#shortString() ?? (yield* this.#longString())
       else if (first !== '[' && first !== '{') value = this.#scalar()
+      else if ((value = this.#flatArray())) count += (this.#at - start) / FLAT_ARRAY_CHARS_PER_VALUE
       else if (!(value = this.#open(first))) continue
       for (let open; (open = stack.at(-1)); value = this.#close(open)) {
         this.#add(open, value)
@@ -104,6 +124,26 @@ class JsonParser {
       if (this.#peek() !== undefined) throw this.#unexpected()
       this.#pay()
       return value
+    }
+  }
+
+  /** Reads an array that matches `FLAT_ARRAY`. Returns undefined for all others. */
+  #flatArray(): unknown[] | undefined {
+    FLAT_ARRAY.lastIndex = this.#at
+    if (this.#stack.length >= DEPTH_MAX || !FLAT_ARRAY.test(this.#text)) return undefined
+    try {
+      const values = JSON.parse(this.#text.slice(this.#at, FLAT_ARRAY.lastIndex)) as unknown[]
+      this.#at = FLAT_ARRAY.lastIndex
+      this.#unpaidBytes += BYTES.container + values.length * BYTES.member
+      for (const value of values) {
+        const isBoxed =
+          typeof value === 'number' ? value !== (value | 0) : typeof value === 'string'
+        if (isBoxed) this.#unpaidBytes += BYTES.scalar
+      }
+      return values
+    } catch {
+      // Reading the values one by one finds the position of the error.
+      return undefined
     }
   }
 

@@ -6,7 +6,7 @@ import { type SqlValue, toBuffer } from '@quorumlite/wire'
 import type { SqlError } from '../exchange/http-error.ts'
 import { encodeRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
 import { codeOf, messageOf, sqliteCodeOf } from '../sql/error-text.ts'
-import { realToJson } from '../sql/json-number.ts'
+import { realToJson, textToJson } from '../json/encode-values.ts'
 import type { SqlResult } from '../sql/request-scope.ts'
 
 /** The names of the result codes that statements can cause: https://sqlite.org/rescode.html */
@@ -82,7 +82,7 @@ export const ROW_SYNTAX: RowSyntax = {
 function encodeValue(value: SqlValue): string {
   if (value === null) return '{"type":"null"}'
   if (typeof value === 'bigint') return `{"type":"integer","value":"${value}"}`
-  if (typeof value === 'string') return `{"type":"text","value":${JSON.stringify(value)}}`
+  if (typeof value === 'string') return `{"type":"text","value":${textToJson(value)}}`
   if (typeof value === 'number') return `{"type":"float","value":${realToJson(value)}}`
   return `{"type":"blob","base64":"${toBase64(toBuffer(value))}"}`
 }

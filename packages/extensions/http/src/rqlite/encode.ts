@@ -5,7 +5,7 @@ import type { SqlValue } from '@quorumlite/wire'
 import type { SqlError } from '../exchange/http-error.ts'
 import { encodeRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
 import { codeOf, messageOf, sqliteCodeOf } from '../sql/error-text.ts'
-import { realToJson } from '../sql/json-number.ts'
+import { realToJson, textToJson } from '../json/encode-values.ts'
 import type { SqlResult } from '../sql/request-scope.ts'
 
 export interface ResultFormat {
@@ -39,16 +39,22 @@ const BYTE_ARRAY = {
   encode: (bytes: Buffer) => bytes.join(),
 }
 
-export function* encodeResult(result: SqlResult, format: ResultFormat): Pieces {
-  const { columns, columnTypes, rows, changes, lastInsertRowid } = result
-  if (columns.length === 0) {
-    const fields = [
-      lastInsertRowid ? `"last_insert_id":${lastInsertRowid}` : '',
-      changes ? `"rows_affected":${changes}` : '',
-      format.associative ? '"rows":null' : '',
-    ]
-    return yield `{${fields.filter(Boolean).join()}}`
-  }
+/** Encodes a result that has no columns. */
+export function encodeChanges(
+  { changes, lastInsertRowid }: SqlResult,
+  format: ResultFormat,
+): string {
+  let fields = lastInsertRowid ? `"last_insert_id":${lastInsertRowid}` : ''
+  if (changes) fields += `${fields && ','}"rows_affected":${changes}`
+  if (format.associative) fields += `${fields && ','}"rows":null`
+  return `{${fields}}`
+}
+
+/** Encodes a result that has columns. */
+export function* encodeResult(
+  { columns, columnTypes, rows }: SqlResult,
+  format: ResultFormat,
+): Pieces {
   const types = columns.map((_, i) => columnTypes?.[i]?.toLowerCase() ?? typeOf(rows[0]?.[i]))
   const syntax: RowSyntax = {
     open: '[',
@@ -94,7 +100,7 @@ function encodeValue(value: SqlValue, type: string, { blobArray }: ResultFormat)
     return blobArray ? `[${value.join()}]` : `"${Buffer.from(value).toString('base64')}"`
   const time = TIME_TYPES.has(type) && toTime(value)
   if (time) return `"${time}"`
-  if (typeof value === 'string') return JSON.stringify(value)
+  if (typeof value === 'string') return textToJson(value)
   return String(type === 'boolean' ? value > 0n : value)
 }
 

@@ -24,7 +24,7 @@ import { GatewaySession } from '../sql/gateway-session.ts'
 import { parseSqlInSteps } from '../sql/parse-in-steps.ts'
 import { RequestScope } from '../sql/request-scope.ts'
 import { type Outcome, type Step, StepRunner, toSqlError } from '../sql/step-runner.ts'
-import { encodeResult, errorText, type ResultFormat } from './encode.ts'
+import { encodeChanges, encodeResult, errorText, type ResultFormat } from './encode.ts'
 import { parseStatements } from './parse-statements.ts'
 import { isSet } from '../routing/check-query.ts'
 import { limitMs } from './query-parameters.ts'
@@ -37,6 +37,8 @@ export interface RunOutcome {
   readonly error: SqlError | undefined
 }
 
+/** The work for one statement is too little to check the clock after each. */
+const STATEMENTS_PER_STEP = 64
 const BEGIN = parseSql('BEGIN')
 const COMMIT = parseSql('COMMIT')
 /**
@@ -105,7 +107,7 @@ function* toSteps(
     // As in rqlite, `/db/execute` sends the rows of RETURNING, but not the rows of a query.
     const wantsRows = endpoint !== 'execute' || parsed.kind !== 'read'
     steps.push({ parsed, params, wantsRows, refusal: problem && scope.keepError(problem) })
-    yield
+    if (steps.length % STATEMENTS_PER_STEP === 0) yield
   }
   return steps
 }
@@ -118,14 +120,18 @@ function* encodeResponse(
   fields: string,
 ): Pieces {
   yield '{"results":['
-  let isFirst = true
+  let separator = ''
   for (const [i, outcome] of outcomes.entries()) {
     if (!outcome) continue
-    if (!isFirst) yield ','
-    isFirst = false
-    if (outcome.error) yield JSON.stringify({ error: errorText(outcome.error) })
-    else if (steps[i]!.wantsRows) yield* encodeResult(outcome.result, format)
-    else yield '{}'
+    const { result, error } = outcome
+    if (error) yield separator + JSON.stringify({ error: errorText(error) })
+    else if (!steps[i]!.wantsRows) yield `${separator}{}`
+    else if (result.columns.length === 0) yield separator + encodeChanges(result, format)
+    else {
+      yield separator
+      yield* encodeResult(result, format)
+    }
+    separator = ','
   }
   yield `]${fields}}`
 }
@@ -198,7 +204,7 @@ function* chain(begin: Step, statements: readonly Step[], commit: Step): Steps<S
     const refusal = ends ? (ending ??= endsTransaction()) : step.refusal
     const condition = { type: 'ok', step: steps.length - 1 } as const
     steps.push({ parsed, params, wantsRows, refusal, condition })
-    yield
+    if (steps.length % STATEMENTS_PER_STEP === 0) yield
   }
   return steps
 }

@@ -1,7 +1,7 @@
 // Parses the statements and parameters in a request body of rqlite: https://rqlite.io/docs/api/api/
 
 import { isNumberObject } from 'node:util/types'
-import type { SessionStatement } from '@quorumlite/client/internal'
+import type { ParsedSql, SessionStatement } from '@quorumlite/client/internal'
 import {
   DECODED_BYTES,
   PARAMETERS_MAX,
@@ -20,6 +20,8 @@ type HexStrings = 'blob' | 'text' | undefined
 
 const SHAPE = 'Send an array like ["SQL", ["SQL", 1, "a"], ["SQL", {"name": 1}]].'
 const HEX_BLOB = /^[xX]'([\da-fA-F]*)'$/
+/** Statements that repeat the text before them are converted in steps of this many values. */
+const VALUES_PER_STEP = 256
 const INTEGER = /^-?\d{1,19}$/
 
 /**
@@ -38,14 +40,20 @@ export function* parseStatements(
   if (!Array.isArray(body) || body.length === 0)
     throw badRequest('the request body must be a non-empty array of statements', SHAPE)
   scope.countStatements(body.length)
-  for (const [index, item] of (body as unknown[]).entries()) {
+  let last: { readonly sql: string; readonly parsed: ParsedSql } | undefined
+  for (let index = 0, work = 0; index < body.length; index++) {
+    const item: unknown = body[index]
     const values: unknown[] = Array.isArray(item) ? item : [item]
-    const sql = values.shift()
+    const sql = values[0]
     if (typeof sql !== 'string')
       throw badRequest(`statement ${index} is missing its SQL string`, SHAPE)
-    const params = toParameters(values, scope.exchange, hexStrings)
+    const params = toParameters(values.slice(1), scope.exchange, hexStrings)
+    work += sql === last?.sql && values.every(isScalar) ? values.length : VALUES_PER_STEP
+    if (sql !== last?.sql) last = { sql, parsed: yield* parseSqlInSteps(sql) }
     // The statement replaces its item of the body, so the memory charged for the item covers it.
-    body[index] = { parsed: yield* parseSqlInSteps(sql), params } satisfies SessionStatement
+    body[index] = { parsed: last.parsed, params } satisfies SessionStatement
+    if (work < VALUES_PER_STEP) continue
+    work = 0
     yield
   }
   return body as SessionStatement[]
@@ -57,6 +65,7 @@ function toParameters(
   hexStrings: HexStrings,
 ): SqlParameters {
   checkCount(values.length)
+  if (values.every(isScalar)) return values
   const toCounted = (value: unknown): SqlParameter => {
     const parameter = toValue(value, hexStrings)
     if (parameter !== value) exchange.hold(DECODED_BYTES.blob)
@@ -75,6 +84,11 @@ function toParameters(
     }
   }
   return Object.fromEntries(entries)
+}
+
+/** Whether the value is a parameter as it is. */
+function isScalar(value: unknown): value is string | number | null {
+  return typeof value === 'string' ? value[1] !== "'" : typeof value === 'number' || value === null
 }
 
 function checkCount(count: number): void {

@@ -68,6 +68,8 @@ function findReport(
   isAutocommit: boolean,
 ): Report | undefined {
   const shared = sharedClientOf(client)
+  const mayBePragma = ({ kind }: ParsedSql): boolean => kind === 'setting' || kind === 'script'
+  if (!unused.get(shared)?.has(database) && !statements.some(mayBePragma)) return undefined
   let report: Report | undefined
   for (const parsed of statements.flatMap(splitAtPragmas)) {
     const times = unused.get(shared)

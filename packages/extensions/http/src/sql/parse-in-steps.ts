@@ -75,7 +75,8 @@ export function* prepareTexts(
   exchange: Exchange,
 ): Steps<void> {
   let isInspected = false
-  for (const { sql, kind } of texts) {
+  for (const [i, { sql, kind }] of texts.entries()) {
+    if (sql === texts[i - 1]?.sql) continue
     isInspected ||= kind === 'script' || INSPECTED.test(sql)
     yield
   }
