@@ -98,6 +98,17 @@ test('the log is kept for a minute, then the position is too old', async () => {
   })
 })
 
+test('a graceful stop deletes the log that only streams of commits could use', async () => {
+  const { cluster, insert } = await setUp(1, { trailingEntries: 1, commitHistoryMs: 60_000 })
+  await cluster.clock.advance(2_000)
+  for (let i = 0; i < 20; i++) await insert()
+  await cluster.run(cluster.node(0).drain())
+  await cluster.stopNode(0)
+  await cluster.startNode(0)
+  const { log } = cluster.node(0).server.replica.history
+  expect(log.lastIndex() - log.firstIndex()).toBeLessThan(10)
+})
+
 test('a reader that stands still gets only its window, and holds no log', async () => {
   const limits = { trailingEntries: 1, commitHistoryMs: 60_000, commitHistoryBytes: 1 << 20 }
   const { cluster, client, insert } = await setUp(1, { ...limits, checkpointLogBytes: 1 << 20 })

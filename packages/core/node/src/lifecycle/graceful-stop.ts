@@ -176,6 +176,7 @@ async function startLastCheckpoint(
     const ended = stalls.unlessStalled(replica.checkpoint(), ['disk', 'SQL worker'], clock)
     if (await Promise.race([closed, ended])) return
   }
+  replica.endCommitHistory()
   if (!stalls.stall) void replica.checkpoint()
 }
 

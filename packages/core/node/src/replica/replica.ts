@@ -75,6 +75,8 @@ export interface Replica {
   start(): Promise<void>
   /** Starts a checkpoint of what is applied now, or joins the running one. Resolves at its end. */
   checkpoint(): Promise<void>
+  /** Lets the next checkpoint delete the entries that are kept only for streams of commits. */
+  endCommitHistory(): void
   /**
    * Calls `close` when the replica is stopped or fails, before the requests that are in progress
    * are refused.

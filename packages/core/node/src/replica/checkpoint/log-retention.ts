@@ -44,6 +44,7 @@ export class LogRetention {
   readonly #marks: { readonly atMs: number; readonly index: number }[] = []
   /** When the entries expire that the last checkpoint has kept only for streams of commits. */
   #dueAtMs = Infinity
+  #keepsHistory = true
 
   constructor(
     storage: ReplicaStorage,
@@ -64,6 +65,14 @@ export class LogRetention {
    */
   get isDue(): boolean {
     return this.#clock.nowMs() >= this.#dueAtMs
+  }
+
+  /**
+   * Keeps no more entries for streams of commits. Called before the node stops: the next process
+   * cannot stream them, but would read and verify them all when it starts.
+   */
+  endHistory(): void {
+    this.#keepsHistory = false
   }
 
   tick(appliedIndex: number): void {
@@ -141,7 +150,7 @@ export class LogRetention {
   #historyFrom(end: number): number {
     const { commitHistoryMs, commitHistoryBytes } = this.#limits
     const [oldest] = this.#marks
-    if (!oldest || commitHistoryMs === 0) return Infinity
+    if (!oldest || commitHistoryMs === 0 || !this.#keepsHistory) return Infinity
     return Math.max(oldest.index, this.#storage.indexBeforeBytes(commitHistoryBytes, end))
   }
 

@@ -275,6 +275,7 @@ function createReplica(parts: Parts): Replica {
     wake: () => core.loop.wake(),
     start: () => Promise.race([teardown.failed, start(parts)]),
     checkpoint: () => checkpointer.checkpoint(),
+    endCommitHistory: () => core.retention.endHistory(),
     beforeClose: (close) => teardown.add(close),
     fail: teardown.fail,
     stop: () => teardown.stop(),
