@@ -38,7 +38,7 @@ export class PageFile implements Disposable {
   readonly #path: string
   readonly #fd: number
   readonly #dirty = new Map<number, Buffer>()
-  readonly #run = Buffer.allocUnsafe(BATCH_PAGES * PAGE_BYTES)
+  #run = Buffer.alloc(0)
   /** A bit for each page that is not a hole. */
   #present = new Uint8Array(1024)
   #pageCount = 0
@@ -76,12 +76,13 @@ export class PageFile implements Disposable {
    * before any commit is applied.
    */
   write(pages: readonly LtxPage[]): void {
+    const run = this.#bufferFor(pages.length)
     let count = 0
     for (const [i, { pgno, data }] of pages.entries()) {
       this.#mark(pgno, true)
-      this.#run.set(data, count++ * PAGE_BYTES)
+      run.set(data, count++ * PAGE_BYTES)
       if (count < BATCH_PAGES && pages[i + 1]?.pgno === pgno + 1) continue
-      this.#writeAt(pgno - count + 1, this.#run.subarray(0, count * PAGE_BYTES))
+      this.#writeAt(pgno - count + 1, run.subarray(0, count * PAGE_BYTES))
       count = 0
     }
   }
@@ -129,7 +130,7 @@ export class PageFile implements Disposable {
     let sum = 0n
     let done = 0
     for (const first of this.#writtenBatches()) {
-      for (const { pgno, data } of await this.#readBatch(first, this.#run)) {
+      for (const { pgno, data } of await this.#readBatch(first, this.#bufferFor(this.#pageCount))) {
         if (this.#has(pgno)) sum ^= await hashPage(pgno, data)
         else if (!ZEROS.equals(data)) return undefined
       }
@@ -188,6 +189,13 @@ export class PageFile implements Disposable {
     closeSync(this.#fd)
   }
 
+  /** Returns a buffer for up to a batch of pages. A cluster may have thousands of tiny databases. */
+  #bufferFor(pageCount: number): Buffer {
+    const bytes = Math.min(pageCount, BATCH_PAGES) * PAGE_BYTES
+    if (this.#run.length < bytes) this.#run = Buffer.allocUnsafe(bytes)
+    return this.#run
+  }
+
   #flush(): void {
     for (const [pgno, page] of this.#dirty) this.#writeAt(pgno, page)
     this.#dirty.clear()
@@ -203,7 +211,7 @@ export class PageFile implements Disposable {
     const count = Math.min(BATCH_PAGES, this.#pageCount - first + 1)
     const [length, position] = [count * PAGE_BYTES, (first - 1) * PAGE_BYTES]
     const { bytesRead } = await promisify(read)(this.#fd, buffer, 0, length, position)
-    buffer.fill(0, bytesRead)
+    buffer.fill(0, bytesRead, length)
     return Array.from({ length: count }, (_, i) => ({
       pgno: first + i,
       data: buffer.subarray(i * PAGE_BYTES, (i + 1) * PAGE_BYTES),
