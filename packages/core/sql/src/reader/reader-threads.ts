@@ -119,7 +119,8 @@ export class ReaderThreads {
     const thread = this.#place(owner)
     const onEnd = (): void => {
       const tookMs = this.#services.scheduler.clock.nowMs() - startedMs
-      if (tookMs < this.#services.limits.shortReadMs) this.#longQueries.delete(sql)
+      // A query near the limit stays here, because each failed attempt in the SQL worker is wasted.
+      if (tookMs < this.#services.limits.shortReadMs / 2) this.#longQueries.delete(sql)
     }
     thread.run(requestId, { owner, stores, onEnd })
     thread.post({
