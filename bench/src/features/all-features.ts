@@ -1,14 +1,24 @@
-import { EXTENSION_FEATURES } from './extension-features.ts'
 import type { Feature } from './feature.ts'
+import { CALL_FEATURES } from './call-features.ts'
+import { CLUSTER_FEATURES } from './cluster-features.ts'
+import { FEED_FEATURES } from './feed-features.ts'
 import { FILE_FEATURES } from './file-features.ts'
+import { REPLICA_FEATURES } from './replica-features.ts'
+import { SCHEMA_FEATURES } from './schema-features.ts'
 import { SQL_FEATURES } from './sql-features.ts'
 import { STATISTICS_FEATURES } from './statistics-features.ts'
+import { SYNC_FEATURES } from './sync-features.ts'
 import { TENANT_FEATURES } from './tenant-features.ts'
 
 export const FEATURES: readonly Feature[] = [
   ...SQL_FEATURES,
+  ...CALL_FEATURES,
   ...FILE_FEATURES,
-  ...EXTENSION_FEATURES,
+  ...SCHEMA_FEATURES,
+  ...FEED_FEATURES,
+  ...REPLICA_FEATURES,
+  ...SYNC_FEATURES,
   ...TENANT_FEATURES,
   ...STATISTICS_FEATURES,
+  ...CLUSTER_FEATURES,
 ]

@@ -1,19 +1,27 @@
-// The description of a feature. To measure another one, add an entry to one of the lists that
-// all-features.ts imports.
+// The description of a feature. To measure another one, export a list from a new file in this
+// directory, and add it to all-features.ts.
 
-import type { NativeSite, Site, SqlAccess } from './sites.ts'
-
-export type Interface = 'embedded' | 'connect' | 'http' | 'cli'
+import type { Interface, NativeSite, Site, SiteOptions, SqlAccess } from './sites.ts'
 
 /** The part of a trial that is measured. */
 export type Work = () => Promise<unknown>
+
+/**
+ * A node with its data. Features that have the same fixture and size run on one node, in the order of
+ * their list, so that the data is loaded once.
+ */
+export interface Fixture extends SiteOptions {
+  readonly fill?: (site: Site | NativeSite, size: number) => Promise<unknown>
+}
 
 export interface Feature {
   readonly name: string
   /** A usual number of rows, tables or callers. The suite also runs ten times as many. */
   readonly size: number
   readonly interfaces: readonly Interface[]
-  /** Sets up a new node, which is not measured, and returns the work. */
+  /** Default: an empty node that no other feature uses. */
+  readonly fixture?: Fixture
+  /** Does what is not measured, and returns the work. */
   readonly prepare: (site: Site, size: number) => Promise<Work>
   /** The same job in native SQLite, if it has one. */
   readonly reference?: {
@@ -21,6 +29,8 @@ export interface Feature {
     readonly prepare: (site: NativeSite, size: number) => Promise<Work>
   }
 }
+
+export const DRIVERS: readonly Interface[] = ['embedded', 'connect']
 
 /** Describes a feature that runs the same SQL on a node and in better-sqlite3. */
 export function sqlFeature(
@@ -31,8 +41,13 @@ export function sqlFeature(
     size: number,
   ) => Promise<Work>,
 ): Feature {
-  const interfaces = ['embedded', 'connect', 'http'] as const
+  const interfaces = [...DRIVERS, 'http' as const]
   return { name, size, interfaces, prepare, reference: { program: 'better-sqlite3', prepare } }
+}
+
+/** Lets features share a node. */
+export function sharing(fixture: Fixture, features: readonly Feature[]): Feature[] {
+  return features.map((feature) => ({ ...feature, fixture }))
 }
 
 /** Calls `work` with each number below `count`, with up to 16 calls in flight. */

@@ -1,134 +1,187 @@
 // Features that move data into and out of a database. The size is the number of rows.
 
-import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
+import { clusterOf } from '@quorumlite/cluster'
+import { makeDirectory } from '@quorumlite/harness/temporary-directory'
+import { until } from '@quorumlite/harness/wait'
 import { openReadReplica } from 'quorumlite'
-import type { Feature, Work } from './feature.ts'
-import { dumpOfOrders, fillOrders } from './orders.ts'
-import { countItems, countLines, type NativeSite, runCli, type Site } from './sites.ts'
+import { backup, openArchive, runArchiver } from 'quorumlite/archive'
+import { DRIVERS, type Feature, sharing } from './feature.ts'
+import { dumpOfOrders, withOrders } from './orders.ts'
+import {
+  countItems,
+  countLines,
+  type NativeSite,
+  PATIENT,
+  runCli,
+  save,
+  type Site,
+} from './sites.ts'
 
-const ROWS = 30_000
+const ROWS = 10_000
 const ALL_ORDERS = 'SELECT * FROM orders;\n'
+const ALL = [...DRIVERS, 'http', 'cli'] as const
 
-/** Writes a file for a trial, and returns its path. */
-function save({ directory }: Site | NativeSite, content: string | Uint8Array): string {
-  const file = join(directory, 'input')
-  writeFileSync(file, content)
-  return file
-}
+const newFile = (): string => join(makeDirectory('output'), 'copy.db')
 
-/** Fills the table of orders before `prepare`. */
-function filled<S extends Site | NativeSite>(
-  prepare: (site: S) => Work | Promise<Work>,
-): (site: S, size: number) => Promise<Work> {
-  return async (site, size) => {
-    await fillOrders(site.setup, size)
-    return prepare(site)
+function onOrders(
+  name: string,
+  interfaces: Feature['interfaces'],
+  prepare: Feature['prepare'],
+  inShell?: (site: NativeSite) => Promise<void>,
+): Feature {
+  const feature = { name, size: ROWS, interfaces, prepare }
+  if (!inShell) return feature
+  return {
+    ...feature,
+    reference: { program: 'sqlite3', prepare: async (site) => () => inShell(site) },
   }
 }
 
-function inShell(command: (site: NativeSite) => string): NonNullable<Feature['reference']> {
-  const prepare = filled((site: NativeSite) => () => site.shell([command(site)]))
-  return { program: 'sqlite3', prepare }
-}
+const copyInShell = (site: NativeSite): Promise<void> => site.shell([`.backup ${newFile()}`])
 
-const COPY_IN_SHELL = inShell(({ directory }) => `.backup ${join(directory, 'copy.db')}`)
-
-const DUMP_INTO_SHELL: NonNullable<Feature['reference']> = {
-  program: 'sqlite3',
-  prepare: async (site, size) => {
-    const dump = save(site, dumpOfOrders(size))
-    return () => site.shell([], dump)
-  },
-}
-
-function printing(mode: string): Feature {
+/** Runs a script in a new database. */
+function script(
+  name: string,
+  size: number,
+  interfaces: Feature['interfaces'],
+  textOf: (size: number) => string,
+  command: (file: string, site: Site) => Promise<void>,
+): Feature {
   return {
-    name: `print as ${mode}`,
-    size: ROWS,
-    interfaces: ['cli'],
-    prepare: filled((site) => () => site.cli(['sql', '--mode', mode], save(site, ALL_ORDERS))),
+    name,
+    size,
+    interfaces,
+    prepare: async (site, rows) => {
+      const text = textOf(rows)
+      if (site.via !== 'cli') return async () => countLines(await site.http('/db/load', text))
+      const file = save(site, text)
+      return () => command(file, site)
+    },
     reference: {
       program: 'sqlite3',
-      prepare: filled((site) => () => site.shell([`-${mode}`], save(site, ALL_ORDERS))),
+      prepare: async (site, rows) => {
+        const file = save(site, textOf(rows))
+        return () => site.shell([], file)
+      },
     },
   }
+}
+
+const pipe = (file: string, { cli }: Site): Promise<void> => cli(['sql'], file)
+const withoutTransaction = (size: number): string =>
+  dumpOfOrders(size).replaceAll(/^(BEGIN|COMMIT).*/gm, '')
+
+async function archiveOf({ client }: Site): Promise<string> {
+  const archive = makeDirectory('archive')
+  await backup(client, archive, PATIENT)
+  return archive
+}
+
+/** Runs an archiver while every row changes, and then lets it finish. */
+async function archiveWrites({ client, setup }: Site): Promise<void> {
+  const stopping = new AbortController()
+  let hasBegun = false
+  const archiver = runArchiver(client, {
+    url: makeDirectory('archive'),
+    signal: stopping.signal,
+    onStatus: ({ state }) => (hasBegun ||= state === 'following'),
+  })
+  await Promise.race([
+    archiver,
+    until(() => hasBegun, 'the first backup', { timeout: PATIENT.timeoutMs }),
+  ])
+  await setup.execute('UPDATE orders SET total = total + 1')
+  stopping.abort()
+  await archiver
 }
 
 export const FILE_FEATURES: readonly Feature[] = [
-  {
-    name: 'pipe a dump into the shell',
-    size: ROWS,
-    interfaces: ['cli'],
-    prepare: async (site, size) => {
-      const dump = save(site, dumpOfOrders(size))
-      return () => site.cli(['sql'], dump)
-    },
-    reference: DUMP_INTO_SHELL,
-  },
-  {
-    name: 'load a dump',
-    size: ROWS,
-    interfaces: ['cli'],
-    prepare: async (site, size) => {
-      const dump = save(site, dumpOfOrders(size))
-      return () => site.cli(['load', '--db', 'loaded', dump])
-    },
-    reference: DUMP_INTO_SHELL,
-  },
-  {
-    name: 'load a file',
-    size: ROWS,
-    interfaces: ['cli', 'http'],
-    prepare: filled(async (site) => {
-      const content = await buffer(Readable.from(site.client.export()))
-      const file = save(site, content)
-      await site.client.createDatabase('loaded')
-      if (site.via === 'cli') return () => site.cli(['load', '--db', 'loaded', file])
-      return async () => countLines(await site.http('/d/loaded/db/load', content))
+  script('pipe a dump into the shell', ROWS, ['cli'], dumpOfOrders, pipe),
+  script('pipe writes without a transaction', 500, ['cli'], withoutTransaction, pipe),
+  script('load a dump', 3_000, ['cli', 'http'], dumpOfOrders, (file, { cli }) =>
+    cli(['load', '--db', 'loaded', file]),
+  ),
+  ...sharing(withOrders(), [
+    onOrders(
+      'export',
+      ALL,
+      async ({ via, client, cli, http }) =>
+        async () => {
+          if (via === 'cli') return cli(['export', newFile()])
+          return via === 'http' ? countLines(await http('/db/backup')) : countItems(client.export())
+        },
+      copyInShell,
+    ),
+    onOrders(
+      'dump as SQL',
+      ['http'],
+      async (site) => async () => countLines(await site.http('/dump')),
+      (site) => site.shell(['.dump']),
+    ),
+    ...['table', 'csv', 'json'].map((mode) =>
+      onOrders(
+        `print as ${mode}`,
+        ['cli'],
+        async (site) => () => site.cli(['sql', '--mode', mode], save(site, ALL_ORDERS)),
+        (site) => site.shell([`-${mode}`], save(site, ALL_ORDERS)),
+      ),
+    ),
+    onOrders(
+      'backup of rows',
+      [...DRIVERS, 'cli'],
+      async (site) => () =>
+        site.via === 'cli' ? site.cli(['backup', makeDirectory('archive')]) : archiveOf(site),
+    ),
+    onOrders('restore of rows', ['embedded', 'cli'], async (site) => {
+      const url = await archiveOf(site)
+      if (site.via === 'cli') return () => runCli(['restore', url, '--db', 'main', '-o', newFile()])
+      return async () => {
+        const archive = await openArchive(url)
+        const past = await archive.open('main')
+        past.close()
+      }
     }),
-    reference: COPY_IN_SHELL,
-  },
-  {
-    name: 'export',
-    size: ROWS,
-    interfaces: ['embedded', 'connect', 'http', 'cli'],
-    prepare: filled(({ via, client, cli, http, directory }) => async () => {
-      if (via === 'cli') return cli(['export', join(directory, 'copy.db')])
-      return via === 'http' ? countLines(await http('/db/backup')) : countItems(client.export())
+    onOrders('verify an archive', ['cli'], async (site) => {
+      const url = await archiveOf(site)
+      return () => runCli(['archive', 'verify', url])
     }),
-    reference: COPY_IN_SHELL,
-  },
-  {
-    name: 'dump as SQL',
-    size: ROWS,
-    interfaces: ['http'],
-    prepare: filled((site) => async () => countLines(await site.http('/dump'))),
-    reference: inShell(() => '.dump'),
-  },
-  ...['table', 'csv', 'json'].map(printing),
-  {
-    name: 'backup of rows',
-    size: ROWS,
-    interfaces: ['cli'],
-    prepare: filled((site) => () => site.cli(['backup', site.directory])),
-  },
-  {
-    name: 'restore of rows',
-    size: ROWS,
-    interfaces: ['cli'],
-    prepare: filled(async ({ cli, directory }) => {
-      const archive = join(directory, 'archive')
-      await cli(['backup', archive])
-      return () => runCli(['restore', archive, '--db', 'main', '-o', join(directory, 'copy.db')])
+    onOrders('continuous backup', DRIVERS, async (site) => () => archiveWrites(site)),
+    onOrders(
+      'open a read replica',
+      ['connect'],
+      async ({ client }) =>
+        async () =>
+          (await openReadReplica(client, 'main')).close(),
+    ),
+    onOrders(
+      'purge',
+      [...DRIVERS, 'cli'],
+      async ({ via, client, cli }) =>
+        () =>
+          via === 'cli' ? cli(['purge']) : clusterOf(client).purge(PATIENT),
+    ),
+    onOrders(
+      'load a file',
+      ALL,
+      async (site) => {
+        const { via, client } = site
+        const content = await buffer(Readable.from(client.export()))
+        const file = save(site, content)
+        await client.createDatabase('loaded')
+        if (via === 'cli') return () => site.cli(['load', '--db', 'loaded', file])
+        if (via === 'http')
+          return async () => countLines(await site.http('/d/loaded/db/load', content))
+        return () => client.importDatabase('loaded', content, PATIENT)
+      },
+      copyInShell,
+    ),
+    // This comes last, because it stops the node.
+    onOrders('verify a data directory', ['cli'], async ({ cluster }) => {
+      await cluster!.nodes[0]!.stop()
+      return () => runCli(['verify', '--data', cluster!.directoryOf(0)])
     }),
-  },
-  {
-    name: 'open a read replica',
-    size: ROWS,
-    interfaces: ['connect'],
-    prepare: filled((site) => async () => (await openReadReplica(site.client, 'main')).close()),
-  },
+  ]),
 ]

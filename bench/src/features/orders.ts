@@ -1,11 +1,15 @@
 // The table that most features work on. A row has about 115 bytes, and is the same in every run.
 
 import { createHash } from 'node:crypto'
+import type { Fixture } from './feature.ts'
 import type { SqlAccess, Values } from './sites.ts'
 
 export const CREATE_ORDERS =
   'CREATE TABLE orders (id INTEGER PRIMARY KEY, customer INTEGER, status TEXT, total REAL, note TEXT, details TEXT)'
 export const INSERT_ORDER = 'INSERT INTO orders VALUES (?, ?, ?, ?, ?, ?)'
+
+/** The usual number of rows. */
+export const ROWS = 20_000
 
 const STATES = ['open', 'packed', 'shipped', 'returned']
 export const WORDS: readonly string[] = Array.from({ length: 4_096 }, (_, i) =>
@@ -34,6 +38,11 @@ export function* orderRows(count: number): Generator<Values> {
 export async function fillOrders(sql: SqlAccess, count: number): Promise<void> {
   await sql.execute(CREATE_ORDERS)
   await sql.insert(INSERT_ORDER, orderRows(count))
+}
+
+/** Returns a new fixture with the table of orders. */
+export function withOrders(): Fixture {
+  return { fill: ({ setup }, size) => fillOrders(setup, size) }
 }
 
 /** The table as the sqlite3 shell's `.dump` prints it. */

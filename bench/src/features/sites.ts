@@ -1,5 +1,6 @@
 // Where a trial runs: on a new node, through one interface, or on a new file of native SQLite.
 
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
@@ -7,11 +8,12 @@ import { MAIN } from '@quorumlite/harness/command-line'
 import { NODE_FLAGS } from '@quorumlite/harness/node-subprocess'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { makeDirectory } from '@quorumlite/harness/temporary-directory'
-import { connect, open } from 'quorumlite'
-import { openNative } from '../peers/native-sqlite.ts'
-import type { Interface } from './feature.ts'
+import { connect, type EmbeddedDatabase, open } from 'quorumlite'
+import { MIB } from '../cluster/large-database.ts'
+import { type NativeDatabase, openNative } from '../peers/native-sqlite.ts'
 import { runProgram } from './usage.ts'
 
+export type Interface = 'embedded' | 'connect' | 'http' | 'cli'
 export type Values = readonly (string | number)[]
 
 export interface SqlAccess {
@@ -23,7 +25,7 @@ export interface SqlAccess {
 }
 
 interface CommonSite extends AsyncDisposable {
-  /** An empty directory for the trial's files. */
+  /** A directory for the trial's files. */
   readonly directory: string
   /** Runs SQL through the interface that is measured. */
   readonly sql: SqlAccess
@@ -36,6 +38,10 @@ export interface Site extends CommonSite {
   readonly client: Client
   /** Undefined if the node is embedded. */
   readonly cluster?: ProcessCluster
+  /** Only if the node is embedded. */
+  readonly local?: EmbeddedDatabase['local']
+  /** What a feature adds here is closed with the site. The nodes of a cluster are measured too. */
+  readonly resources: AsyncDisposable[]
   /** Sends a request to the gateway: a POST if there is a body. */
   readonly http: (path: string, body?: string | Uint8Array) => Promise<Response>
   /** Runs the `quorumlite` command on the node. `input` is a file. */
@@ -43,6 +49,7 @@ export interface Site extends CommonSite {
 }
 
 export interface NativeSite extends CommonSite {
+  readonly db: NativeDatabase & { aggregate(name: string, definition: object): unknown }
   /** Runs the sqlite3 shell on the database. `input` is a file. */
   readonly shell: (args: readonly string[], input?: string) => Promise<void>
 }
@@ -54,22 +61,53 @@ export function runCli(args: readonly string[], input?: string): Promise<void> {
   return runProgram([process.execPath, ...NODE_FLAGS, MAIN, ...args], input)
 }
 
-export async function openSite(via: Interface): Promise<Site> {
+/** Writes a file for a trial, and returns its path. */
+export function save({ directory }: CommonSite, content: string | Uint8Array): string {
+  const file = join(directory, 'input')
+  writeFileSync(file, content)
+  return file
+}
+
+export interface SiteOptions {
+  /** The node's module of SQL functions. */
+  readonly functions?: string
+  readonly memoryMib?: number
+}
+
+export async function openSite(
+  via: Interface,
+  { functions, memoryMib }: SiteOptions = {},
+): Promise<Site> {
   const directory = makeDirectory('feature')
+  const resources: AsyncDisposable[] = []
+  const close = async (): Promise<void> => {
+    for (const resource of resources.toReversed()) await resource[Symbol.asyncDispose]()
+  }
   if (via === 'embedded') {
-    const embedded = await open({ dataDir: makeDirectory('node'), bootstrap: true })
-    const { client } = embedded
+    const embedded = await open({
+      dataDir: makeDirectory('node'),
+      bootstrap: true,
+      ...(functions && { functions }),
+      ...(memoryMib && { limits: { memoryBytesMax: memoryMib * MIB } }),
+    })
+    resources.push(embedded)
+    const { client, db } = embedded
     const sql = throughDriver(client)
     const absent = (): never => {
       throw new Error('an embedded site has only a driver')
     }
     const site = { via, directory, client, sql, setup: sql, http: absent, cli: absent }
-    return { ...site, [Symbol.asyncDispose]: async () => void (await embedded.close()) }
+    return { ...site, local: db.local, resources, [Symbol.asyncDispose]: close }
   }
-  const args = via === 'http' ? ['--http', '127.0.0.1:0'] : []
+  const args = [
+    ...(via === 'http' ? ['--http', '127.0.0.1:0'] : []),
+    ...(functions ? ['--functions', functions] : []),
+    ...(memoryMib ? ['--memory-mib', String(memoryMib)] : []),
+  ]
   const cluster = await ProcessCluster.start(1, () => ({ args }))
   const { addresses, secretFile } = cluster
   const client = await connect({ addresses, secret: { file: secretFile }, ...PATIENT })
+  resources.push(cluster, client)
   const { access } = clusterOf(client)
   await access.grant('bench', 'admin', '*')
   const headers = { authorization: `Bearer ${(await access.createToken('bench')).token}` }
@@ -90,10 +128,8 @@ export async function openSite(via: Interface): Promise<Site> {
     http,
     cli: (words, input) =>
       runCli([...words, '--connect', addresses.join(), '--secret', secretFile], input),
-    [Symbol.asyncDispose]: async () => {
-      await client.close()
-      await cluster[Symbol.asyncDispose]()
-    },
+    resources,
+    [Symbol.asyncDispose]: close,
   }
 }
 
@@ -101,7 +137,7 @@ export async function openSite(via: Interface): Promise<Site> {
 export async function openNativeSite(): Promise<NativeSite> {
   const directory = makeDirectory('feature')
   const file = join(directory, 'native.db')
-  const db = await openNative(() => undefined, file)
+  const db = (await openNative(() => undefined, file)) as NativeSite['db']
   db.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
     PRAGMA cache_size = -1000000; PRAGMA temp_store = MEMORY`)
   const patterns = new Map<string, RegExp>()
@@ -126,6 +162,7 @@ export async function openNativeSite(): Promise<NativeSite> {
   }
   return {
     directory,
+    db,
     sql,
     setup: sql,
     shell: (args, input) => runProgram(['sqlite3', file, ...args], input),

@@ -1,81 +1,112 @@
-// Features whose cost depends on the number of databases, which is the size.
+// Features whose cost depends on the number of databases, which is the size. With `--scale 10`, they
+// reach the limit of a cluster.
 
-import { join } from 'node:path'
+import { makeDirectory } from '@quorumlite/harness/temporary-directory'
 import { migrateAll } from 'quorumlite'
-import { checkCount, concurrently, type Feature, type Work } from './feature.ts'
-import { runCli, type Site } from './sites.ts'
+import { backup } from 'quorumlite/archive'
+import { restarting } from './cluster-features.ts'
+import {
+  checkCount,
+  concurrently,
+  DRIVERS,
+  type Feature,
+  type Fixture,
+  sharing,
+} from './feature.ts'
+import { saveMigrations } from './schema-features.ts'
+import { countLines, PATIENT, runCli, type Site } from './sites.ts'
 
-/** Ten times as many, and the default database, stay within the limit of a cluster. */
-const DATABASES = 999
-
-async function createTenants({ client }: Site, count: number): Promise<void> {
-  await client.execute('CREATE TABLE visit (page TEXT)')
-  await concurrently(count, (i) => client.copyDatabase('main', `tenant-${i}`))
+/** Calls `work` for each database but `main`, which counts towards the size. */
+function forEachTenant(size: number, work: (name: string) => Promise<unknown>): Promise<void> {
+  return concurrently(size - 1, (i) => work(`tenant-${i}`))
 }
 
-function writeToEach({ client }: Site, count: number): Promise<void> {
-  return concurrently(count, (i) =>
-    client.database(`tenant-${i}`).execute('INSERT INTO visit VALUES (?)', [`/page/${i}`]),
+async function createTenants({ via, client, http }: Site, size: number): Promise<void> {
+  await client.execute('CREATE TABLE visit (page TEXT)')
+  await forEachTenant(size, async (name) =>
+    via === 'http'
+      ? countLines(await http('/api/databases', JSON.stringify({ name, copyOf: 'main' })))
+      : client.copyDatabase('main', name),
   )
 }
 
-/** A command on databases that all differ. */
-function command(name: string, prepare: (site: Site) => Promise<Work>): Feature {
-  return {
-    name,
-    size: DATABASES,
-    interfaces: ['cli'],
-    prepare: async (site, size) => {
-      await createTenants(site, size)
-      await writeToEach(site, size)
-      return prepare(site)
-    },
-  }
+function writeToEach({ via, client, http }: Site, size: number): Promise<void> {
+  const insert = 'INSERT INTO visit VALUES (?)'
+  return forEachTenant(size, async (name) =>
+    via === 'http'
+      ? countLines(await http(`/d/${name}/db/execute`, JSON.stringify([[insert, name]])))
+      : client.database(name).execute(insert, [name]),
+  )
 }
 
+/** Databases that all differ. */
+const WITH_TENANTS: Fixture = {
+  fill: async (site, size) => {
+    await createTenants(site as Site, size)
+    await writeToEach(site as Site, size)
+  },
+}
+
+function onTenants(
+  name: string,
+  interfaces: Feature['interfaces'],
+  prepare: Feature['prepare'],
+): Feature {
+  return { name, size: 100, interfaces, prepare }
+}
+
+/** The archive of a site, if it has been written. */
+const archives = new WeakMap<Site, string>()
+
 export const TENANT_FEATURES: readonly Feature[] = [
-  {
-    name: 'create databases',
-    size: DATABASES,
-    interfaces: ['embedded', 'connect'],
-    prepare: async (site, size) => () => createTenants(site, size),
-  },
-  {
-    name: 'write to each database',
-    size: DATABASES,
-    interfaces: ['embedded', 'connect'],
-    prepare: async (site, size) => {
-      await createTenants(site, size)
-      return () => writeToEach(site, size)
-    },
-  },
-  {
-    name: 'migrate all databases',
-    size: 100,
-    interfaces: ['embedded', 'connect'],
-    prepare: async (site, size) => {
-      await createTenants(site, size)
-      const list = ['at', 'user', 'agent'].map((column, i) => ({
-        name: `${i + 1}-${column}`,
-        sql: `ALTER TABLE visit ADD COLUMN ${column} TEXT`,
-      }))
-      const databases = (name: string): boolean => name !== 'main'
-      return async () =>
-        checkCount((await migrateAll(site.client, list, { databases })).failed.length, 0)
-    },
-  },
-  command('status with databases', async (site) => () => site.cli(['status'])),
-  command('backup of databases', async (site) => () => site.cli(['backup', site.directory])),
-  command('restore of databases', async ({ cli, directory }) => {
-    const archive = join(directory, 'archive')
-    await cli(['backup', archive])
-    return () => runCli(['restore', archive, '--data', join(directory, 'node')])
-  }),
-  command('restart with databases', async ({ client, cluster }) => {
-    await cluster!.nodes[0]!.stop()
-    return async () => {
-      await cluster!.startNode(0)
-      await client.database('tenant-0').query('SELECT * FROM visit')
-    }
-  }),
+  onTenants(
+    'create databases',
+    [...DRIVERS, 'http'],
+    async (site, size) => () => createTenants(site, size),
+  ),
+  ...sharing(WITH_TENANTS, [
+    onTenants(
+      'write to each database',
+      [...DRIVERS, 'http'],
+      async (site, size) => () => writeToEach(site, size),
+    ),
+    onTenants('status with databases', ['cli'], async (site) => () => site.cli(['status'])),
+    onTenants(
+      'list databases',
+      [...DRIVERS, 'http', 'cli'],
+      async ({ via, client, http, cli }) =>
+        async () => {
+          if (via === 'http') return countLines(await http('/api/databases'))
+          return via === 'cli' ? cli(['databases']) : client.databases()
+        },
+    ),
+    onTenants('backup of databases', ['cli'], async (site) => {
+      archives.set(site, makeDirectory('archive'))
+      return () => site.cli(['backup', archives.get(site)!])
+    }),
+    onTenants('restore of databases', ['cli'], async (site) => {
+      const archive = archives.get(site) ?? makeDirectory('archive')
+      if (!archives.has(site)) await backup(site.client, archive, PATIENT)
+      return () => runCli(['restore', archive, '--data', makeDirectory('node')])
+    }),
+    onTenants('restart with databases', ['cli'], (site) => restarting(site, 'tenant-0')),
+    onTenants(
+      'migrate all databases',
+      [...DRIVERS, 'cli'],
+      async ({ via, client, cli, directory }) => {
+        const files = saveMigrations(directory, ['ALTER TABLE visit ADD COLUMN user TEXT'])
+        if (via === 'cli') return () => cli(['migrate', files, '--all', '--prefix', 'tenant-'])
+        const databases = (name: string): boolean => name !== 'main'
+        return async () =>
+          checkCount((await migrateAll(client, files, { databases })).failed.length, 0)
+      },
+    ),
+    onTenants(
+      'drop databases',
+      DRIVERS,
+      async ({ client }, size) =>
+        () =>
+          forEachTenant(size, (name) => client.dropDatabase(name)),
+    ),
+  ]),
 ]

@@ -1,25 +1,35 @@
-// trial-process.js FEATURE INTERFACE|native SIZE: runs one trial, and prints its usage as JSON. Each
-// trial has a process of its own, so that none inherits the memory or compiled code of another.
+// trial-process.js INTERFACE|native SIZE FEATURE...: measures features that share a fixture, and
+// prints their usage as JSON. No trial inherits the memory or compiled code of another.
 
 import { removeLeftoversAtExit } from '@quorumlite/harness/leftovers'
+import { ProcessCluster } from '@quorumlite/harness/process-cluster'
 import { FEATURES } from './all-features.ts'
-import type { Interface } from './feature.ts'
-import { openNativeSite, openSite } from './sites.ts'
+import { type Interface, openNativeSite, openSite } from './sites.ts'
 import { measureUsage, type Usage } from './usage.ts'
 
 removeLeftoversAtExit()
-const [name, via, size] = process.argv.slice(2)
-const feature = FEATURES.find((each) => each.name === name)!
-console.log(JSON.stringify(await (via === 'native' ? measureNative() : measureOurs())))
+const [via, sizeText, ...names] = process.argv.slice(2)
+const size = Number(sizeText)
+const features = names.map((name) => FEATURES.find((each) => each.name === name)!)
+const { fixture } = features[0]!
+const usages: Usage[] = []
+await (via === 'native' ? measureNative() : measureOurs())
+console.log(JSON.stringify(usages))
 
-async function measureNative(): Promise<Usage> {
+async function measureNative(): Promise<void> {
   await using site = await openNativeSite()
-  return await measureUsage(await feature.reference!.prepare(site, Number(size)), () => [])
+  await fixture?.fill?.(site, size)
+  for (const { reference } of features)
+    usages.push(await measureUsage(await reference!.prepare(site, size), () => []))
 }
 
-async function measureOurs(): Promise<Usage> {
-  await using site = await openSite(via as Interface)
-  const nodes = (): number[] =>
-    site.cluster?.nodes.filter(({ running }) => running).map(({ pid }) => pid) ?? []
-  return await measureUsage(await feature.prepare(site, Number(size)), nodes)
+async function measureOurs(): Promise<void> {
+  await using site = await openSite(via as Interface, fixture)
+  await fixture?.fill?.(site, size)
+  const pids = (): number[] =>
+    site.resources
+      .flatMap((resource) => (resource instanceof ProcessCluster ? resource.nodes : []))
+      .flatMap(({ running, pid }) => (running ? pid : []))
+  for (const feature of features)
+    usages.push(await measureUsage(await feature.prepare(site, size), pids))
 }

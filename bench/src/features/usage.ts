@@ -1,13 +1,14 @@
 // Measures what a trial costs in this process, in its node and in the programs that it runs.
 
+import { setTimeout } from 'node:timers/promises'
 import { Subprocess } from '@quorumlite/harness/subprocess'
 import {
   childrenCpuSeconds,
   cpuSeconds,
   peakResidentBytes,
   resetPeakResidentBytes,
+  startCpuTimer,
 } from '../cluster/process-usage.ts'
-import type { Work } from './feature.ts'
 
 export interface Usage {
   readonly wallMs: number
@@ -18,16 +19,22 @@ export interface Usage {
 }
 
 const SAMPLE_MS = 20
+/** The processes count as idle if they use less than this share of a core for this long. */
+const IDLE = { share: 0.2, ms: 60 }
 /** The peak memory of the programs that the current trial has run. */
 let programPeakBytes = 0
 
 /** `nodes` returns the ids of the node processes. The work may start nodes, but not stop them. */
-export async function measureUsage(work: Work, nodes: () => readonly number[]): Promise<Usage> {
+export async function measureUsage(
+  work: () => Promise<unknown>,
+  nodes: () => readonly number[],
+): Promise<Usage> {
   const totalCpuMs = (): number => {
     const { user, system } = process.cpuUsage()
     const others = nodes().reduce((sum, pid) => sum + cpuSeconds(pid), childrenCpuSeconds())
     return (user + system) / 1_000 + others * 1_000
   }
+  await untilIdle(() => [process.pid, ...nodes()])
   for (const pid of [process.pid, ...nodes()]) resetPeakResidentBytes(pid)
   programPeakBytes = 0
   const [cpuMsBefore, startMs] = [totalCpuMs(), performance.now()]
@@ -36,6 +43,15 @@ export async function measureUsage(work: Work, nodes: () => readonly number[]): 
   // If a program was the caller, this process has only waited for it.
   const callerBytes = programPeakBytes || peakResidentBytes(process.pid)
   return { wallMs, cpuMs, peakBytes: Math.max(callerBytes, ...nodes().map(peakResidentBytes)) }
+}
+
+/** Waits for the checkpoints and compactions that earlier work has left behind. */
+async function untilIdle(pids: () => readonly number[]): Promise<void> {
+  for (;;) {
+    const spentSeconds = startCpuTimer(pids)
+    await setTimeout(IDLE.ms)
+    if (spentSeconds() * 1_000 < IDLE.share * IDLE.ms) return
+  }
 }
 
 /** Runs a program to its end, and discards its output. `input` is a file. */
