@@ -38,7 +38,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 24                   /* is raised whenever a signature or a layout below changes */
+#define QL_ABI 25                   /* is raised whenever a signature or a layout below changes */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 28) - 1) /* a database can have about 1 TiB */
 #define QL_ROOT_BYTES 32
@@ -280,8 +280,9 @@ int QL_EXPORT(ql_remote_open)(const char *name, uintptr_t address, uint32_t id, 
 
 /* Makes a new connection to a reader's store write to an overlay. If the database grows beyond `pages_max`, the
 ** write fails with SQLITE_FULL, and the overlay does not recover from that. The host has to call ql_overlay_discard
-** also if this function fails. */
-int QL_EXPORT(ql_overlay_attach)(sqlite3 *conn, uint32_t pages_max, int has_journal);
+** also if this function fails. `cache_kib` is the size of the page cache and of each sort's memory, or 0 for the
+** default. It must be 0 if ql_overlay_use_file follows. */
+int QL_EXPORT(ql_overlay_attach)(sqlite3 *conn, uint32_t pages_max, int has_journal, int cache_kib);
 
 /* Declares that the first scratch file is a whole database file, which replaces the content of the store. The file
 ** is only read. The host calls this right after ql_overlay_attach. If `keeps_pin` is 0, the pin is released: the

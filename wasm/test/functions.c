@@ -137,6 +137,7 @@ static const char *const queries[] = {
     "SELECT sum(vector_distance_cos(e, '[3,2,1]') < 0.25) FROM t",
     "SELECT sum(length(vector_extract(e))) FROM t",
     "SELECT sum(name REGEXP '^(a|b){2,40}[c-e]' OR 'x' REGEXP name) FROM t",
+    "SELECT (printf('%.3000c', 'a') || 'é abc') REGEXP '[ab]{5}c|\\bab+c$'",
     "SELECT length(uuid4() || uuid7())",
 };
 

@@ -29,7 +29,7 @@ int ql_import_scratch_write(int handle, const void *in, int bytes, double offset
 static sqlite3 *begin_overlay(ql_store *remote) {
   sqlite3 *conn = conn_open(remote, 0);
   opened = 0;
-  CHECK_EQUAL(ql_overlay_attach(conn, FILE_PAGES, 1), SQLITE_OK);
+  CHECK_EQUAL(ql_overlay_attach(conn, FILE_PAGES, 1, 0), SQLITE_OK);
   return conn;
 }
 

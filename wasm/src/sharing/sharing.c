@@ -162,6 +162,9 @@ void ql_store_hide(ql_store *store) {
   release_unpinned(store);
 }
 
+/* The memory of freed stores, which readers may still access. */
+static ql_store *unused_stores;
+
 static ql_store *new_shown_store(void) {
   ql_store *store = ql_alloc_zeroed(sizeof *store);
   if (!store) return 0;
@@ -172,14 +175,13 @@ static ql_store *new_shown_store(void) {
 
 ql_store *ql_store_memory(void) {
   if (!is_shared) return ql_alloc_zeroed(sizeof(ql_store));
-  ql_store *store = shown_stores;
-  while (store && !store->is_dead) store = store->next_shown;
+  ql_store *store = unused_stores;
   if (store) {
+    unused_stores = store->next;
     /* The fields that readers use are not cleared: a reader of the previous store at this address
     ** may still clear its pin, or search for a chunk. That store has removed all its chunks. */
     QL_ASSERT(!store->directory && !store->root);
     memset(store, 0, offsetof(ql_store, directory));
-    store->is_dead = 0;
   } else {
     store = new_shown_store();
     if (!store) return 0;
@@ -191,8 +193,12 @@ ql_store *ql_store_memory(void) {
 }
 
 void ql_store_memory_free(ql_store *store) {
-  if (is_shared) store->is_dead = 1;
-  else ql_free(store);
+  if (!is_shared) {
+    ql_free(store);
+    return;
+  }
+  store->next = unused_stores;
+  unused_stores = store;
 }
 
 /* ---- Deferred freeing */

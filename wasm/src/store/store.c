@@ -11,8 +11,9 @@
 
 #define NAME_BYTES_MAX 255
 #define TRANSACTION_PAGES_DEFAULT 65536
+#define NAME_BUCKETS 2048
 
-static ql_store *stores;
+static ql_store *stores, *by_name[NAME_BUCKETS];
 static uint32_t store_count;
 
 uint32_t ql_abi(void) { return QL_ABI; }
@@ -21,11 +22,16 @@ uint32_t ql_store_count(void) { return store_count; }
 
 ql_store *ql_store_first(void) { return stores; }
 
-ql_store *ql_store_find(const char *name) {
-  ql_store *store = stores;
-  while (store && strcmp(store->name, name) != 0) store = store->next;
-  return store;
+/* Returns the link that points to the store with this name, or else the null link of its bucket. */
+static ql_store **link_of(const char *name) {
+  uint32_t hash = 0;
+  for (const char *at = name; *at; at++) hash = hash * 31 + (uint8_t)*at;
+  ql_store **link = &by_name[hash % NAME_BUCKETS];
+  while (*link && strcmp((*link)->name, name) != 0) link = &(*link)->in_bucket;
+  return link;
 }
+
+ql_store *ql_store_find(const char *name) { return *link_of(name); }
 
 int ql_store_create(const char *name, ql_store **out) {
   size_t length = strlen(name);
@@ -44,7 +50,8 @@ int ql_store_create(const char *name, ql_store **out) {
   store->max_pages = QL_MAX_PAGES;
   store->max_transaction_pages = TRANSACTION_PAGES_DEFAULT;
   store->next = stores;
-  stores = store;
+  if (stores) stores->prev = store;
+  stores = *link_of(name) = store;
   store_count++;
   *out = store;
   return SQLITE_OK;
@@ -63,11 +70,9 @@ void ql_store_drop(ql_store *store) {
   ql_abort(store);
   ql_stage_drop(store);
   ql_cache_forget(store);
-  for (ql_store **link = &stores; *link; link = &(*link)->next) {
-    if (*link != store) continue;
-    *link = store->next;
-    break;
-  }
+  *link_of(store->name) = store->in_bucket;
+  *(store->prev ? &store->prev->next : &stores) = store->next;
+  if (store->next) store->next->prev = store->prev;
   store_count--;
   ql_store_hide(store);
   store->dropped = 1;

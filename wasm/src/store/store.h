@@ -163,7 +163,8 @@ typedef struct {
 
 struct ql_store {
   char *name;
-  ql_store *next;
+  ql_store *prev, *next; /* all stores; `next` also links the unused memory of sharing.c */
+  ql_store *in_bucket;   /* the next store whose name has the same hash */
   ql_mark committed;
   ql_mark speculative;
   uint64_t next_version; /* higher than all versions so far */
@@ -194,7 +195,6 @@ struct ql_store {
   ql_root *root; /* the newest root; 0 if all pages are in the table */
   ql_shown shown;
   ql_store *next_shown;
-  int is_dead;
 };
 
 /* ---- store.c */

@@ -118,7 +118,7 @@ static int overlay_file_control(sqlite3_file *base, int op, void *arg) {
 
 sqlite3_io_methods ql_overlay_methods;
 
-int ql_overlay_attach(sqlite3 *db, uint32_t pages_max, int has_journal) {
+int ql_overlay_attach(sqlite3 *db, uint32_t pages_max, int has_journal, int cache_kib) {
   ql_conn *conn = ql_conn_of(db);
   if (!conn || !conn->file->store->remote || overlay.is_attached) return SQLITE_MISUSE;
   int code = ql_remote_pin(conn->file->store, &overlay.pin);
@@ -140,6 +140,11 @@ int ql_overlay_attach(sqlite3 *db, uint32_t pages_max, int has_journal) {
   sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 0, (int *)0);
   if (code == SQLITE_OK && !has_journal) code = ql_conn_exec(conn, "PRAGMA main.journal_mode=OFF");
   sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, conn->profile != QL_PROFILE_INTERNAL, (int *)0);
+  if (code == SQLITE_OK && cache_kib > 0) {
+    char sql[48];
+    /* This fails if the schema cannot be read, which the first statement then reports. */
+    (void)ql_conn_exec(conn, sqlite3_snprintf(sizeof sql, sql, "PRAGMA main.cache_size=-%d", cache_kib));
+  }
   overlay.is_attached = 1;
   return code;
 }

@@ -75,6 +75,39 @@ test('matches what the regular expressions of JavaScript match', () => {
   fc.assert(property, { seed: SEED, numRuns: RUNS })
 })
 
+test('a pattern that is kept for many rows matches as it does for each alone', () => {
+  // SQLite keeps the matcher, and with it the cached steps, only if the pattern is constant.
+  const differences = `SELECT value FROM json_each(?2)
+    WHERE (value REGEXP ?1) != (value REGEXP iif(key >= 0, ?1, ''))`
+  const examples = fc.sample(texts, { seed: SEED, numRuns: 400 })
+  // These characters share the slots of é and of the end of the text.
+  const json = JSON.stringify([...examples, ...examples.map((it) => `${it}©${it}ÿ`)])
+  const property = fc.property(patterns, fc.constantFrom('', '(?i)', '(?m)'), (pattern, flag) => {
+    expect(database.writer.cached(differences).all([flag + pattern, json])).toEqual([])
+  })
+  fc.assert(property, { seed: SEED, numRuns: RUNS / 10 })
+})
+
+test('matches correctly with more states than the cache holds', () => {
+  const unit = fc.constantFrom('a', 'b')
+  const [text] = fc.sample(fc.string({ unit, minLength: 30_000, maxLength: 30_000 }), {
+    seed: SEED,
+    numRuns: 1,
+  })
+  const endingWith = (first: string) => matches(`${text}${first}${'b'.repeat(14)}c`, 'a[ab]{14}c')
+  expect([endingWith('a'), endingWith('b')]).toEqual([1, 0])
+})
+
+test('the work for each character does not grow with the number of alternatives', () => {
+  const words = Array.from({ length: 50 }, (_, i) => `${(i * 7_919).toString(36)}x`)
+  const stepsFor = (count: number): number => {
+    const before = database.engine.steps
+    expect(matches('some 1 text '.repeat(50_000), words.slice(0, count).join('|'))).toBe(0)
+    return database.engine.steps - before
+  }
+  expect(stepsFor(50) / stepsFor(2)).toBeLessThan(1.2)
+})
+
 test.each([
   ['^[[:alpha:]][[:alnum:]_]*$', 'a_1', '1a'],
   ['^[[:punct:][:space:]]+$', '[ ~!', 'a'],
@@ -131,7 +164,7 @@ test.each(['^(a+)+$', '(a|aa)*c', '(.*){20}c'])(
       expect(matches(`${'a'.repeat(length)}b`, pattern)).toBe(0)
       return database.engine.steps - before
     }
-    expect(stepsFor(200_000) / stepsFor(20_000)).toBeCloseTo(10, 0)
+    expect(stepsFor(5_000_000) / stepsFor(500_000)).toBeCloseTo(10, 0)
   },
 )
 

@@ -3,7 +3,7 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 24
+export const ABI_VERSION = 25
 export const PAGE_BYTES = 4096
 export const ROOT_BYTES = 32
 export const HASH_BYTES = 8
@@ -160,7 +160,7 @@ export interface Exports {
   ql_evict_readers(store: Pointer, throughVersion: number): void
   ql_remote_open(name: Pointer, address: Pointer, id: number, out: Pointer): number
 
-  ql_overlay_attach(db: Pointer, pagesMax: number, hasJournal: number): number
+  ql_overlay_attach(db: Pointer, pagesMax: number, hasJournal: number, cacheKib: number): number
   ql_overlay_use_file(pageCount: number, keepsPin: number): number
   ql_overlay_discard(): void
   ql_overlay_info(out: Pointer): void

@@ -22,6 +22,8 @@ export interface OverlayOptions {
    * overlay has to be discarded after any error.
    */
   readonly hasJournal: boolean
+  /** The size of SQLite's page cache, if not the default. It does not apply to a `file`. */
+  readonly cacheBytes?: number | undefined
   /** The profile of the connection. Default: `writer`, or `reader` if `file` is set. */
   readonly profile?: ConnectionProfile
   /**
@@ -70,6 +72,7 @@ export class Overlay implements Disposable {
   /** Throws SqliteError, PageStoreError, ScratchError. */
   constructor(store: WasmPageStore, options: OverlayOptions) {
     const { pagesMax, hasJournal, file, profile = file ? 'reader' : 'writer' } = options
+    const cacheKib = file ? 0 : Math.floor((options.cacheBytes ?? 0) / 1024)
     const connection = store.connect({ view: 'committed', profile })
     this.connection = connection
     this.#runtime = store.runtime
@@ -81,6 +84,7 @@ export class Overlay implements Disposable {
         connection.usePointer(),
         Math.min(pagesMax, U32_MAX),
         Number(hasJournal),
+        cacheKib,
       )
       if (code === SQLITE_OK && file)
         code = exports.ql_overlay_use_file(file.pageCount, Number(file.use === 'encode'))

@@ -2,6 +2,7 @@ import { closeSync, openSync, readSync, statfsSync, unlinkSync, writeSync } from
 import { open, statfs, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { ScratchFile } from '@quorumlite/sqlite'
+import { bufferWrites } from './buffer-writes.ts'
 import type { ScratchDisk, UploadFile } from './scratch-disk-types.ts'
 
 /**
@@ -12,7 +13,7 @@ export function directoryScratchDisk(directory: string, thread: number | 'upload
   let count = 0
   const nextPath = (): string => join(directory, `scratch-${thread}-${++count}`)
   return {
-    create: () => createFile(nextPath()),
+    create: () => bufferWrites(createFile(nextPath())),
     createUpload: () => createUpload(directory, nextPath()),
     readUpload,
     freeBytes: () => {

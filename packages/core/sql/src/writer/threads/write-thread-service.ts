@@ -66,6 +66,12 @@ const TEMPORARY_BYTES_MAX = 2 ** 31 * PAGE_BYTES
  * beyond it is not used again, because its memory never shrinks.
  */
 const WORKING_MEMORY_BYTES = 128 * 1024 * 1024
+/**
+ * SQLite's page cache gets this share of the thread's memory, and so does each sort. An index that
+ * does not fit costs a read and a write of the scratch file for most rows that change.
+ */
+const CACHE_RATIO = 1 / 16
+const DEFAULT_CACHE_BYTES = 16 * 1024 * 1024
 
 /**
  * Runs one write at a time in a write thread, with the code of the SQL worker, on an overlay of its
@@ -74,6 +80,7 @@ const WORKING_MEMORY_BYTES = 128 * 1024 * 1024
 export class WriteThreadService implements CapacityErrors {
   readonly #options: WriteThreadServiceOptions
   readonly #running: RunningRequest
+  readonly #cacheBytes: number | undefined
   #setup: LongWriteSetup | undefined
   #store: ReaderStore | undefined
   #overlay: Overlay | undefined
@@ -98,7 +105,10 @@ export class WriteThreadService implements CapacityErrors {
     this.#running = running
     engine.setOnPoll(() => running.isCancelled)
     const workingBytes = Math.min(WORKING_MEMORY_BYTES, limits.memoryBytesMax / 2)
-    engine.setMemoryLimit(Math.max(limits.readerMemoryBytesMax, Math.floor(workingBytes)))
+    const memoryBytes = Math.max(limits.readerMemoryBytesMax, Math.floor(workingBytes))
+    engine.setMemoryLimit(memoryBytes)
+    const cacheBytes = memoryBytes * CACHE_RATIO
+    this.#cacheBytes = cacheBytes > DEFAULT_CACHE_BYTES ? cacheBytes : undefined
     running.statements.observe(engine)
     port.onBatch((batch) => {
       for (const command of batch) {
@@ -195,7 +205,9 @@ export class WriteThreadService implements CapacityErrors {
     engine.setTimeLimit(timeLimit.ms, timeLimit.name)
     this.#store ??= engine.open(store)
     const profile = file?.use === 'query' ? 'reader' : 'writer'
-    const options = { pagesMax, hasJournal, file, profile } as const
+    // VACUUM, the only write without a journal, reads and writes each page once.
+    const cacheBytes = hasJournal ? this.#cacheBytes : undefined
+    const options = { pagesMax, hasJournal, cacheBytes, file, profile } as const
     this.#overlay = this.#store.beginOverlay(options)
     this.#overlay.connection.keySource = skippingTo(setup.freeKeys)
     return this.#overlay
