@@ -82,6 +82,25 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     return tab
   }
 
+  test('a CSV file is imported after its ambiguity is settled', async () => {
+    await client.createDatabase('sheets')
+    await using tab = await openAsAdmin('Databases')
+    await tab.follow('sheets')
+    await tab.click('Import CSV')
+    const buffer = Buffer.from(`name;since\n${MARKUP};05/01/2027\n`)
+    const file = { name: 'people.csv', mimeType: 'text/csv', buffer }
+    await tab.dialog.getByLabel('File').setInputFiles(file)
+    await tab.dialog.getByRole('button', { name: 'Import' }).click()
+    await tab.see('set “Date order” to “Day first”')
+    expect(tab.errors.splice(0)).toEqual([expect.stringContaining('400')])
+    await tab.audit()
+    await tab.dialog.getByLabel('Date order').selectOption('Day first')
+    await tab.confirm('Import')
+    await tab.see('Inserted 1 row into people')
+    expect((await tab.row(1)).slice(-2)).toEqual([MARKUP, '2027-01-05'])
+    await client.dropDatabase('sheets')
+  })
+
   test(
     'a reader signs in, is offered only what it may, and is signed out by a revocation',
     { tags: ['nightly'] },

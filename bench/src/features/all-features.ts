@@ -2,6 +2,7 @@ import type { Feature } from './feature.ts'
 import { CALL_FEATURES } from './call-features.ts'
 import { CLUSTER_FEATURES } from './cluster-features.ts'
 import { FEED_FEATURES } from './feed-features.ts'
+import { CSV_FEATURES } from './csv-features.ts'
 import { FILE_FEATURES } from './file-features.ts'
 import { REPLICA_FEATURES } from './replica-features.ts'
 import { SCHEMA_FEATURES } from './schema-features.ts'
@@ -14,6 +15,7 @@ export const FEATURES: readonly Feature[] = [
   ...SQL_FEATURES,
   ...CALL_FEATURES,
   ...FILE_FEATURES,
+  ...CSV_FEATURES,
   ...SCHEMA_FEATURES,
   ...FEED_FEATURES,
   ...REPLICA_FEATURES,

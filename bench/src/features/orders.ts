@@ -55,3 +55,13 @@ export function dumpOfOrders(count: number): string {
   )
   return `PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n${CREATE_ORDERS};\n${inserts.join('')}COMMIT;\n`
 }
+
+/** The table as a spreadsheet saves it. */
+export function csvOfOrders(count: number): string {
+  const field = (value: Values[number]): string =>
+    typeof value === 'string' && /[",]/.test(value)
+      ? `"${value.replaceAll('"', '""')}"`
+      : `${value}`
+  const lines = Array.from(orderRows(count), (row) => `${row.map(field).join()}\n`)
+  return `id,customer,status,total,note,details\n${lines.join('')}`
+}

@@ -37,7 +37,15 @@ async function outcomeOf({ cluster, client }, script: string | Buffer) {
 async function expectSameAsOneByOne(context, script: string | Buffer) {
   const joined = await outcomeOf(context, script)
   const spy = vi.spyOn(WriteSeries.prototype, 'add').mockReturnValue(false)
-  expect(joined, String(script)).toEqual(await outcomeOf(context, script))
+  const single = await outcomeOf(context, script)
+  // An error that ends the transaction names the lines of its whole series.
+  const line = Number(/at line (\d+)/.exec(single.errors[0])?.[1])
+  const errors = joined.errors.map((error) =>
+    error.replace(/in lines (\d+) to (\d+)/, (range, from, to) =>
+      from <= line && line <= to ? `at line ${line}` : range,
+    ),
+  )
+  expect({ ...joined, errors }, String(script)).toEqual(single)
   spy.mockRestore()
   return joined
 }

@@ -41,6 +41,7 @@ const FOR_SQL = /\/(pipeline|cursor|v1\/(execute|batch)|db\/(execute|query|reque
 const QUERIES: Record<string, string> = {
   'GET query': `?q=${encodeURIComponent(READ)}`,
   'PUT file': '?replace=true',
+  'POST csv': '?table=uploaded',
   'POST load': '?replace=true',
   'GET changes': '?after=snapshot&follow=false',
 }
@@ -151,6 +152,7 @@ function bodiesOf(route: string, file: Buffer): unknown[] {
     'PUT /api/fleet/policy': [{ balance: 'off' }],
     'POST /api/databases': [{ name: 'stolen', copyOf: 'shop' }],
     'PUT /api/databases/:database/file': [file],
+    'POST /api/databases/:database/csv': ['name\nintruder'],
     'POST /api/databases/:database/live': [
       { sql: `${READ} where ? or ? or ?`, params: [{ $integer: '1' }, { $blob: '00' }, 0.5] },
       { sql: `${READ} where :a`, params: { a: { $real: '1' } } },
@@ -232,7 +234,7 @@ test.each(['tenant', 'reader', 'writer'] as const)(
     const before = await state()
     for (const sample of samples) {
       const isSql = FOR_SQL.test(sample.route) && !Buffer.isBuffer(sample.body)
-      if (isSql && role === 'writer') continue
+      if ((isSql || sample.route.endsWith('/csv')) && role === 'writer') continue
       const { status, text } = await call(sample, `Bearer ${tokens[role]}`)
       const mayRead = role !== 'tenant' && FOR_READERS.test(sample.route)
       const isOpen = PUBLIC.test(sample.route) || FOR_ANY_TOKEN.test(sample.route) || mayRead

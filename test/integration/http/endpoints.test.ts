@@ -194,3 +194,18 @@ describe('a client of rqlite', () => {
     }
   })
 })
+
+test('a writer uploads a CSV file, with its options in the query', async () => {
+  const writer = await fixture.tokenFor('write', 'main')
+  const upload = async (query: string) => {
+    const url = `${fixture.url}/api/databases/main/csv?table=uploaded${query}`
+    const response = await send(url, writer, 'day;n;note\n05/01/2027;1;a\nTotal;1;\n')
+    return [response.status, await response.json()]
+  }
+  expect(JSON.stringify(await upload('&skipLines=3'))).toMatch(/^\[400.*line 2 .*--date-order/)
+  expect(await upload('&skipLines=3&dateOrder=mdy&skipColumns=note')).toMatchObject([
+    200,
+    { created: true, rows: 1 },
+  ])
+  expect(await fixture.ql.db.query('select * from uploaded')).toEqual([{ day: '2027-05-01', n: 1 }])
+})

@@ -36,7 +36,9 @@ test('`load` runs a script in parts, whose ends may be within strings and trigge
   const file = join(directory, 'parts.sql')
   writeFileSync(file, script)
   const progress: number[] = []
-  const image = await readImage(file, undefined, (bytes, total) => progress.push(bytes / total))
+  const image = await readImage(file, {
+    onScriptProgress: (bytes, total) => progress.push(bytes / total),
+  })
   expect(progress.length).toBeGreaterThan(3)
   expect(progress.at(-1)).toBe(1)
   await on.run(on.client.importDatabase(on.db.name, image, { replace: true }))

@@ -1,9 +1,16 @@
 import type { Client, ImportFile, ImportOptions } from '@quorumlite/client'
+import {
+  chunksOf,
+  decodeText,
+  type InputSource,
+  interrupted,
+  openInput,
+  wholeLines,
+} from '@quorumlite/load/input'
 import { isDatabaseFile } from '@quorumlite/sqlite'
 import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
-import { readCommitted, toImportable } from '@quorumlite/sqlite-files'
+import { toImportable } from '@quorumlite/sqlite-files'
 import { scriptToFile } from './script-to-file.ts'
-import { readLines } from './utf8-lines.ts'
 
 /**
  * Imports a database file. @throws QuorumliteError DATABASE_EXISTS if it has tables and `replace`
@@ -26,16 +33,33 @@ export async function loadImage(
   await client.importDatabase(database, image, { ...options, replace })
 }
 
+export interface ImageOptions {
+  /** The path of a module with the SQL functions that a script uses. */
+  readonly functions?: string | undefined
+  readonly encoding?: string | undefined
+  readonly signal?: AbortSignal
+  readonly onScriptProgress?: (bytes: number, bytesTotal: number) => void
+}
+
 /** Reads a database file, or runs an SQL script and returns the database that it creates. */
 export async function readImage(
-  file: string,
-  functions?: string,
-  onScriptProgress?: (bytes: number, bytesTotal: number) => void,
+  source: InputSource,
+  { functions, encoding, signal, onScriptProgress }: ImageOptions = {},
 ): Promise<ImportFile> {
-  const content = await readCommitted(file)
+  const input = await openInput(source, signal)
+  const { name, content } = input
+  // The import reads the file later. A temporary copy is freed with the result.
   if (isDatabaseFile(content.read(0, PAGE_BYTES))) return toImportable(content)
-  const lines = readLines(content, file, (bytes) => onScriptProgress?.(bytes, content.size))
-  return scriptToFile(lines, functions)
+  using _script = input
+  function* chunks(): Iterable<Uint8Array> {
+    let bytes = 0
+    for (const chunk of chunksOf(content)) {
+      if (signal?.aborted) throw interrupted()
+      yield chunk
+      onScriptProgress?.((bytes += chunk.length), content.size)
+    }
+  }
+  return await scriptToFile(wholeLines(decodeText(chunks(), name, encoding), name), functions)
 }
 
 export async function countTables(client: Client, database: string): Promise<number> {

@@ -4,15 +4,18 @@ import type { ImportFile } from '@quorumlite/client'
 import { importFunctions, inspectFunctions } from '@quorumlite/node'
 import { type Connection, createEngine } from '@quorumlite/sqlite'
 import {
+  allowingQuotedStrings,
+  libsqlHint,
   PAGE_BYTES,
   parseOnOff,
   parsePragma,
   type Pragma,
   QuorumliteError,
+  shortenMessage,
   type SplitStatement,
-  StatementSplitter,
 } from '@quorumlite/wire'
 import { TemporaryFile, toImportable } from '@quorumlite/sqlite-files'
+import { ScriptSplitter } from './script-splitter.ts'
 
 /**
  * Pragmas that a script may contain, but that are skipped. They choose the layout and the locks of
@@ -25,6 +28,8 @@ const WITHOUT_EFFECT: ReadonlySet<string> = new Set([
   'page_size',
 ])
 
+type Parts = Iterable<string> | AsyncIterable<string>
+
 /**
  * Runs a script on an empty database in a temporary file, and returns that file. Each of the
  * `parts` consists of whole lines. `functions` is the path of a module with SQL functions.
@@ -32,10 +37,7 @@ const WITHOUT_EFFECT: ReadonlySet<string> = new Set([
  * @throws QuorumliteError SQL_ERROR, STATEMENT_REFUSED, DISK_FULL; UNSUPPORTED_DATABASE_FILE if it
  *   creates nothing
  */
-export async function scriptToFile(
-  parts: string | Iterable<string>,
-  functions?: string,
-): Promise<ImportFile> {
+export async function scriptToFile(parts: string | Parts, functions?: string): Promise<ImportFile> {
   using owner = await createEngine({ localReaders: true })
   const blank = owner.createStore('script')
   const restore = blank.restore()
@@ -85,15 +87,16 @@ class LocalScript {
     connection.set('foreign_keys', false)
   }
 
-  async runAll(parts: Iterable<string>): Promise<void> {
+  async runAll(parts: Parts): Promise<void> {
     const connection = this.#connection
-    const splitter = new StatementSplitter()
-    for (const lines of parts) {
+    const splitter = new ScriptSplitter()
+    for await (const lines of parts) {
       for (const statement of splitter.push(lines)) this.#run(statement)
       // The event loop gets a turn, so that signals such as SIGINT are handled.
       await nextTurn()
     }
-    for (const statement of splitter.finish()) this.#run(statement)
+    const last = splitter.end()
+    if (last) this.#run(last)
     if (!connection.autocommit)
       throw new QuorumliteError('SQL_ERROR', 'the script ends inside a transaction')
     // A script that creates nothing is refused: a failed backup leaves such a file, and loading it
@@ -105,14 +108,30 @@ class LocalScript {
     })
   }
 
-  #run({ text, verb }: SplitStatement): void {
+  #run(statement: SplitStatement): void {
+    try {
+      this.#execute(statement)
+    } catch (cause) {
+      if (!(cause instanceof Error)) throw cause
+      const message = `the script failed at line ${statement.line}: ${shortenMessage(cause.message)}`
+      const known = cause instanceof QuorumliteError ? cause : undefined
+      const hint = known?.hint ?? hintFor(statement, cause.message)
+      throw new QuorumliteError(known?.code ?? 'SQL_ERROR', message, {
+        cause,
+        ...(hint && { hint }),
+      })
+    }
+  }
+
+  #execute({ text, verb }: SplitStatement): void {
     const pragma = verb === 'pragma' ? parsePragma(text) : undefined
     // These pragmas are not even compiled, because compiling already applies some of them.
     if (pragma && WITHOUT_EFFECT.has(pragma.name)) return
     if (pragma) this.#applyPragma(pragma)
     const keepsChildren = verb === 'drop' && this.#wereForeignKeysTurnedOff
     if (keepsChildren) this.#connection.set('foreign_keys', false)
-    this.#connection.exec(text)
+    // Most builds of SQLite accept strings in double quotes, and write them into their dumps.
+    this.#connection.exec(pragma ? text : allowingQuotedStrings(text))
     if (keepsChildren) this.#connection.set('foreign_keys', this.#hasForeignKeys)
   }
 
@@ -138,6 +157,13 @@ class LocalScript {
     this.#wereForeignKeysTurnedOff ||= !this.#hasForeignKeys
     this.#connection.set('foreign_keys', this.#hasForeignKeys)
   }
+}
+
+function hintFor({ text, verb }: SplitStatement, message: string): string | undefined {
+  if (verb === 'set' || verb === 'copy' || /^\\(un)?restrict\b/m.test(text))
+    return 'For a dump of PostgreSQL, load from a server instead: quorumlite load postgres://USER@HOST/DATABASE --db NAME'
+  const isCsv = /^[^\s(]+[,;\t]/.test(text) && message.endsWith('syntax error')
+  return isCsv ? 'To load a CSV file, pass --table.' : libsqlHint(message)
 }
 
 function refused(message: string, hint: string): QuorumliteError {

@@ -1,5 +1,5 @@
 import type { SqlValue } from '@quorumlite/wire'
-import { type CsvFormat, CsvWriter } from '@quorumlite/wire/browser'
+import { type CsvOptions, CsvWriter } from '@quorumlite/wire/browser'
 import { distinctNames, rowAsJson, formatForLine, formatForTable } from './cell-text.ts'
 import { counted, printable } from '../output.ts'
 import { displayWidth, pad } from './display-width.ts'
@@ -7,6 +7,11 @@ import { TableLayout } from './table-layout.ts'
 
 export type OutputMode = 'table' | 'json' | 'csv' | 'line' | 'csv-exact'
 export const OUTPUT_MODES: readonly OutputMode[] = ['table', 'json', 'csv', 'line', 'csv-exact']
+
+/** How to read integers for a mode. Only bigints let exact CSV tell the REAL 2.0 from 2. */
+export function integersFor(mode: OutputMode): CsvOptions['integers'] {
+  return mode === 'csv-exact' ? 'bigint' : 'mixed'
+}
 
 export type Batch = readonly (readonly SqlValue[])[]
 
@@ -25,6 +30,7 @@ export function createRowWriter(
   mode: OutputMode,
   columns: readonly string[],
   width: number,
+  integers: CsvOptions['integers'] = 'mixed',
 ): RowWriter {
   switch (mode) {
     case 'table':
@@ -32,9 +38,9 @@ export function createRowWriter(
     case 'json':
       return jsonWriter(columns)
     case 'csv':
-      return csvWriter(columns, 'no-formulas')
+      return csvWriter(columns, { format: 'no-formulas', integers })
     case 'csv-exact':
-      return csvWriter(columns, 'exact')
+      return csvWriter(columns, { format: 'exact', integers })
     case 'line':
       return lineWriter(columns)
   }
@@ -79,8 +85,8 @@ function jsonWriter(columns: readonly string[]): RowWriter {
   }
 }
 
-function csvWriter(columns: readonly string[], format: CsvFormat): RowWriter {
-  const csv = new CsvWriter({ format, integers: 'mixed' })
+function csvWriter(columns: readonly string[], options: CsvOptions): RowWriter {
+  const csv = new CsvWriter(options)
   let head = csv.line(columns)
   const begin = (): string => {
     const text = head

@@ -1,5 +1,5 @@
 import { WriteError } from '@quorumlite/client'
-import { QuorumliteError } from '@quorumlite/wire'
+import { hintToLoad, libsqlHint, QuorumliteError, shortenMessage } from '@quorumlite/wire'
 
 /** The hints of these codes only repeat the message. */
 const CODES_WITHOUT_HINT: ReadonlySet<string> = new Set([
@@ -11,19 +11,21 @@ const CODES_WITHOUT_HINT: ReadonlySet<string> = new Set([
 
 /**
  * Formats an error for the shell: its message, its position in the statement, the outcome of a
- * write, and a hint.
+ * write, and a hint. In a script, `place` names the line.
  */
-export function describeError(error: unknown, statement?: string): string {
+export function describeError(error: unknown, statement?: string, place?: string): string {
   if (!(error instanceof QuorumliteError)) {
     return `error: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`
   }
   const { code, message, hint, details } = error
-  const lines = [`error: ${message} (${code})`]
+  const lines = [`error: ${shortenMessage(message)} (${code})${place ? ` ${place}` : ''}`]
   if (statement !== undefined && details.sqlOffset !== undefined) {
     lines.push(...pointAt(statement, details.sqlOffset))
   }
   if (error instanceof WriteError) lines.push(`  ${OUTCOMES[error.outcome]}`)
   if (!CODES_WITHOUT_HINT.has(code)) lines.push(`  ${hint}`)
+  const remedy = libsqlHint(message) ?? (place && statement && hintToLoad(message))
+  if (remedy) lines.push(`  ${remedy}`)
   return lines.join('\n')
 }
 

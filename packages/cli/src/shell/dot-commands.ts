@@ -10,6 +10,7 @@ import { OUTPUT_MODES } from '../rendering/output-modes.ts'
 import { toDatabaseTable } from '../reports/database-table.ts'
 import { describeStatus } from '../reports/status-details.ts'
 import { setSizeLimit } from '../set-size-limit.ts'
+import { IMPORT_USAGE, importCsv } from './import-command.ts'
 import type { Session } from './session.ts'
 import type { ShellOutput } from './shell-output.ts'
 
@@ -17,6 +18,7 @@ export interface DotContext {
   readonly session: Session
   readonly output: ShellOutput
   readonly signal: AbortSignal
+  readonly isInteractive: boolean
   quit(): void
 }
 
@@ -85,6 +87,16 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
     summary: 'show this list',
     argumentsMax: 0,
     run: ({ output }) => output.write(helpText()),
+  },
+  '.import': {
+    usage: IMPORT_USAGE,
+    summary: "create or append to a table from a CSV file; takes the flags of 'load'",
+    commits: true,
+    argumentsMax: Infinity,
+    run: async ({ session, output, signal, isInteractive }, args) => {
+      const lines = await importCsv(session, args, signal)
+      if (isInteractive) for (const line of lines) await output.line(`-- ${line}`)
+    },
   },
   '.limit': {
     usage: '.limit SIZE [NAME]',

@@ -1,5 +1,6 @@
 import { MENTIONS_COUNTER, type ParsedSql, type RunResult } from '@quorumlite/client/internal'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
+import { integersFor } from '../rendering/output-modes.ts'
 import type { Session } from './session.ts'
 import type { ShellOutput } from './shell-output.ts'
 
@@ -75,9 +76,10 @@ async function runInSession(
 async function read(text: string, options: RunOptions): Promise<Summary> {
   const { session, output, signal } = options
   const { consistency, attach } = session
-  await using stream = await session.sql.stream(text, [], { consistency, attach, signal })
+  const integers = integersFor(session.mode)
+  await using stream = await session.sql.stream(text, [], { consistency, attach, integers, signal })
   const { columns, nodeId, position } = await stream.head()
-  const count = await output.rows(session.mode, columns, stream.batches())
+  const count = await output.rows(session.mode, columns, stream.batches(), integers)
   return {
     effect: counted(count, 'row'),
     source: `node ${nodeId} at index ${position.index} (${consistency})`,

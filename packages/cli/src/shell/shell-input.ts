@@ -1,8 +1,6 @@
-import { isUtf8 } from 'node:buffer'
 import { createInterface, type Interface } from 'node:readline'
 import { Readable } from 'node:stream'
 import type { CommandStreams } from '../command-types.ts'
-import { decodeLines } from '../load/utf8-lines.ts'
 import type { History } from './history.ts'
 
 export type InputEvent =
@@ -120,31 +118,13 @@ export class ScriptInput implements ShellInput {
   }
 }
 
-/** Yields the lines in groups, none of which is empty. */
+/** Yields the lines in groups, none of which is empty. A line keeps its carriage return. */
 async function* linesOf(input: CommandStreams['input']): AsyncGenerator<string[], undefined> {
-  let number = 1
-  function* decode(bytes: Buffer): Generator<string[]> {
-    if (isUtf8(bytes)) {
-      const lines = bytes.toString().split('\n')
-      number += lines.length
-      yield lines.map((line) => (line.endsWith('\r') ? line.slice(0, -1) : line))
-      return
-    }
-    // The lines before the invalid one still run. In latin1, each byte is one character.
-    for (const line of bytes.toString('latin1').split('\n'))
-      yield [decodeLines(Buffer.from(line.replace(/\r$/, ''), 'latin1'), 'the script', number++)]
+  const { decodeText, wholeLines } = await import('@quorumlite/load/input')
+  async function* chunks(): AsyncIterable<Uint8Array> {
+    for await (const chunk of input) yield typeof chunk === 'string' ? Buffer.from(chunk) : chunk
   }
-  let rest: Buffer[] = []
-  for await (const chunk of input) {
-    const bytes = Buffer.from(chunk)
-    const end = bytes.lastIndexOf('\n')
-    if (end >= 0) {
-      yield* decode(Buffer.concat([...rest, bytes.subarray(0, end)]))
-      rest = []
-    }
-    rest.push(bytes.subarray(end + 1))
-  }
-  const last = Buffer.concat(rest)
-  if (last.length > 0) yield [decodeLines(last, 'the script', number)]
+  for await (const lines of wholeLines(decodeText(chunks(), 'the script'), 'the input'))
+    yield lines.replace(/\n$/, '').split('\n')
   return undefined
 }

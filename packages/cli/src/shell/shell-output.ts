@@ -50,9 +50,10 @@ export class ShellOutput {
     mode: OutputMode,
     columns: readonly string[],
     batches: Iterable<Batch> | AsyncIterable<Batch>,
+    integers?: 'bigint' | 'mixed',
   ): Promise<number> {
     const width = (this.#stream.isTTY && this.#stream.columns) || Infinity
-    const writer = createRowWriter(mode, columns, width)
+    const writer = createRowWriter(mode, columns, width, integers)
     let count = 0
     try {
       for await (const batch of batches) {

@@ -1,6 +1,7 @@
 import { parseStatement } from '@quorumlite/client/internal'
-import { QuorumliteError, type SplitStatement, StatementSplitter } from '@quorumlite/wire'
+import { QuorumliteError, type SplitStatement } from '@quorumlite/wire'
 import type { CommandStreams } from '../command-types.ts'
+import { ScriptSplitter } from '../load/script-splitter.ts'
 import { describeError } from './describe-error.ts'
 import { runDotCommand } from './dot-commands.ts'
 import { History } from './history.ts'
@@ -47,11 +48,12 @@ class Shell {
   readonly #output: ShellOutput
   readonly #input: ShellInput
   readonly #history: History
-  readonly #splitter = new StatementSplitter()
+  readonly #splitter = new ScriptSplitter()
   readonly #series: WriteSeries
   /** Aborts the running statement or dot command. */
   #running: AbortController | undefined
   #hasEnded = false
+  #lineNumber = 0
   readonly #onSignal = (): void => this.#end()
 
   constructor(options: ShellOptions) {
@@ -118,16 +120,20 @@ class Shell {
    * and then skips the rest of the line.
    */
   async #runLine(line: string): Promise<boolean> {
+    this.#lineNumber++
     if (!this.#splitter.isPending && line.trimStart().startsWith('.')) {
+      // The splitter counts lines, too.
+      this.#splitter.push('\n')
       if (!(await this.#flush())) return false
-      return this.#attempt((signal) =>
-        runDotCommand(line, {
-          session: this.#session,
-          output: this.#output,
-          signal,
-          quit: () => (this.#hasEnded = true),
-        }),
-      )
+      const context = {
+        session: this.#session,
+        output: this.#output,
+        isInteractive: this.#input.isInteractive,
+        quit: () => (this.#hasEnded = true),
+      }
+      const run = (signal: AbortSignal): Promise<void> =>
+        runDotCommand(line, { ...context, signal })
+      return this.#attempt(run, { place: `at line ${this.#lineNumber}` })
     }
     for (const statement of this.#splitter.push(`${line}\n`)) {
       if (this.#hasEnded) return false
@@ -152,7 +158,9 @@ class Shell {
         hasRun = await this.#session.sql.runSeries(texts, { signal })
       }
       if (this.#hasEnded) return false
-      if (statements.length > 1 && !(await this.#attempt(runTogether))) return false
+      // If an error ends the transaction, its statement cannot be found by running them again.
+      const place = `in lines ${statements[0]!.line} to ${statements.at(-1)!.line}`
+      if (statements.length > 1 && !(await this.#attempt(runTogether, { place }))) return false
       for (const statement of hasRun ? [] : statements)
         if (this.#hasEnded || !(await this.#runStatement(statement))) return false
       return true
@@ -168,21 +176,21 @@ class Shell {
       await this.#output.line('')
       return true
     }
-    const last = this.#splitter.end()
-    if (last === 'broken') {
-      await this.#printError('the script ends with an unterminated string, comment or trigger')
-      return false
-    }
+    let last: SplitStatement | undefined
+    if (!(await this.#attempt(async () => void (last = this.#splitter.end())))) return false
     if (last && !(await this.#runStatement(last))) return false
     if (!(await this.#commitHeld())) return false
     return this.#session.transactionState === 'none'
   }
 
-  #runStatement({ text, verb }: SplitStatement): Promise<boolean> {
+  #runStatement({ text, verb, line }: SplitStatement): Promise<boolean> {
     const printsSummary = this.#input.isInteractive
     const run = printsSummary ? runStatement : runScriptStatement
     const options = { session: this.#session, output: this.#output, printsSummary }
-    return this.#attempt((signal) => run(parseStatement(text, verb), { ...options, signal }), text)
+    return this.#attempt((signal) => run(parseStatement(text, verb), { ...options, signal }), {
+      text,
+      place: `at line ${line}`,
+    })
   }
 
   /** Commits the transaction that is held for the temporary objects of a script. */
@@ -193,7 +201,7 @@ class Shell {
   /** Runs a statement or dot command, which Ctrl-C can abort, and prints its error. */
   async #attempt(
     run: (signal: AbortSignal) => Promise<void>,
-    statement?: string,
+    { text, place }: { text?: string; place?: string } = {},
   ): Promise<boolean> {
     const running = new AbortController()
     this.#running = running
@@ -202,7 +210,10 @@ class Shell {
       return true
     } catch (error) {
       if (this.#output.isClosed) this.#hasEnded = true
-      else await this.#printError(describeError(error, statement))
+      else
+        await this.#printError(
+          describeError(error, text, this.#input.isInteractive ? undefined : place),
+        )
       return false
     } finally {
       this.#running = undefined

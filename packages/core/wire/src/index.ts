@@ -119,6 +119,7 @@ export {
 } from './sql/sql-value.ts'
 export type * from './sql/local-connection.ts'
 export type * from './sql/page-cache.ts'
+export * from './sql/script-errors.ts'
 export * from './sql/slow-path.ts'
 export * from './codecs/statement-log.ts'
 export * from './sql/table-grants.ts'

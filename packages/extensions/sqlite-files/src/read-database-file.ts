@@ -9,7 +9,7 @@ import {
   setRollbackMode,
   SqliteError,
 } from '@quorumlite/sqlite'
-import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import { libsqlHint, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import { isPageSize, unreadable, type FileContent } from './file-content.ts'
 import { readCommitted } from './read-committed-file.ts'
 import { TemporaryFile } from './temporary-file.ts'
@@ -79,7 +79,8 @@ async function convert(file: FileContent): Promise<FileContent> {
   } catch (cause) {
     target.close()
     if (!(cause instanceof SqliteError)) throw cause
-    throw unreadable(`conversion failed (${cause.message})`, cause)
+    const { code, message, hint } = unreadable(`conversion failed (${cause.message})`)
+    throw new QuorumliteError(code, message, { cause, hint: libsqlHint(cause.message) ?? hint })
   }
 }
 

@@ -1,13 +1,20 @@
-import { describeBytes, QuorumliteError } from '@quorumlite/wire'
+import { describeBytes } from '@quorumlite/wire'
 import { usage, type DefineCommand } from '../../command-types.ts'
 import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { databaseName } from '../../option-parsers.ts'
+import {
+  addCsvFlags,
+  csvOptionsOf,
+  describeCsvResult,
+  ENCODING_HELP,
+} from '../../load/csv-flags.ts'
+import { fromCsv } from '../../load/from-csv.ts'
 import { countTables, loadImage, readImage } from '../../load/database-image.ts'
 import { counted, toJson } from '../../output.ts'
 import { describeProgress } from '../../parse-size.ts'
 
 export const define: DefineCommand = (command, io) => {
-  withConnection(command)
+  const load = withConnection(command)
     .usage('FILE --db NAME [options]')
     .description(`Atomically replaces the contents of database NAME with an SQLite file or the
 result of an SQL script, either of which can be any size. An SQLite file is read as SQLite would
@@ -15,7 +22,12 @@ read it, including its -wal or -journal file, and is not modified. A script is f
 build an SQLite file in TMPDIR.
 
 The database is created if it does not exist. If it already contains tables, you must pass
---replace. An empty file is rejected.`)
+--replace. An empty file is rejected.
+
+With --table, FILE is a CSV file. In one transaction, the table is created, or the rows are appended
+to it, matching columns by name. The CSV flags are needed only if an error asks for one.
+
+FILE may be compressed with gzip. Use - for standard input.`)
     .argument('<FILE>')
     .option('--db <NAME>', 'database name (required)', databaseName)
     .option('--replace', "overwrite the database's existing contents")
@@ -23,22 +35,41 @@ The database is created if it does not exist. If it already contains tables, you
       '--functions <FILE>',
       'JavaScript module that exports the SQL functions used by the script',
     )
-    .action(async (file, { db: database, functions, ...options }) => {
-      if (database === undefined) throw usage('--db NAME is required')
-      const image = await readImage(file, functions, (bytes, size) => {
-        if (io.signal.aborted) throw new QuorumliteError('ABORTED', 'the load was interrupted')
-        io.progress(describeProgress('script', bytes, size))
-      })
+    .option('--encoding <NAME>', ENCODING_HELP)
+    .optionsGroup('CSV files:')
+    .option('--table <TABLE>', 'table to create or to append to')
+  addCsvFlags(load)
+  load.action(async (file, { db: database, functions, encoding, table, ...options }) => {
+    if (database === undefined) throw usage('--db NAME is required')
+    const source = file === '-' ? io.streams?.input : file
+    if (!source) throw usage('pass the name of a file')
+    const csv = csvOptionsOf(options)
+    if (table !== undefined) {
+      if (options.replace || functions !== undefined)
+        throw usage('--replace and --functions cannot be used with --table, which appends rows')
       await using client = await connectToAllBy(options, { database })
-      await loadImage(client, database, image, options.replace === true, {
-        signal: io.signal,
-        onProgress: ({ phase, bytes }) => io.progress(describeProgress(phase, bytes, image.size)),
-      })
-      const tables = await countTables(client, database)
-      io.out(
-        options.json
-          ? toJson({ database, bytes: image.size, tables })
-          : `${database}: ${counted(tables, 'table')}, ${describeBytes(image.size)}`,
-      )
+      const result = await fromCsv(client, source, { ...csv, encoding, database, table }, io)
+      io.out(options.json ? toJson({ database, ...result }) : describeCsvResult(result).join('\n'))
+      return
+    }
+    if (Object.keys(csv).length > 0 || /\.[ct]sv(\.gz)?$/i.test(file))
+      throw usage('--table TABLE is required for a CSV file')
+    const image = await readImage(source, {
+      functions,
+      encoding,
+      signal: io.signal,
+      onScriptProgress: (bytes, size) => io.progress(describeProgress('script', bytes, size)),
     })
+    await using client = await connectToAllBy(options, { database })
+    await loadImage(client, database, image, options.replace === true, {
+      signal: io.signal,
+      onProgress: ({ phase, bytes }) => io.progress(describeProgress(phase, bytes, image.size)),
+    })
+    const tables = await countTables(client, database)
+    io.out(
+      options.json
+        ? toJson({ database, bytes: image.size, tables })
+        : `${database}: ${counted(tables, 'table')}, ${describeBytes(image.size)}`,
+    )
+  })
 }

@@ -23,6 +23,7 @@ import { historyFile } from '../../shell/history.ts'
 import {
   type Batch,
   createRowWriter,
+  integersFor,
   OUTPUT_MODES,
   type OutputMode,
 } from '../../rendering/output-modes.ts'
@@ -110,7 +111,8 @@ async function executeStatement(
   await using client = await connect({ ...target, database: options.db })
   const { signal } = io
   const attach = attachOf(options)
-  const read = { values: true, consistency: options.consistency, attach, signal } as const
+  const call = { values: true, integers: integersFor(options.mode), signal } as const
+  const read = { ...call, consistency: options.consistency, attach }
   const found = isQuery(sql) && (await client.query(sql, undefined, read).catch(unlessRefused))
   if (found) {
     const { columns, nodeId, position } = found
@@ -118,7 +120,7 @@ async function executeStatement(
     return io.out(toJson({ columns, rows: toJsonRows(found), nodeId, index: position.index }))
   }
   if (attach) throw writeWithAttachments()
-  const result = await client.execute(sql, undefined, { values: true, signal })
+  const result = await client.execute(sql, undefined, call)
   const { changes, lastInsertRowid, columns, rows, position } = result
   if (options.json) {
     const { index } = position
@@ -141,10 +143,10 @@ async function printRows(
   if (columns.length === 0) return
   // `io.out` escapes control characters, which would change the values in a CSV file.
   if (io.streams && mode.startsWith('csv')) {
-    await new ShellOutput(io.streams.output, io.err).rows(mode, columns, [rows])
+    await new ShellOutput(io.streams.output, io.err).rows(mode, columns, [rows], integersFor(mode))
     return
   }
-  const writer = createRowWriter(mode, columns, Infinity)
+  const writer = createRowWriter(mode, columns, Infinity, integersFor(mode))
   io.out((writer.batch(rows) + writer.end()).replace(/\n$/, ''))
 }
 

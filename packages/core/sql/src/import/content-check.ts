@@ -1,6 +1,12 @@
 import { SqliteError, type Connection, type EngineBase } from '@quorumlite/sqlite'
 import type { Clock } from '@quorumlite/runtime'
-import { allowingQuotedStrings, QuorumliteError, limitExceeded, quoteName } from '@quorumlite/wire'
+import {
+  allowingQuotedStrings,
+  libsqlHint,
+  limitExceeded,
+  QuorumliteError,
+  quoteName,
+} from '@quorumlite/wire'
 import { UNSAFE_FUNCTION } from '../execution/errors.ts'
 import type { TimeLimit } from '../execution/request-timer.ts'
 import { findLibsqlIndexes } from './libsql-vector-indexes.ts'
@@ -131,6 +137,11 @@ function compile(connection: Connection, name: string, what: string): void {
 function toRefusal(error: SqliteError, what: string): QuorumliteError {
   if (UNSAFE_FUNCTION.test(error.message))
     return unsupported(`its schema calls a user-defined JavaScript function (${error.message})`)
+  const hint = libsqlHint(error.message)
+  if (hint) {
+    const { code, message } = unsupported(`it uses an extension of libSQL (${error.message})`)
+    return new QuorumliteError(code, message, { hint })
+  }
   if (error.primaryCode !== SQLITE_NOMEM) return unsupported(`it is corrupt (${error.message})`)
   return new QuorumliteError(
     'MEMORY_LOW',

@@ -1,9 +1,15 @@
-import { escapeFormulas, looksLikeValue } from './spreadsheet-text.ts'
+import {
+  escapeFormulas,
+  looksLikeNull,
+  looksLikeValue,
+  removeApostrophes,
+} from './spreadsheet-text.ts'
 
 type Value = null | number | bigint | string | Uint8Array
 
 /**
- * - `exact` changes no value. It is for programs.
+ * - `exact` changes no value. It is for programs, and quotes text that they could take for another
+ *   value.
  * - `no-formulas` puts an apostrophe before text that a spreadsheet would run as a formula.
  * - `spreadsheet` also puts one before text that a spreadsheet would convert to a number or a date,
  *   and before integers that it would round. The file starts with a byte order mark, without which
@@ -73,6 +79,13 @@ export class CsvWriter {
     let text = format === 'exact' ? value : escapeFormulas(value)
     if (format === 'spreadsheet' && looksLikeValue(text)) text = `'${text}`
     if (text !== value) this.#escapedCount++
-    return NEEDS_QUOTES.test(text) ? `"${text.replaceAll('"', '""')}"` : text
+    const isQuoted = format === 'exact' ? isQuotedWhenExact(text) : NEEDS_QUOTES.test(text)
+    return isQuoted ? `"${text.replaceAll('"', '""')}"` : text
   }
+}
+
+export function isQuotedWhenExact(text: string): boolean {
+  if (NEEDS_QUOTES.test(text) || text.includes('|') || text === '\x1a') return true
+  const isValue = text[0] !== '=' && looksLikeValue(text)
+  return isValue || looksLikeNull(text) || removeApostrophes(text) !== text
 }

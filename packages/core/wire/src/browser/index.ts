@@ -1,7 +1,8 @@
 // The entry point for code that also runs in a browser. It imports nothing from Node or from the
 // rest of this package.
 
-export { type CsvFormat, type CsvOptions, CsvWriter } from './csv-writer.ts'
+export { type CsvFormat, type CsvOptions, CsvWriter, isQuotedWhenExact } from './csv-writer.ts'
+export { looksLikeNull, removeApostrophes } from './spreadsheet-text.ts'
 export * from './describe-bytes.ts'
 export * from './parse-pragma.ts'
 export * from './quoting.ts'

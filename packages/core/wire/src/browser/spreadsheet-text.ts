@@ -21,6 +21,22 @@ export function escapeFormulas(text: string): string {
   return FORMULA_START.test(text) ? `'${escaped}` : escaped
 }
 
+/** Undoes `escapeFormulas`, and removes the apostrophe before text that `looksLikeValue`. */
+export function removeApostrophes(text: string): string {
+  const rest = text.slice(1)
+  const isEscaped = text[0] === "'" && (FORMULA_START.test(rest) || looksLikeValue(rest))
+  // A number or date that also ends with an apostrophe is in single quotes.
+  const isQuoted = rest.endsWith("'") && !FORMULA_START.test(rest)
+  return (isEscaped && !isQuoted ? rest : text).replace(LATER_PART, (part) =>
+    part[0] === "'" && LATER_FORMULA.test(part.slice(1)) ? part.slice(1) : part,
+  )
+}
+
+/** Whether the text is what programs write for a missing value. */
+export function looksLikeNull(text: string): boolean {
+  return /^(?:null|\\N|#?n\/a|na|nan|none)$/i.test(text)
+}
+
 /** Booleans, and error values such as `#N/A`. */
 const CONSTANT =
   /^(?:true|false|wahr|falsch|vrai|faux|verdadei?ro|vero|falso|waar|onwaar|prawda|fałsz|истина|ложь|#[\p{L}\d/]+[!?]|#n\/a)$/iu

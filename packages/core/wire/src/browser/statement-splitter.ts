@@ -53,6 +53,7 @@ export class StatementSplitter {
   /** The line at which the next text begins. */
   #nextLine = 1
   #line = 1
+  #hidingLine: number | undefined
 
   /** Whether a statement has begun and not ended. */
   get isPending(): boolean {
@@ -62,6 +63,14 @@ export class StatementSplitter {
   /** The line at which the incomplete statement or comment begins. */
   get pendingLine(): number {
     return this.#line
+  }
+
+  /**
+   * The line of the first comment that ends with a lone carriage return. SQLite ends a comment only
+   * at a line feed, so it would skip the statements after it.
+   */
+  get hidingLine(): number | undefined {
+    return this.#hidingLine
   }
 
   /**
@@ -88,6 +97,8 @@ export class StatementSplitter {
         const statement = this.#reset()
         if (statement && statements.push(statement) >= limit) return statements
       } else if (token.kind !== 'blank') this.#onToken(token)
+      else if (token.text[0] === '-' && /\r[^\r]/.test(token.text.trimEnd()))
+        this.#hidingLine ??= lineAt(token.start)
     }
     lineAt(text.length)
     this.#text += text.slice(from)

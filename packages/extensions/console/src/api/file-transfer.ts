@@ -26,10 +26,7 @@ export async function exportDatabase(
   })
 }
 
-/**
- * Uploads an SQLite file as a database. It uses XMLHttpRequest, because `fetch` does not report the
- * progress of an upload.
- */
+/** Uploads an SQLite file as a database. */
 export async function importDatabase(
   gateway: Gateway,
   { name, file, replace }: { name: string; file: Blob; replace: boolean },
@@ -37,8 +34,36 @@ export async function importDatabase(
 ): Promise<void> {
   const url = gateway.urlOf(['api', 'databases', name, 'file'])
   url.searchParams.set('replace', String(replace))
+  await upload(
+    gateway,
+    'PUT',
+    url,
+    (await isInWalMode(file)) ? inRollbackMode(file) : file,
+    onProgress,
+  )
+}
+
+/** Uploads a CSV file into a table. `options` are the query parameters. */
+export async function loadCsv(
+  gateway: Gateway,
+  { database, file, options }: { database: string; file: Blob; options: Record<string, string> },
+  onProgress: OnProgress,
+): Promise<{ rows: number }> {
+  const url = gateway.urlOf(['api', 'databases', database, 'csv'])
+  for (const [name, value] of Object.entries(options)) url.searchParams.set(name, value)
+  return JSON.parse(await upload(gateway, 'POST', url, file, onProgress)) as { rows: number }
+}
+
+/** Uses XMLHttpRequest, because `fetch` does not report the progress of an upload. */
+async function upload(
+  gateway: Gateway,
+  method: string,
+  url: URL,
+  body: Blob,
+  onProgress: OnProgress,
+): Promise<string> {
   const request = new XMLHttpRequest()
-  request.open('PUT', url)
+  request.open(method, url)
   for (const [header, value] of Object.entries(gateway.headers(true)))
     request.setRequestHeader(header, value)
   let onEvent = (): void => undefined
@@ -47,7 +72,7 @@ export async function importDatabase(
     onEvent()
   }
   request.onloadend = () => onEvent()
-  request.send((await isInWalMode(file)) ? inRollbackMode(file) : file)
+  request.send(body)
   try {
     while (request.readyState !== request.DONE)
       await gateway.liveness.wait(new Promise<void>((resolve) => (onEvent = resolve)), Infinity)
@@ -56,6 +81,7 @@ export async function importDatabase(
   }
   if (request.status === 0) throw noResponse(true)
   if (request.status !== 200) throw gateway.toError(request.status, request.responseText)
+  return request.responseText
 }
 
 /**

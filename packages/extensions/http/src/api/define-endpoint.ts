@@ -7,6 +7,7 @@ import { type Cluster, clusterOf } from '@quorumlite/cluster'
 import type { Fleet } from '@quorumlite/fleet'
 import { ALL_DATABASES, checkDatabaseName } from '@quorumlite/wire'
 import * as v from 'valibot'
+import type { Permission } from '../auth/token-client.ts'
 import type { BodyReader } from '../routing/body-reader.ts'
 import { checkQuery } from '../routing/check-query.ts'
 import type { GatewayContext, RequestContext } from '../routing/route-context.ts'
@@ -21,6 +22,7 @@ import { type OpenEvents, respondEvents } from './server-sent-events.ts'
  * or a result that is such a file.
  */
 export const FILE = 'application/vnd.sqlite3'
+export const CSV = 'text/csv'
 
 type Schema = v.GenericSchema<unknown, unknown>
 export type QuerySchema = v.ObjectSchema<v.ObjectEntries, undefined>
@@ -55,7 +57,7 @@ export interface Description<Body = Schema, Query = QuerySchema, Result = AnyRes
   /** Set if it concerns the members of one cluster. It then has the query parameter `cluster`. */
   readonly isOfCluster?: boolean
   readonly query?: Query
-  readonly body?: Body | typeof FILE
+  readonly body?: Body | typeof FILE | typeof CSV
   readonly result: Result
 }
 
@@ -73,6 +75,8 @@ export interface Call<Body, Query> {
    */
   readonly signal: AbortSignal
   readonly timeLimit: OperationOptions
+  /** Checks a permission before the body is read. */
+  readonly authorize: (permission: Permission) => Promise<void> | undefined
   readonly param: (name: string) => string
   readonly header: (name: string) => string | undefined
   readonly query: Query
@@ -115,6 +119,7 @@ export function endpoint<
       cluster: clusterOf(client),
       signal,
       timeLimit: { timeoutMs: gateway.limits.timeoutMs },
+      authorize: (permission) => c.var.caller.authorize(exchange, permission),
       param: (name) => c.req.param(name)!,
       header: (name) => c.req.header(name),
       query: parsedQuery,

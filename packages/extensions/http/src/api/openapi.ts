@@ -1,6 +1,6 @@
 import { toJsonSchema } from '@valibot/to-json-schema'
 import * as v from 'valibot'
-import { type Description, FILE } from './define-endpoint.ts'
+import type { CSV, Description } from './define-endpoint.ts'
 import { EVENTS } from './server-sent-events.ts'
 
 const Failure = v.object({
@@ -62,13 +62,16 @@ function toOperation(endpoint: Description): object {
   }
 }
 
-function toContent(body: Description['result']): object {
-  if (body === FILE) return { [FILE]: {} }
+function toContent(body: Description['result'] | typeof CSV): object {
+  if (typeof body === 'string') return { [body]: {} }
   if ('events' in body) return { [EVENTS]: { schema: toSchema(body.events) } }
   return { 'application/json': { schema: toSchema(body) } }
 }
 
 function toSchema(schema: v.GenericSchema): object {
-  const { $schema: _dialect, ...rest } = toJsonSchema(schema, { target: 'draft-2020-12' })
+  const { $schema: _dialect, ...rest } = toJsonSchema(schema, {
+    target: 'draft-2020-12',
+    typeMode: 'input',
+  })
   return rest
 }

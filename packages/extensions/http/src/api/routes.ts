@@ -6,6 +6,7 @@ import { ACTIVITY_ENDPOINTS } from './activity.ts'
 import { ARCHIVE_ENDPOINTS } from './archive.ts'
 import { CHANGES_ENDPOINTS } from './changes.ts'
 import { CLUSTER_ENDPOINTS } from './cluster.ts'
+import { CSV_ENDPOINTS } from './csv.ts'
 import { DATABASE_ENDPOINTS } from './databases.ts'
 import { FLEET_ENDPOINTS } from './fleet.ts'
 import { LIVE_QUERY_ENDPOINTS } from './live-query.ts'
@@ -16,7 +17,7 @@ const ENDPOINTS = {
   fleet: FLEET_ENDPOINTS,
   activity: ACTIVITY_ENDPOINTS,
   statements: STATEMENT_ENDPOINTS,
-  databases: DATABASE_ENDPOINTS,
+  databases: [...DATABASE_ENDPOINTS, ...CSV_ENDPOINTS],
   live: LIVE_QUERY_ENDPOINTS,
   changes: CHANGES_ENDPOINTS,
   archive: ARCHIVE_ENDPOINTS,

@@ -28,6 +28,7 @@ import { RunningRequest } from '../../execution/running-request.ts'
 import { threadOfReader, ThreadSignals } from '../../execution/thread-signals.ts'
 import { checkContent, requireEmpty } from '../../import/content-check.ts'
 import { adoptLeases, readLeases } from '../carried-leases.ts'
+import { requoteStrings } from '../../import/double-quoted-strings.ts'
 import { convertLibsqlIndexes } from '../../import/libsql-vector-indexes.ts'
 import { checkSize, countPages } from '../../import/sqlite-file.ts'
 import type { UploadedFile } from '../../protocol/request-messages.ts'
@@ -242,6 +243,7 @@ export class WriteThreadService implements CapacityErrors {
     const adoptCatalog = carryCatalog(replaced)
     const { connection } = this.#openFile(setup, file, 'encode')
     convertLibsqlIndexes(connection)
+    requoteStrings(connection)
     adoptLeases(connection, leases)
     adoptCaptureState(connection, state)
     adoptCatalog(connection)

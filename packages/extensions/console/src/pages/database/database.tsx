@@ -1,24 +1,27 @@
-import { Eye, SquareTerminal, Table2 } from 'lucide'
+import { Eye, SquareTerminal, Table2, Upload } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import { SqlClient } from '../../api/sql-client.ts'
 import { linkTo } from '../../route.ts'
 import { hasRole, useSession } from '../../session.ts'
 import { describeTable, listTables, type TableEntry } from '../../sql/schema.ts'
-import { Badge, Choice, Icon } from '../../ui/controls.tsx'
+import { Badge, Button, Choice, Icon } from '../../ui/controls.tsx'
+import { showDialog } from '../../ui/dialogs.tsx'
 import { useSearch } from '../../ui/search.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
 import { useResource } from '../../ui/use-resource.ts'
+import { CsvDialog } from './csv-dialog.tsx'
 import { type RowChoice, TableData } from './table-data.tsx'
 import { TableSchema } from './table-schema.tsx'
 
 export function DatabasePage(props: { database: string; table: string | undefined }) {
   const { database } = props
   const { gateway, me } = useSession()
+  const [loads, setLoads] = useState(0)
   const client = useMemo(
     () => new SqlClient(gateway, database, !hasRole(me, 'read', database)),
     [database],
   )
-  const tables = useResource((signal) => listTables(client, signal), [client])
+  const tables = useResource((signal) => listTables(client, signal), [client, loads])
   const search = useSearch('Find a table', tables.data ?? [], ({ name }) => name)
   const chosen =
     props.table === undefined
@@ -26,12 +29,29 @@ export function DatabasePage(props: { database: string; table: string | undefine
       : // A foreign key may name its table in another case.
         (tables.data?.find(({ name }) => name === props.table) ??
         tables.data?.find(({ name }) => name.toLowerCase() === props.table!.toLowerCase()))
+  const importCsv = (): void =>
+    showDialog(
+      <CsvDialog
+        gateway={gateway}
+        database={database}
+        tables={(tables.data ?? []).filter(({ kind }) => kind !== 'view').map(({ name }) => name)}
+        onLoaded={(table) => {
+          location.hash = linkTo('databases', database, table)
+          setLoads((count) => count + 1)
+        }}
+      />,
+    )
   return (
     <div class="workspace">
       <header class="toolbar">
         <h1 class="crumbs">
           <a href={linkTo('databases')}>Databases</a> <span aria-hidden="true">/</span> {database}
         </h1>
+        {hasRole(me, 'write', database) && (
+          <Button icon={Upload} onClick={importCsv}>
+            Import CSV
+          </Button>
+        )}
         <a class="button" href={linkTo('query', database)}>
           <Icon of={SquareTerminal} />
           Query
@@ -41,8 +61,8 @@ export function DatabasePage(props: { database: string; table: string | undefine
         {(all) =>
           all.length === 0 ? (
             <Empty icon={Table2} title="No tables yet">
-              Create one in the <a href={linkTo('query', database)}>query editor</a>, or with a
-              migration.
+              Create one in the <a href={linkTo('query', database)}>query editor</a>, with a
+              migration, or from a CSV file.
             </Empty>
           ) : (
             <div class="panes">
@@ -61,7 +81,12 @@ export function DatabasePage(props: { database: string; table: string | undefine
                 {search.note}
               </nav>
               {chosen ? (
-                <TablePane key={chosen.name} client={client} database={database} entry={chosen} />
+                <TablePane
+                  key={`${loads} ${chosen.name}`}
+                  client={client}
+                  database={database}
+                  entry={chosen}
+                />
               ) : (
                 <Empty icon={Table2} title="Table not found">
                   The table may have been dropped or renamed.
