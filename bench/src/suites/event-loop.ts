@@ -5,8 +5,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Worker } from 'node:worker_threads'
 import type { Database } from '@quorumlite/client'
-import { ProcessCluster } from '@quorumlite/harness/process-cluster'
-import { open } from 'quorumlite'
+import { startEmbeddedFollower } from '../cluster/embedded-follower.ts'
 import type { LoadSummary } from '../load/load.ts'
 import type { RouteLoad } from '../load/route-callers.ts'
 import type { Result, Suite, SuiteOptions } from '../suite.ts'
@@ -34,19 +33,9 @@ async function measure(
   { seconds, warmUpSeconds, progress }: SuiteOptions,
 ): Promise<Result[]> {
   progress(name)
-  await using cluster = await ProcessCluster.prepare(3)
-  const { peers, secretFile } = cluster
-  const starting = Promise.all([cluster.startNode(0), cluster.startNode(1)])
-  await using service = await open({
-    dataDir: cluster.directoryOf(2),
-    listen: peers.slice(2),
-    peers,
-    secret: { file: secretFile },
-    ...setting,
-  })
-  const others = await starting
+  await using follower = await startEmbeddedFollower(setting)
+  const { service, others } = follower
   await service.db.execute('CREATE TABLE t AS SELECT 1 AS n')
-  await service.cluster.transferLeadership(others[0].ready.nodeId)
   const server = createServer(async (request, response) => {
     if (request.url === '/queries') await runQueries(service.db).catch(() => undefined)
     response.end()

@@ -1,13 +1,12 @@
-import { Agent, request } from 'node:http'
-import { text } from 'node:stream/consumers'
 import type { Client, Database } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
-import { ProcessCluster } from '@quorumlite/harness/process-cluster'
-import { open } from 'quorumlite'
+import { startEmbeddedFollower } from '../cluster/embedded-follower.ts'
 import { measureCalls } from '../load/measure-calls.ts'
 import { OpenLoop } from '../load/open-loop.ts'
+import { PreparedRequests } from '../load/prepared-requests.ts'
 import type { Result, Suite, SuiteOptions } from '../suite.ts'
 
+/** The load rises through these multiples of the capacity, each for an equal part of the time. */
 const FACTORS = [2, 5, 10]
 const TIMEOUT_MS = 2000
 /** The calls are slow enough that one thread can start ten times as many as the cluster serves. */
@@ -27,47 +26,34 @@ export const overload: Suite = {
   summary: 'goodput under open-loop load of 2 to 10 times the capacity, and the time to recover',
   defaults: { seconds: 30, warmUpSeconds: 3 },
   async run(options) {
-    await using cluster = await ProcessCluster.prepare(3)
-    const { peers, secretFile } = cluster
-    const starting = Promise.all([cluster.startNode(0), cluster.startNode(1)])
-    await using service = await open({
-      dataDir: cluster.directoryOf(2),
-      listen: peers.slice(2),
-      peers,
-      secret: { file: secretFile },
-      http: { listen: '127.0.0.1:0' },
-    })
-    await starting
+    await using follower = await startEmbeddedFollower({ http: { listen: '127.0.0.1:0' } })
+    const { cluster, service } = follower
     const client = await cluster.connect()
     await client.execute(SETUP)
     const { access } = clusterOf(client)
     await access.grant('load', 'write', 'main')
     const { token } = await access.createToken('load')
-    const agent = new Agent({ keepAlive: true })
+    using requests = new PreparedRequests(service.http!.url, token)
     const interfaces = {
       embedded: driverCalls(service.db),
       connect: driverCalls(client),
-      HTTP: httpCalls(service.http!.url, token, agent),
+      HTTP: httpCalls(requests),
     }
     const results: Result[] = []
     for (const [through, calls] of Object.entries(interfaces)) {
       for (const [kind, call] of Object.entries(calls)) {
-        for (const factor of FACTORS) {
-          const name = `${kind}, ${through}, ${factor}x`
-          if (!options.selects(name)) continue
-          options.progress(name)
-          results.push({ name, ...(await measure(call, factor, client, options)) })
-        }
+        const name = `${kind}, ${through}`
+        if (!options.selects(name)) continue
+        options.progress(name)
+        results.push({ name, ...(await measure(call, client, options)) })
       }
     }
-    agent.destroy()
     return results
   },
 }
 
 async function measure(
   call: () => Promise<unknown>,
-  factor: number,
   client: Client,
   { seconds, warmUpSeconds }: SuiteOptions,
 ): Promise<Omit<Result, 'name'>> {
@@ -76,19 +62,23 @@ async function measure(
   await measureCalls(callers, warmUpSeconds / 3)
   const { opsPerSecond: capacity } = await measureCalls(callers, (2 * warmUpSeconds) / 3)
   const term = await termOf()
-  const heavySeconds = Math.ceil(seconds)
+  const stepSeconds = Math.ceil(seconds / FACTORS.length)
   const load = new OpenLoop(call)
-  await load.offer(factor * capacity, heavySeconds)
+  for (const factor of FACTORS) await load.offer(factor * capacity, stepSeconds)
   await load.offer(capacity / 2, RECOVERY_SECONDS)
   await load.drain()
-  const served = load.seconds.slice(0, heavySeconds).reduce((sum, it) => sum + it.served, 0)
+  const goodput = FACTORS.map((factor, step) => {
+    const during = load.seconds.slice(step * stepSeconds, (step + 1) * stepSeconds)
+    const served = during.reduce((sum, second) => sum + second.served, 0)
+    return [`goodputAt${factor}xPercent`, (100 * served) / stepSeconds / capacity] as const
+  })
   const lastAbnormal = load.seconds
-    .slice(heavySeconds)
+    .slice(FACTORS.length * stepSeconds)
     .findLastIndex(({ failed, slowestMs }) => failed > 0 || slowestMs > NORMAL_MS)
   return {
-    opsPerSecond: served / heavySeconds,
+    opsPerSecond: capacity,
     extra: {
-      goodputPercent: (100 * served) / heavySeconds / capacity,
+      ...Object.fromEntries(goodput),
       recoverySeconds: lastAbnormal + 1,
       unknownPercent: (100 * load.unknown) / load.started,
       elections: (await termOf()) - term,
@@ -108,20 +98,11 @@ function driverCalls(db: Database): Calls {
   }
 }
 
-function httpCalls(url: string, token: string, agent: Agent): Calls {
-  const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
-  const post = async (path: string, statements: readonly string[]): Promise<void> => {
-    const body = await new Promise<string>((resolve, reject) => {
-      const target = `${url}/db/${path}timeout=${TIMEOUT_MS}ms`
-      request(target, { method: 'POST', headers, agent }, (response) => resolve(text(response)))
-        .on('error', reject)
-        .end(JSON.stringify(statements))
-    })
-    if (body.includes('"error"')) throw Object.assign(new Error(body), JSON.parse(body))
-  }
+function httpCalls(requests: PreparedRequests): Calls {
+  const timeout = `timeout=${TIMEOUT_MS}ms`
   return {
-    writes: () => post('execute?', [WRITE]),
-    queries: () => post('query?', [QUERY]),
-    transactions: () => post('execute?transaction&', TRANSACTION),
+    writes: requests.post(`/db/execute?${timeout}`, [WRITE]),
+    queries: requests.post(`/db/query?${timeout}`, [QUERY]),
+    transactions: requests.post(`/db/execute?transaction&${timeout}`, TRANSACTION),
   }
 }

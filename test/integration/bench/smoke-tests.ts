@@ -94,8 +94,8 @@ export const SMOKE_TESTS: Readonly<Record<string, SmokeTest>> = {
     },
   },
   overload: {
-    only: ['writes, HTTP, 2x'],
-    results: { 'writes, HTTP, 2x': ['opsPerSecond', 'goodputPercent', 'recoverySeconds'] },
+    only: ['writes, HTTP'],
+    results: { 'writes, HTTP': ['opsPerSecond', 'goodputAt5xPercent', 'recoverySeconds'] },
   },
   peers: {
     requires: ['PostgreSQL', 'etcd'],
