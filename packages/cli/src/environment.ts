@@ -28,18 +28,24 @@ export function isServiceLink(name: string, value: string): boolean {
  * @throws a usage error that includes the variable's name
  */
 export function applyEnvironment(command: Command, environment: NodeJS.ProcessEnv): void {
+  /** The variable that has set each value. A flag and its negation set the same one. */
+  const sources = new Map<string, string>()
   for (const option of command.options) {
     const [variable, key] = [variableOf(option), option.attributeName()]
     const text = environment[variable]
     if (!text || isServiceLink(variable, text)) continue
     if (command.getOptionValueSource(key) === 'cli') continue
     if (takesPath(option)) checkPath(variable, text)
+    let value: unknown
     try {
-      const value = parse(option, text)
-      if (value !== undefined) command.setOptionValueWithSource(key, value, 'env')
+      value = parse(option, text)
     } catch (error) {
       throw usage(`${variable} is invalid. ${(error as Error).message}`)
     }
+    if (value === undefined) continue
+    if (sources.has(key)) throw usage(`${sources.get(key)} cannot be used with ${variable}`)
+    sources.set(key, variable)
+    command.setOptionValueWithSource(key, value, 'env')
   }
 }
 

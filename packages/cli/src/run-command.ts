@@ -79,6 +79,10 @@ class Subcommand extends Command {
     for (const [i, flag] of args.entries()) {
       if (flag === '--') break
       if (find('--db')) args[i] = flag.replace(/^--database(?==|$)/, '--db')
+      // Commander would let the later of two opposite flags win.
+      const opposite = flag.replace(/^--no-/, '--')
+      if (find(flag)?.negate && find(opposite) && args.includes(opposite))
+        throw usage(`option '${opposite}' cannot be used with option '${flag}'`)
       // Commander would read `--data $UNSET --bootstrap` as a directory named --bootstrap.
       if (find(args[i]!)?.required && /^-\D/.test(args[i + 1] ?? '')) {
         throw usage(`option '${flag}' requires a value, but is followed by another option`)

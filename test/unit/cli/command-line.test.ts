@@ -53,6 +53,7 @@ describe.each(COMMANDS.map(([name]) => name))('%s', (name) => {
 })
 
 test.each([
+  ['start --no-read-leases --read-leases', "cannot be used with option '--no-read-leases'"],
   ['tokens craete app', "'craete'. Did you mean create?"],
   ['databases dorp a', "'dorp'. Did you mean drop?"],
   ['principals grnt', "'grnt'. Did you mean grant?"],

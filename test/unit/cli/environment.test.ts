@@ -88,6 +88,11 @@ test('start rejects the variables that only run reads', async () => {
   expect(await errorWith({ QUORUMLITE_PORT: '4100' }, 'start')).toContain('QUORUMLITE_PORT (the')
 })
 
+test('the variables of a flag and of its negation exclude each other', async () => {
+  const both = { QUORUMLITE_READ_LEASES: '1', QUORUMLITE_NO_READ_LEASES: '1' }
+  expect(await errorWith(both, 'start')).toContain('cannot be used with QUORUMLITE_NO_READ_LEASES')
+})
+
 test('empty variables, and the health command, are exempt', async () => {
   expect(await errorWith({ QUORUMLITE_OTHER: '' }, 'start')).toContain(ACCEPTED.start)
   vi.stubEnv('QUORUMLITE_OTHER', '1')
