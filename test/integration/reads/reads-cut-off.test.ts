@@ -59,7 +59,9 @@ test('other calls that need recent data do not wait for a node that is cut off e
     const read = cluster.run(client.query('select * from t', [], options))
     const error = await read.catch((cause: unknown) => cause)
     expect(error).toBeInstanceOf(QuorumliteError)
-    expect((error as QuorumliteError).message).toContain('could not reach a leader with a quorum')
+    expect((error as QuorumliteError).message).toMatch(
+      /could not reach a leader with a quorum(?! within)/,
+    )
   }
   const stale = { readFrom: nodeId, consistency: 'stale' as const }
   await expectQuick(client.query('select 1', [], stale))

@@ -183,7 +183,7 @@ export class ReadConsistency {
       const error = outOfService() ?? this.#options.refusal()
       if (error) return fail(error)
       if (clock.nowMs() >= deadlineMs) return fail(notReached(index, published.index))
-      if (stalenessMs() >= electionTimeoutMs) return fail(noLeader(nodeId, electionTimeoutMs))
+      if (stalenessMs() >= electionTimeoutMs) return fail(noLeader(nodeId))
       if (isAlone()) return this.#whenPublished(index, deadlineMs, run, fail)
       fail(
         stalls.refusal(

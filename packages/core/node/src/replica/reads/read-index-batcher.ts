@@ -118,7 +118,7 @@ export class ReadIndexBatcher {
     if (!this.#waiting.some((read) => read.deadlineMs <= nowMs)) return
     const late = this.#waiting.filter((read) => read.deadlineMs <= nowMs)
     this.#waiting = this.#waiting.filter((read) => read.deadlineMs > nowMs)
-    for (const read of late) read.fail(noLeader(this.#raft.id, this.#timeoutMs))
+    for (const read of late) read.fail(noLeader(this.#raft.id))
   }
 
   failAll(error: QuorumliteError): void {
@@ -138,8 +138,10 @@ export class ReadIndexBatcher {
   }
 }
 
-/** The error for a read that no leader has confirmed. The client retries on another node. */
-export function noLeader(nodeId: number, timeoutMs: number): QuorumliteError {
-  const message = `node ${nodeId} could not reach a leader with a quorum within ${timeoutMs} ms`
-  return new QuorumliteError('NO_LEADER', message)
+/**
+ * The error for a read that no leader has confirmed. It names no duration, because the client
+ * retries on other nodes until its own timeout.
+ */
+export function noLeader(nodeId: number): QuorumliteError {
+  return new QuorumliteError('NO_LEADER', `node ${nodeId} could not reach a leader with a quorum`)
 }
