@@ -87,6 +87,21 @@ test.each(Object.keys(LOSSES))(
   },
 )
 
+test('CURRENT is read again only when it changes', async () => {
+  using directory = temporaryDirectory()
+  const location = join(directory.location, 'storage')
+  const storage = await openUsed(location)
+  for (let i = 0; i < 3; i++) await storage.checkFiles()
+  vi.mocked(promises.open).mockClear()
+  await storage.checkFiles()
+  expect(vi.mocked(promises.open).mock.calls.join()).not.toContain('CURRENT')
+  const path = join(location, 'CURRENT')
+  fs.writeFileSync(path, fs.readFileSync(path).toReversed())
+  await storage.checkFiles()
+  expect(storage.failed).toMatchObject(LOST)
+  await expect(storage.close()).rejects.toMatchObject(LOST)
+})
+
 test('a write that runs into the deletion first reports it too', async () => {
   using directory = temporaryDirectory()
   const storage = await openStorage({ location: directory.location })

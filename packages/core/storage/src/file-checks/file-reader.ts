@@ -22,6 +22,13 @@ export class FileReader {
     return (await this.#disk.run('read', () => stat(path)).catch(ignoreMissing))?.size
   }
 
+  /** Returns a text that changes when the file is written or replaced. */
+  async version(path: string): Promise<string | undefined> {
+    const read = this.#disk.run('read', () => stat(path, { bigint: true }))
+    const found = await read.catch(ignoreMissing)
+    return found && [found.dev, found.ino, found.size, found.mtimeNs, found.ctimeNs].join()
+  }
+
   /** Returns fewer than `length` bytes only at the end of the file. */
   async read(path: string, offset: number, length: number): Promise<Buffer | undefined> {
     const file = await this.#disk.run('read', () => open(path, 'r')).catch(ignoreMissing)

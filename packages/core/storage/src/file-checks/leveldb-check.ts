@@ -7,6 +7,11 @@ import type { FileReader } from './file-reader.ts'
 
 /** A database with more tables than this (about 4 GiB) is listed proportionally less often. */
 const TABLES_PER_CHECK = 2_000
+/**
+ * CURRENT is read until this many checks have found it intact and with the same times, and then only
+ * if those change. One check is not enough, because file times can be as coarse as two seconds.
+ */
+const CURRENT_READS = 3
 /** On Windows, LevelDB may preallocate its logs, and truncate them when it closes them. */
 const LOGS_ONLY_GROW = process.platform !== 'win32'
 
@@ -22,6 +27,7 @@ export class LevelCheck {
   #manifestEnd = 0
   #log = { number: 0, size: 0 }
   #checksSinceListing = 0
+  #intactCurrent: { version: string | undefined; reads: number } = { version: undefined, reads: 0 }
 
   constructor(location: string, reader: FileReader) {
     this.#location = location
@@ -36,15 +42,22 @@ export class LevelCheck {
     if (size < this.#manifestEnd) return `${this.#manifestPath} was truncated or overwritten`
     await this.#readEdits(size)
     return (
-      (await this.#checkCurrent()) ?? (await this.#checkLog()) ?? (await this.#checkTables(isFinal))
+      (await this.#checkCurrent(isFinal)) ??
+      (await this.#checkLog()) ??
+      (await this.#checkTables(isFinal))
     )
   }
 
-  async #checkCurrent(): Promise<string | undefined> {
+  async #checkCurrent(isFinal: boolean): Promise<string | undefined> {
     const path = join(this.#location, 'CURRENT')
+    const version = await this.#reader.version(path)
+    const reads = version === this.#intactCurrent.version ? this.#intactCurrent.reads : 0
+    if (reads >= CURRENT_READS && version !== undefined && !isFinal) return undefined
     const current = await this.#reader.read(path, 0, this.#current.length)
     if (!current) return `${path} is missing`
-    return current.equals(this.#current) ? undefined : `${path} was overwritten`
+    if (!current.equals(this.#current)) return `${path} was overwritten`
+    this.#intactCurrent = { version, reads: reads + 1 }
+    return undefined
   }
 
   async #checkLog(): Promise<string | undefined> {
