@@ -1,7 +1,7 @@
 // Size limits bound the memory of the application, and not only the bytes on the wire.
 
 import { encodeCells, encodeParameters } from '@quorumlite/wire'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { RowAssembler } from '../../../packages/core/client/src/encoding/row-assembler.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 
@@ -57,4 +57,22 @@ test('parameters that repeat one large value are refused before all are copied',
   expect(() => encodeParameters(copies)).toThrow(expect.objectContaining(BATCH_TOO_LARGE))
   const batch = copies.map((value) => ({ sql: 'insert into t values (?)', params: [value] }))
   await expect(client.batch(batch)).rejects.toMatchObject(BATCH_TOO_LARGE)
+})
+
+test('the parameters of a query are refused before they are copied', async () => {
+  const params = [new Uint8Array(50 * MIB)]
+  using allocate = vi.spyOn(Buffer, 'allocUnsafe')
+  await expect(client.query('select ?', params)).rejects.toThrow('queryParameterBytesMax')
+  expect(allocate.mock.calls.filter(([bytes]) => bytes > MIB)).toEqual([])
+})
+
+test('a queued batch of short statements counts with the memory that it takes', async () => {
+  const other = await cluster.connect()
+  const tx = await cluster.run(client.begin())
+  const batch = other.batch(Array(4000).fill({ sql: 'select ?', params: [1] }))
+  const { writes } = cluster.node(cluster.leader()).server.replica
+  await cluster.until(() => writes.pendingBytes > 0, 'the queued batch')
+  expect(writes.pendingBytes).toBeGreaterThan(MIB)
+  await cluster.run(Promise.all([tx.rollback(), batch]))
+  expect(writes.pendingBytes).toBe(0)
 })

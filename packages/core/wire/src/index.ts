@@ -78,6 +78,7 @@ export {
   peekBatchSql,
   peekLogsSql,
   peekSql,
+  queuedBytes,
   splitWrites,
 } from './codecs/statement-codec.ts'
 

@@ -21,20 +21,19 @@ export function encodeQuery(
   params?: SqlParameters,
   columnTypes?: boolean,
 ): Statement {
-  const statement = encodeStatement(input, params, columnTypes)
+  const statement = encodeStatement(input, params, columnTypes, checkQueryBytes)
   checkCounters([statement])
-  const bytes = statement.parameters.cells.length
-  if (bytes > INLINE_PARAMETERS_BYTES_MAX) {
-    throw limitExceeded(
-      'INVALID_ARGUMENT',
-      'queryParameterBytesMax',
-      `the query parameters total ${bytes} bytes, exceeding the maximum of ${INLINE_PARAMETERS_BYTES_MAX}`,
-      {
-        hint: 'Insert the values into a table first, and have the query read them from that table.',
-      },
-    )
-  }
   return statement
+}
+
+function checkQueryBytes(bytes: number): void {
+  if (bytes <= INLINE_PARAMETERS_BYTES_MAX) return
+  throw limitExceeded(
+    'INVALID_ARGUMENT',
+    'queryParameterBytesMax',
+    `the query parameters total ${bytes} bytes, exceeding the maximum of ${INLINE_PARAMETERS_BYTES_MAX}`,
+    { hint: 'Insert the values into a table first, and have the query read them from that table.' },
+  )
 }
 
 /**
@@ -46,6 +45,7 @@ export function encodeStatement(
   input: StatementInput,
   params?: SqlParameters,
   columnTypes?: boolean,
+  checkBytes?: (bytes: number) => void,
 ): Statement {
   if (typeof input !== 'string' && (typeof input !== 'object' || input === null)) {
     throw new QuorumliteError(
@@ -65,7 +65,7 @@ export function encodeStatement(
     const message = `the SQL text exceeds ${SQL_TEXT_BYTES_MAX} bytes`
     throw limitExceeded('INVALID_ARGUMENT', 'sqlTextBytesMax', message)
   }
-  const parameters = given === undefined ? NO_PARAMETERS : encodeParameters(given)
+  const parameters = given === undefined ? NO_PARAMETERS : encodeParameters(given, checkBytes)
   return columnTypes === true ? { sql, parameters, columnTypes } : { sql, parameters }
 }
 

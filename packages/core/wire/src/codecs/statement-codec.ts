@@ -3,7 +3,7 @@
 
 import protobuf from 'protobufjs/minimal.js'
 import * as pb from '../../generated/messages.js'
-import { malformed } from '../errors.ts'
+import { malformed, QuorumliteError } from '../errors.ts'
 import { limitExceeded } from '../limit-errors.ts'
 import { BATCH_STATEMENTS_MAX, SQL_TEXT_BYTES_MAX } from '../limits.ts'
 import type {
@@ -18,6 +18,8 @@ import { decodeMessage, encodeMessage } from './protobuf.ts'
 const DATABASE_TAG = 0x0a
 const STATEMENTS_TAG = 0x12
 const SQL_TAG = 0x0a
+/** V8's memory for the objects of one decoded statement with parameters. */
+const DECODED_STATEMENT_BYTES = 300
 
 export function encodeStatement(statement: Statement): Uint8Array {
   return encodeMessage(pb.Statement, statement)
@@ -66,6 +68,22 @@ export function decodeWrites({
       foreignKeysOff: false,
     }
   })
+}
+
+/**
+ * Estimates the memory of writes that wait in the SQL worker. A short statement takes many times
+ * its encoded size there. The first statement of each write is left to the limit on their number.
+ */
+export function queuedBytes({ count, statements }: EncodedWrites): number {
+  // `decodeWrites` refuses what is malformed, so it is not thrown here.
+  let decoded = 0
+  try {
+    if (count === 1)
+      decoded = Math.min(decodeMessage(STATEMENT_COUNT, statements), BATCH_STATEMENTS_MAX)
+  } catch (error) {
+    if (!(error instanceof QuorumliteError)) throw error
+  }
+  return statements.length + Math.max(0, decoded - 1) * DECODED_STATEMENT_BYTES
 }
 
 /** Whether the write is a single statement without options. Only such writes can be coalesced. */

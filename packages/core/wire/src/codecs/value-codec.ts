@@ -49,11 +49,15 @@ export const NO_PARAMETERS: EncodedParameters = Object.freeze({
  * NULL in SQLite. Throws INVALID_PARAMETER, INTEGER_OUT_OF_RANGE or INVALID_ARGUMENT (too many, too
  * large), naming the parameter.
  *
+ * @param checkBytes throws if the encoded size is too large, before anything is copied
  * @example
  * encodeParameters([1, 'one', null])
  * encodeParameters({ id: 1, name: 'one' })
  */
-export function encodeParameters(parameters: SqlParameters): EncodedParameters {
+export function encodeParameters(
+  parameters: SqlParameters,
+  checkBytes: (bytes: number) => void = checkBatchBytes,
+): EncodedParameters {
   if (typeof parameters !== 'object' || parameters === null) {
     throw new QuorumliteError(
       'INVALID_PARAMETER',
@@ -65,11 +69,18 @@ export function encodeParameters(parameters: SqlParameters): EncodedParameters {
   }
   if (isPositional(parameters)) {
     if (parameters.length === 0) return NO_PARAMETERS
-    return { cells: encodeCounted(parameters, nameByPosition), names: NO_PARAMETERS.names }
+    return {
+      cells: encodeCounted(parameters, nameByPosition, checkBytes),
+      names: NO_PARAMETERS.names,
+    }
   }
   const names = Object.keys(parameters)
   if (names.length === 0) return NO_PARAMETERS
-  const cells = encodeCounted(Object.values(parameters), (i) => `parameter '${names[i]}'`)
+  const cells = encodeCounted(
+    Object.values(parameters),
+    (i) => `parameter '${names[i]}'`,
+    checkBytes,
+  )
   return { cells, names }
 }
 
@@ -247,7 +258,11 @@ function isPositional(parameters: SqlParameters): parameters is readonly SqlPara
   return Array.isArray(parameters)
 }
 
-function encodeCounted(values: readonly SqlParameter[], naming: Naming): Uint8Array {
+function encodeCounted(
+  values: readonly SqlParameter[],
+  naming: Naming,
+  checkBytes: (bytes: number) => void,
+): Uint8Array {
   if (values.length > PARAMETERS_MAX) {
     throw limitExceeded(
       'INVALID_ARGUMENT',
@@ -256,7 +271,7 @@ function encodeCounted(values: readonly SqlParameter[], naming: Naming): Uint8Ar
     )
   }
   const bytes = COUNT_BYTES + cellsBytes(values, naming)
-  checkBatchBytes(bytes)
+  checkBytes(bytes)
   const cells = zeroes(bytes)
   cells.writeUInt32LE(values.length, 0)
   writeCells(values, cells, COUNT_BYTES)

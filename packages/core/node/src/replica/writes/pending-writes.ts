@@ -1,6 +1,7 @@
 import assert from 'node:assert'
 import {
   SequentialIdMap,
+  queuedBytes,
   QuorumliteError,
   splitWrites,
   Tally,
@@ -319,7 +320,7 @@ function areDifferent(a: number | undefined, b: number | undefined): boolean {
 }
 
 function sizeOf(operation: WriteOperation): number {
-  return operation.kind === 'execute' ? operation.writes.statements.length : 0
+  return operation.kind === 'execute' ? queuedBytes(operation.writes) : 0
 }
 
 function waiterOfOne({ respond, position }: Waiter, of: number): Waiter[] {
