@@ -3,6 +3,8 @@
 import { connect, type Client, type Database } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { ProcessCluster } from '@quorumlite/harness/process-cluster'
+import { temporaryDirectory } from '@quorumlite/harness/temporary-directory'
+import { open } from 'quorumlite'
 import { expect, test } from 'vitest'
 
 const COUNTING = 'with recursive n(i) as (select 1 union all select i + 1 from n)'
@@ -48,4 +50,22 @@ test('endless queries of a client, a database and a principal leave a thread for
   await expectAnswer(other)
   abort.abort()
   expect(new Set(await Promise.all(endless))).toEqual(new Set(['ABORTED']))
+})
+
+test('a result does not wait for a later query that has reached its thread with it', async () => {
+  using directory = temporaryDirectory()
+  const limits = { readerTimeLimitMs: 600_000 }
+  await using node = await open({
+    dataDir: directory.location,
+    bootstrap: true,
+    readerThreads: 1,
+    limits,
+  })
+  const { client } = node
+  const abort = new AbortController()
+  const first = client.query(`select count(*) as n from (${COUNTING} select i from n limit 300000)`)
+  const endless = client.query(ENDLESS, [], { signal: abort.signal, timeoutMs: 600_000 })
+  expect(await first).toEqual([{ n: 300_000 }])
+  abort.abort()
+  await expect(endless).rejects.toMatchObject({ code: 'ABORTED' })
 })

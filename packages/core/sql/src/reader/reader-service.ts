@@ -53,9 +53,11 @@ export class ReaderService {
       limits,
       report,
     })
-    const scheduler = new Scheduler(clock, limits.sliceMs, rethrow, () => {
+    const scheduler: Scheduler = new Scheduler(clock, limits.sliceMs, rethrow, () => {
       running.end()
       running.reportTimes()
+      // Otherwise each result would wait for all queries that have arrived together with its own.
+      if (scheduler.isSliceOver) port.flush?.()
       // If the engine has failed, the thread ends, but only after its reports were sent: the read
       // that caused the trap must get its final error.
       if (!engine.closed) return
