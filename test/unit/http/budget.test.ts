@@ -69,7 +69,7 @@ test('a new connection replaces an idle unauthenticated one', () => {
 test('principals get equal time, however many addresses and requests they have', () => {
   const { open } = setUp()
   const queue = new FairQueue<[Holding, number]>(true)
-  const add = (holding: Holding, ms: number): void => queue.add(holding.path, [holding, ms])
+  const add = (holding: Holding, ms: number): unknown => queue.add(holding.path, [holding, ms])
   const light = open('light', '10.0.0.1')
   add(light, 0.25)
   for (let i = 0; i < 50; i++) add(open('heavy', `10.0.1.${i}`), 10)

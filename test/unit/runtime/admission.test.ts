@@ -1,6 +1,6 @@
 // Admission control in front of a simulated server, which serves its queue in order.
 
-import { Admission, createSeededRandom } from '@quorumlite/runtime'
+import { Admission, createSeededRandom, FairQueue } from '@quorumlite/runtime'
 import { describe, expect, test } from 'vitest'
 import { createVirtualClock } from '@quorumlite/testing'
 
@@ -31,7 +31,7 @@ function simulate({ seconds, arrivals, timeoutMs, patienceMs = timeoutMs, isDown
     const [first] = queue
     if (first && !isDown(nowMs)) end(first, true, false)
     for (let left = arrivals(nowMs, queue.size); left > 0; left--) {
-      const call = admission.enter('db', timeoutMs, 1, () => shed.push(call))
+      const call = admission.enter('db', { timeoutMs, shed: () => shed.push(call) })
       if (call) queue.add(call)
       else second.failed++
     }
@@ -78,4 +78,37 @@ test.each([
   const stats = simulate({ seconds: 30, timeoutMs: 10_000, ...scenario })
   expect(total(stats, 'served')).toBeGreaterThan(CAPACITY)
   expect(total(stats, 'failed')).toBe(0)
+})
+
+test('calls that each take a third of their timeout are shed, too', () => {
+  let nowMs = 0
+  const admission = new Admission({ ...createVirtualClock(), nowMs: () => nowMs })
+  const queue = []
+  for (; nowMs < 10_000; nowMs += 100) {
+    if (nowMs % 700 === 0 && queue.length > 0) admission.leave(queue.shift(), true, false)
+    queue.push(...[admission.enter('db', { timeoutMs: 2000 }) ?? []].flat())
+  }
+  expect(admission.enter('db', { timeoutMs: 2000 })).toBeUndefined()
+})
+
+test('a fair queue serves at most `ahead` items before a new one, and keeps the order of each account', () => {
+  const random = createSeededRandom('fair queue')
+  const below = (count) => Math.floor(random.next() * count)
+  for (let round = 0; round < 200; round++) {
+    const queue = new FairQueue(false)
+    const places = Array.from({ length: below(60) }, (_, id) => {
+      const path = [below(1 + below(4)), below(3)]
+      return queue.add(path, { id, account: path.join() })
+    })
+    const kept = places.filter((place) => random.next() < 0.7 || !queue.remove(place))
+    const path = [below(5), below(4)]
+    const ahead = queue.ahead(path)
+    const last = { id: 99, account: path.join() }
+    queue.add(path, last)
+    const served = Array.from({ length: queue.size }, () => queue.take())
+    expect(served.indexOf(last)).toBeLessThanOrEqual(ahead)
+    const byAccount = (items) => items.toSorted((a, b) => a.account.localeCompare(b.account))
+    expect(byAccount(served)).toEqual(byAccount([...kept.map(({ item }) => item), last]))
+    expect(places.filter((place) => queue.remove(place))).toEqual([])
+  }
 })

@@ -244,8 +244,12 @@ export class RemoteDatabase implements Database {
     toAttachments(options)
     const { chunks, observe } = this.#openStream(
       options,
-      (reads, routed, scope, attempt) =>
-        reads.startQuery(this.name, encoded, routed, scope, attempt),
+      (reads, routed, scope, attempt) => {
+        const start = (): Promise<void> =>
+          reads.startQuery(this.name, encoded, routed, scope, attempt)
+        const { timeoutMs = this.context.timeoutMs } = options
+        return this.context.admission.run('query', this.name, scope, start, { timeoutMs })
+      },
       () => {
         const joiner = new ChunkJoiner()
         return (body) => joiner.add(expectAnswer(body, 'rows'))

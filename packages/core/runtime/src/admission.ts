@@ -4,8 +4,12 @@
 // and their calls can succeed. So nothing is refused until calls have been arriving faster than they
 // are served for half of their timeout, or until most callers give up although the backlog is
 // moving. From then on, a call is admitted only if its expected waiting time is short.
+//
+// A call waits in several places, in up to three threads. So its backlog is a `FairQueue` that
+// mirrors the whole way, and tells how many calls will be served before a new one.
 
 import type { Clock } from './clock.ts'
+import { FairQueue, type Place } from './fair-queue.ts'
 
 /** Rates are measured over windows of at least this length. */
 const WINDOW_MS = 250
@@ -21,16 +25,32 @@ const CALM_MS = 1000
 const BACKLOG_MIN = 8
 /** This many calls are always admitted. */
 const ADMITTED_MIN = 2
+/** An account is also admitted if its turn comes within this part of the backlog, which others cause. */
+const LIGHT_RATIO = 0.75
 
-/** A call from its admission until `Admission.leave`. */
-export interface AdmittedCall {
-  readonly key: string
-  readonly startMs: number
+export interface AdmissionRequest {
   /** Infinity for a call that is never refused or shed. */
   readonly timeoutMs: number
-  readonly count: number
-  readonly shed: (() => void) | undefined
+  /** The number of calls that arrive and end together. */
+  readonly count?: number
+  /** The account of the call, if the backlog is served round-robin. */
+  readonly path?: readonly unknown[]
+  /** Set for work that is counted, but never refused or shed. */
+  readonly isExempt?: boolean
+  /** Ends the call early, if an overload begins while it is far back in the backlog. */
+  readonly shed?: (() => void) | undefined
 }
+
+/** A call from its admission until `Admission.leave`. */
+export interface AdmittedCall extends Required<AdmissionRequest> {
+  readonly key: string
+  readonly startMs: number
+  /** Undefined while the call is suspended. */
+  place: Place<AdmittedCall> | undefined
+  hasLeft: boolean
+}
+
+const NO_PATH: readonly unknown[] = []
 
 /** Keeps a backlog for each key, such as a database. The overload of one affects no other. */
 export class Admission {
@@ -41,38 +61,52 @@ export class Admission {
     this.#clock = clock
   }
 
-  /**
-   * Returns undefined if the call is refused.
-   *
-   * @param count the number of calls that arrive and end together
-   * @param shed ends the call early, if an overload begins while it is far back in the backlog
-   */
-  enter(key: string, timeoutMs: number, count = 1, shed?: () => void): AdmittedCall | undefined {
+  /** Returns undefined if the call is refused. */
+  enter(key: string, request: AdmissionRequest): AdmittedCall | undefined {
+    const { timeoutMs, count = 1, path = NO_PATH, isExempt = false, shed } = request
     const startMs = this.#clock.nowMs()
-    let backlog = this.#backlogs.get(key)
-    if (!backlog) this.#backlogs.set(key, (backlog = new Backlog(startMs)))
-    const call = { key, startMs, timeoutMs, count, shed }
-    return backlog.add(call) ? call : undefined
+    const place = undefined
+    const call = { key, startMs, timeoutMs, count, path, isExempt, shed, place, hasLeft: false }
+    return this.#backlogOf(key, startMs).add(call) ? call : undefined
+  }
+
+  /** Takes a call out of its backlog while it waits for its caller instead of the database. */
+  suspend(call: AdmittedCall): void {
+    const backlog = this.#backlogs.get(call.key)
+    backlog?.remove(call)
+    if (backlog?.isIdle) this.#backlogs.delete(call.key)
+  }
+
+  resume(call: AdmittedCall): void {
+    if (!call.hasLeft && !call.place) this.#backlogOf(call.key, this.#clock.nowMs()).enqueue(call)
   }
 
   /**
+   * Does nothing if the call has already left.
+   *
    * @param isServed whether the work was done, even if its result is an error
    * @param isAbandoned whether the caller had stopped waiting
    */
   leave(call: AdmittedCall, isServed: boolean, isAbandoned: boolean): void {
-    const backlog = this.#backlogs.get(call.key)!
-    const nowMs = this.#clock.nowMs()
+    const backlog = call.hasLeft ? undefined : this.#backlogs.get(call.key)
+    call.hasLeft = true
+    if (!backlog) return
     backlog.remove(call)
+    if (backlog.isIdle) return void this.#backlogs.delete(call.key)
+    const nowMs = this.#clock.nowMs()
     if (isServed) backlog.onServed(call, nowMs)
     if (isAbandoned) backlog.onAbandoned(call, nowMs)
-    if (backlog.isIdle) this.#backlogs.delete(call.key)
+  }
+
+  #backlogOf(key: string, nowMs: number): Backlog {
+    let backlog = this.#backlogs.get(key)
+    if (!backlog) this.#backlogs.set(key, (backlog = new Backlog(nowMs)))
+    return backlog
   }
 }
 
 class Backlog {
-  /** In the order of arrival. */
-  readonly #calls = new Set<AdmittedCall>()
-  #size = 0
+  readonly #calls = new FairQueue<AdmittedCall>(false)
   #windowStartMs: number
   #arrived = 0
   #served = 0
@@ -85,37 +119,31 @@ class Backlog {
   /** Under overload, calls with a timeout up to this one are refused. Otherwise 0. */
   #refusedTimeoutMs = 0
   #refusedAtMs = 0
+  /** Set from the beginning of an overload until the next arrival, which sheds the excess. */
+  #hasExcess = false
 
   constructor(nowMs: number) {
     this.#windowStartMs = this.#servedAtMs = nowMs
   }
 
   get isIdle(): boolean {
-    return this.#size === 0 && this.#refusedTimeoutMs === 0
+    return this.#calls.size === 0 && this.#refusedTimeoutMs === 0
   }
 
   add(call: AdmittedCall): boolean {
-    const { startMs: nowMs, timeoutMs, count } = call
-    this.#arrived += count
-    if (this.#refusedTimeoutMs > 0 && this.#hasCalmed(nowMs))
-      this.#refusedTimeoutMs = this.#growthMs = 0
-    const hasGrown = this.#growthMs >= Math.max(GROWTH_MS_MIN, timeoutMs / 2)
-    if (hasGrown && !this.#mayRefuse(call) && this.#isTooSlowFor(timeoutMs, nowMs)) {
-      this.#beginOverload(timeoutMs, nowMs)
-      this.#shedBeyond(this.#sizeMax(timeoutMs))
-    }
-    if (this.#mayRefuse(call) && this.#size >= this.#sizeMax(timeoutMs)) {
-      this.#refusedAtMs = nowMs
-      return false
-    }
-    this.#calls.add(call)
-    this.#size += count
+    this.#arrived += call.count
+    if (!call.isExempt && !this.#admits(call)) return false
+    this.enqueue(call)
     return true
   }
 
+  enqueue(call: AdmittedCall): void {
+    call.place = this.#calls.add(call.path, call, call.count)
+  }
+
   remove(call: AdmittedCall): void {
-    this.#calls.delete(call)
-    this.#size -= call.count
+    if (call.place) this.#calls.remove(call.place)
+    call.place = undefined
   }
 
   onServed({ startMs, timeoutMs, count }: AdmittedCall, nowMs: number): void {
@@ -136,25 +164,41 @@ class Backlog {
   /** Detects the overload of callers who give up before their timeout, as HTTP clients do. */
   onAbandoned(call: AdmittedCall, nowMs: number): void {
     this.#abandoned += call.count
-    if (this.#abandoned < Math.max(BACKLOG_MIN, this.#served) || this.#mayRefuse(call)) return
+    if (this.#abandoned < Math.max(BACKLOG_MIN, this.#served) || this.#mayRefuse(call.timeoutMs))
+      return
     const waitedMs = nowMs - call.startMs
     if (call.timeoutMs !== Infinity && this.#servedPerMs > 0 && this.#isTooSlowFor(waitedMs, nowMs))
       this.#beginOverload(call.timeoutMs, nowMs)
   }
 
-  #mayRefuse({ timeoutMs }: AdmittedCall): boolean {
+  #admits({ timeoutMs, path, startMs: nowMs }: AdmittedCall): boolean {
+    if (this.#refusedTimeoutMs > 0 && this.#hasCalmed(nowMs))
+      this.#refusedTimeoutMs = this.#growthMs = 0
+    const hasGrown = this.#growthMs >= Math.max(GROWTH_MS_MIN, timeoutMs / 2)
+    if (hasGrown && !this.#mayRefuse(timeoutMs) && this.#isTooSlowFor(timeoutMs, nowMs))
+      this.#beginOverload(timeoutMs, nowMs)
+    if (!this.#mayRefuse(timeoutMs)) return true
+    const sizeMax = this.#sizeMax(timeoutMs)
+    if (this.#hasExcess) this.#shedBeyond(sizeMax)
+    if (this.#calls.ahead(path) < Math.max(sizeMax, LIGHT_RATIO * this.#calls.size)) return true
+    this.#refusedAtMs = nowMs
+    return false
+  }
+
+  #mayRefuse(timeoutMs: number): boolean {
     return this.#refusedTimeoutMs > 0 && timeoutMs <= this.#refusedTimeoutMs
   }
 
   /** Whether the backlog is moving, but a new call would spend half of this time in it. */
   #isTooSlowFor(timeoutMs: number, nowMs: number): boolean {
     const sizeMin = Math.max(BACKLOG_MIN, (this.#servedPerMs * timeoutMs) / 2)
-    return this.#size >= sizeMin && !this.#isStalledFor(timeoutMs, nowMs)
+    return this.#calls.size >= sizeMin && !this.#isStalledFor(timeoutMs, nowMs)
   }
 
   /** A stall has another cause than load, such as a failover or a long transaction. */
   #isStalledFor(timeoutMs: number, nowMs: number): boolean {
-    return nowMs - this.#servedAtMs > timeoutMs / 4
+    const slowCallsMs = this.#fastestMs === Infinity ? 0 : 2 * this.#fastestMs
+    return nowMs - this.#servedAtMs > Math.max(timeoutMs / 4, slowCallsMs)
   }
 
   #hasCalmed(nowMs: number): boolean {
@@ -164,6 +208,8 @@ class Backlog {
   #beginOverload(timeoutMs: number, nowMs: number): void {
     // Calls with the same timeout arrive with different amounts of it left.
     this.#refusedTimeoutMs = 1.5 * timeoutMs
+    // Callers can also give up during a burst, whose other calls can still succeed.
+    this.#hasExcess = this.#growthMs >= GROWTH_MS_MIN
     this.#refusedAtMs = nowMs
   }
 
@@ -177,10 +223,16 @@ class Backlog {
   }
 
   #shedBeyond(sizeMax: number): void {
-    let ahead = 0
-    for (const call of this.#calls) {
-      if (ahead >= sizeMax && this.#mayRefuse(call)) call.shed?.()
-      ahead += call.count
+    this.#hasExcess = false
+    const inOrder: AdmittedCall[] = []
+    while (this.#calls.size > 0) inOrder.push(this.#calls.take()!)
+    const excess: AdmittedCall[] = []
+    for (const call of inOrder) {
+      const isExcess = this.#calls.size >= sizeMax
+      if (isExcess && !call.isExempt && this.#mayRefuse(call.timeoutMs)) excess.push(call)
+      this.enqueue(call)
     }
+    // The last goes first, because the end of a call can start the one behind it.
+    for (const call of excess.toReversed()) call.shed?.()
   }
 }

@@ -857,6 +857,8 @@ export interface BeginRequest {
   readonly durationMs: number
   /** Set if `durationMs` is only the driver's default. The node may then grant less. */
   readonly isDefaultDuration: boolean
+  /** Admission control may refuse this BEGIN, because it does not continue an earlier transaction. */
+  readonly sheddable?: boolean | undefined
   /** The transaction runs in a write thread, and waits for one if all are busy. */
   readonly long?: boolean | undefined
   /** The transaction runs on a snapshot, and takes the write lock to commit. Ignored with `long`. */

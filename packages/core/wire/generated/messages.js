@@ -4774,6 +4774,7 @@ export const BeginRequest = {
     }
     if (m.distrustsClocks != null && m.distrustsClocks !== false)
       w.uint32(176).bool(m.distrustsClocks)
+    if (m.sheddable != null && m.sheddable !== false) w.uint32(240).bool(m.sheddable)
     if (m.long != null && m.long !== false) w.uint32(1680).bool(m.long)
 
     return w
@@ -4841,6 +4842,12 @@ export const BeginRequest = {
           if (u !== 0) break
           if ((v = r.bool())) m.isDefaultDuration = v
           else m.isDefaultDuration = false
+          continue
+        }
+        case 30: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.sheddable = v
+          else delete m.sheddable
           continue
         }
         case 210: {

@@ -1,5 +1,5 @@
-import { Admission, type Clock, sleep } from '@quorumlite/runtime'
-import { isOverloaded, overloaded, QuorumliteError } from '@quorumlite/wire'
+import { Admission, type AdmittedCall, type Clock, sleep } from '@quorumlite/runtime'
+import { type ErrorCode, isOverloaded, overloaded, QuorumliteError } from '@quorumlite/wire'
 import { WriteError } from '../api/write-error.ts'
 import type { Deadline } from '../timing/deadline.ts'
 
@@ -8,8 +8,36 @@ export const NEVER_SHED: unique symbol = Symbol.for('quorumlite.neverShed')
 
 /** A refusal takes up to this long, so that a caller that retries at once cannot block the thread. */
 const REFUSAL_DELAY_MS = 10
+/** The caller of a call that ends with one of these codes has stopped waiting. */
+const ABANDONED_CODES: ReadonlySet<ErrorCode | undefined> = new Set([
+  'TIMEOUT',
+  'TRANSACTION_TIMEOUT',
+  'ABORTED',
+] as const)
 
-type CallKind = 'query' | 'write' | 'begin'
+/** A `begin` is a transaction that waits for the write lock, and then has the database to itself. */
+type CallKind = 'query' | 'write' | 'begin' | 'concurrent'
+
+interface CallTerms {
+  /** How long the call can wait. Default: the remaining time of its deadline. */
+  readonly timeoutMs?: number
+  /** Set for work that is counted, but never shed. */
+  readonly isExempt?: boolean
+  /** Takes over a call that has succeeded, but is not over. */
+  readonly keep?: ((call: AdmittedCall) => void) | undefined
+}
+
+/**
+ * The admission of one transaction. Only its BEGIN can be refused. A read-only or concurrent
+ * transaction begins at once and waits later, so it is in the backlog during each of its waits.
+ */
+export interface TransactionAdmission {
+  begin<T>(deadline: Deadline, work: () => Promise<T>): Promise<T>
+  during<T>(wait: Promise<T>): Promise<T>
+  end(reason: QuorumliteError): void
+}
+
+const DEFAULT_TERMS: CallTerms = {}
 
 /**
  * Admission control for the calls of one client. A client limits its requests in flight, so under
@@ -18,6 +46,8 @@ type CallKind = 'query' | 'write' | 'begin'
 export class CallAdmission {
   readonly #clock: Clock
   readonly #admission: Admission
+  /** The calls that are refused together share their error, because each takes a stack trace. */
+  readonly #refusals = new Map<string, QuorumliteError>()
   #refusalDelay: Promise<void> | undefined
 
   constructor(clock: Clock) {
@@ -36,34 +66,82 @@ export class CallAdmission {
     database: string,
     deadline: Deadline,
     work: () => Promise<T>,
+    { timeoutMs = deadline.remainingMs, isExempt = false, keep }: CallTerms = DEFAULT_TERMS,
   ): Promise<T> {
     if (deadline.reason) return work()
-    const shed = (): void => deadline.end(overloaded(database, true))
-    const call = this.#admission.enter(`${kind} ${database}`, deadline.remainingMs, 1, shed)
-    if (!call) {
-      await (this.#refusalDelay ??= this.#delay())
-      throw refusal(kind, database)
+    const shed = (): void => {
+      if (deadline.isSheddable) deadline.end(this.#refusal('query', database))
     }
-    let isServed = true
+    const call = this.#admission.enter(`${kind} ${database}`, { timeoutMs, isExempt, shed })
+    if (!call) {
+      const error = this.#refusal(kind, database)
+      await this.#refusalDelay
+      throw error
+    }
+    deadline.isSheddable = !isExempt
     try {
-      return await work()
+      const result = await work()
+      if (keep) keep(call)
+      else this.#admission.leave(call, true, isAbandoned(deadline))
+      return result
     } catch (error) {
       const isRefused = isRefusalOfNode(error)
-      isServed = !isRefused && !deadline.reason && !(error as QuorumliteError).retryable
-      throw isRefused ? refusal(kind, database) : error
-    } finally {
+      const isServed = !isRefused && !deadline.reason && !(error as QuorumliteError).retryable
       this.#admission.leave(call, isServed, isAbandoned(deadline))
+      throw isRefused ? this.#refusal(kind, database) : error
+    } finally {
+      deadline.isSheddable = false
     }
+  }
+
+  /** @param isExempt whether an earlier attempt of the same transaction was admitted */
+  transaction(
+    mode: {
+      readonly database: string
+      readonly readOnly: boolean
+      readonly concurrent?: boolean | undefined
+    },
+    isExempt: boolean,
+  ): TransactionAdmission {
+    const admission = this.#admission
+    const kind = mode.readOnly ? 'query' : mode.concurrent ? 'concurrent' : 'begin'
+    let kept: AdmittedCall | undefined
+    const keep =
+      kind === 'begin' ? undefined : (call: AdmittedCall) => admission.suspend((kept = call))
+    return {
+      begin: (deadline, work) => this.run(kind, mode.database, deadline, work, { isExempt, keep }),
+      during(wait) {
+        const call = kept
+        if (!call) return wait
+        admission.resume(call)
+        return wait.finally(() => admission.suspend(call))
+      },
+      end({ code, cause }) {
+        const why =
+          code === 'TRANSACTION_LOST' ? (cause as QuorumliteError | undefined)?.code : code
+        const isGivenUp = ABANDONED_CODES.has(why)
+        if (kept) admission.leave(kept, !isGivenUp && code !== 'TRANSACTION_LOST', isGivenUp)
+      },
+    }
+  }
+
+  #refusal(kind: CallKind, database: string): QuorumliteError {
+    const key = `${kind} ${database}`
+    const error = this.#refusals.get(key) ?? refusal(kind, database)
+    this.#refusals.set(key, error)
+    this.#refusalDelay ??= this.#delay()
+    return error
   }
 
   async #delay(): Promise<void> {
     await sleep(this.#clock, REFUSAL_DELAY_MS)
     this.#refusalDelay = undefined
+    this.#refusals.clear()
   }
 }
 
 function isAbandoned({ reason }: Deadline): boolean {
-  return reason?.code === 'TIMEOUT' || reason?.code === 'ABORTED'
+  return reason !== undefined && ABANDONED_CODES.has(reason.code)
 }
 
 /** A write fails with the node's error only if no attempt can still run. */

@@ -22,6 +22,8 @@ export class Deadline implements Disposable {
   readonly clock: Clock
   /** Sent with each request of the operation. */
   readonly forwardedFor: string | undefined
+  /** Whether admission control may still refuse the operation, also on a node. */
+  isSheddable = false
   readonly #timeoutMs: number
   #atMs: number
   readonly #listeners = new Listeners()

@@ -52,6 +52,7 @@ export async function beginOnNode(
   const { readOnly } = mode
   const attach = toAttachments(options)
   const request = Object.assign({}, mode, reads.requirement(options), attach && { attach })
+  if (deadline.isSheddable) Object.assign(request, { sheddable: true })
   if (!readOnly || options.consistency !== 'stale') deadline.endWith(majority.calls)
   const send = (to: NodeConnection): Promise<NodeTransaction> =>
     sendBegin(cluster, to, request, attempt)

@@ -6,6 +6,7 @@ import {
 } from '@quorumlite/wire'
 import assert from 'node:assert'
 import { callError } from '../api/call-error.ts'
+import type { TransactionAdmission } from '../connections/call-admission.ts'
 import { Deadline } from '../timing/deadline.ts'
 import { type CallSpan, traced } from '../tracing/open-telemetry-tracer.ts'
 import { MovingTransaction } from './moving-transaction.ts'
@@ -29,6 +30,7 @@ import type { WriteLockTicket } from './write-lock-ticket.ts'
 export interface TransactionContext extends LevelContext, MovingContext {
   readonly database: string
   readonly queues: WriteLockQueues
+  readonly admission: TransactionAdmission
   readonly begin: (deadline: Deadline) => Promise<Beginning>
 }
 
@@ -51,6 +53,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   constructor(context: TransactionContext) {
     super(context)
     this.#context = context
+    this.queue.onEnd(() => context.admission.end(this.ended!))
   }
 
   get ticket(): WriteLockTicket | undefined {
@@ -174,7 +177,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     try {
       const span = this.#context.tracer.startStatement('COMMIT')
       span?.setSlowPath(this.#begun.state.slowPath)
-      await traced(span, this.#begun.end('commit'))
+      await traced(span, this.#context.admission.during(this.#begun.end('commit')))
       this.queue.end(COMMITTED)
     } catch (error) {
       this.abandon(toQuorumliteError(error))
@@ -240,7 +243,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     const { begun } = this
     span?.setSlowPath(begun.state.slowPath)
     try {
-      return await begun.send(statement, encoded, deadline)
+      return await this.#context.admission.during(begun.send(statement, encoded, deadline))
     } catch (error) {
       throw this.#onFailure(begun, toQuorumliteError(error), deadline)
     }

@@ -72,7 +72,7 @@ export class TransactionRunner {
     const { retries = 0 } = options
     for (let losses = 0, conflicts = 0; ;) {
       const attempt = conflicts < CONFLICTS_MAX ? defaults : { ...defaults, concurrent: false }
-      const context = this.#contextOf(database, 'function', options, attempt, scope)
+      const context = this.#contextOf(database, 'function', options, attempt, scope, conflicts > 0)
       const tx = new InteractiveTransaction(context)
       try {
         return await runOnce(tx, work, context)
@@ -126,13 +126,10 @@ export class TransactionRunner {
     return Promise.all(names.flatMap((name) => this.queues.find(name)?.beforeRead() ?? []))
   }
 
-  /** A transaction is admitted once, at its first BEGIN. */
-  #admit(plan: Plan, deadline: Deadline): Promise<Beginning> {
-    const { database, readOnly, concurrent } = plan.mode
-    if (concurrent) return this.#begins.concurrent(plan, deadline)
-    const begin = (): Promise<Beginning> =>
-      readOnly ? this.#beginReadOnly(plan, deadline) : this.#begins.withWriteLock(plan, deadline)
-    return this.#options.admission.run(readOnly ? 'query' : 'begin', database, deadline, begin)
+  #begin(plan: Plan, deadline: Deadline): Promise<Beginning> {
+    if (plan.mode.concurrent) return this.#begins.concurrent(plan, deadline)
+    if (plan.mode.readOnly) return this.#beginReadOnly(plan, deadline)
+    return this.#begins.withWriteLock(plan, deadline)
   }
 
   #contextOf(
@@ -141,6 +138,7 @@ export class TransactionRunner {
     options: InternalBeginOptions,
     defaults: TransactionDefaults,
     scope: Deadline,
+    isAdmitted: boolean = false,
   ): TransactionContext {
     const { reads, clock } = this.#options
     const { readOnly = false, long = false } = options
@@ -153,6 +151,7 @@ export class TransactionRunner {
     const plan = planOf(database, kind, options, defaults)
     const { mode } = plan
     const begins = this.#begins
+    const admission = this.#options.admission.transaction(mode, isAdmitted)
     return {
       timeoutMs,
       format,
@@ -162,7 +161,12 @@ export class TransactionRunner {
       pragmas,
       concurrent,
       database,
-      begin: (deadline) => traced(tracer.startStatement('BEGIN'), this.#admit(plan, deadline)),
+      admission,
+      begin: (deadline) =>
+        traced(
+          tracer.startStatement('BEGIN'),
+          admission.begin(deadline, () => this.#begin(plan, deadline)),
+        ),
       beginAgain: (deadline, leftMs, isConcurrent) => {
         const again = { ...mode, durationMs: leftMs, concurrent: isConcurrent }
         return begins.onNode(plan, { mode: again, deadline, isMove: true })

@@ -1,7 +1,7 @@
 // The thread that serves clients also runs Raft. So all work for clients runs in time slices,
 // between which timers fire and messages of peers are read.
 
-import { type Clock, FairQueue } from '@quorumlite/runtime'
+import { type Clock, FairQueue, QUANTUM_MS } from '@quorumlite/runtime'
 import type { Channel } from '@quorumlite/transport'
 
 /**
@@ -9,11 +9,6 @@ import type { Channel } from '@quorumlite/transport'
  * several turns.
  */
 const SLICE_MS = 5
-/**
- * The length of one stream's quantum. It is a time instead of a number of requests, because
- * requests differ in cost by a factor of 1,000.
- */
-const QUANTUM_MS = 1
 /** A stream is not read while its waiting tasks hold more than this many bytes. */
 const BACKLOG_BYTES_MAX = 256 * 1024
 /** Each waiting task counts as this many bytes, in addition to its frame. */

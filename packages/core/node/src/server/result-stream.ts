@@ -5,6 +5,7 @@ import {
   CHUNK_CREDIT_MAX,
   QuorumliteError,
   failureToError,
+  overloaded,
   type ActivityWait,
   type ClientRequest,
   type LogPosition,
@@ -48,8 +49,10 @@ export class ResultStream {
    * level or for a slot.
    */
   #requestId: number | undefined
-  /** Starts the query when it gets a slot of `QuerySlots`. Undefined if the read needs no slot. */
-  #startInSlot: (() => void) | undefined
+  /** Withdraws the query from `QuerySlots`. Undefined if it has not had to wait for a slot. */
+  #withdraw: (() => boolean) | undefined
+  /** Ends the wait that admission control counts. */
+  #onFirstRows: (() => void) | undefined
   #isCancelled = false
   #isRecent = false
   #hasFailed = false
@@ -118,7 +121,7 @@ export class ResultStream {
   interrupt(error: QuorumliteError): void {
     this.#isCancelled = true
     if (this.#requestId !== undefined) this.#replica.sql.interrupt(this.#requestId)
-    else if (this.#startInSlot) this.#slots.withdraw(this.#startInSlot)
+    else this.#withdraw?.()
     this.fail(error)
   }
 
@@ -145,7 +148,7 @@ export class ResultStream {
   cancel(): void {
     this.#isCancelled = true
     if (this.#requestId !== undefined) this.#replica.sql.cancel(this.#requestId)
-    else if (this.#startInSlot && this.#slots.withdraw(this.#startInSlot)) this.fail(cancelled())
+    else if (this.#withdraw?.()) this.fail(cancelled())
   }
 
   /**
@@ -153,7 +156,7 @@ export class ResultStream {
    * because it can move to another node. Any other read fails only when this node is stalled.
    */
   onBlocked(error: QuorumliteError): void {
-    if (this.#requestId === undefined && !this.#startInSlot) return
+    if (this.#requestId === undefined && !this.#withdraw) return
     if (this.#origin && error.code !== 'NODE_STALLED') return
     this.fail(error)
     this.cancel()
@@ -170,15 +173,21 @@ export class ResultStream {
     }
     if (this.#clientGrantsCredit) {
       this.#countAsOpen(database)
+      this.#onFirstRows = this.#admit(request)
       return this.#queryWorker(database, statement, attach)
     }
-    this.#quotas.admission.admit('query', request.database, this.#timeoutMs, this.#responder)
-    this.#startInSlot = () => {
+    this.#admit(request)
+    this.#withdraw = this.#slots.acquire(() => {
       const release = (): void => this.#slots.release(database)
       this.#responder.whenAnswered(() => this.#responder.stream.whenDrained(release))
       this.#queryWorker(database, statement, attach)
-    }
-    this.#slots.acquire(this.#startInSlot, database)
+    }, database)
+  }
+
+  #admit({ database }: QueryRequest): () => void {
+    return this.#quotas.admission.admit('query', database, this.#timeoutMs, this.#responder, () => {
+      if (!this.#origin) this.interrupt(overloaded(database, false))
+    })
   }
 
   /**
@@ -202,6 +211,7 @@ export class ResultStream {
     this.#requestId = sql.ask(attach ? { ...command, attach } : command, (report) => {
       if (report.kind === 'refused') return this.fail(failureToError(report.failure))
       if (report.kind !== 'rows') return
+      this.#onFirstRows?.()
       const { columns, columnTypes, rowCount, cells, last } = report
       if (last && !attach) reader.noteAnswered(statement)
       const rows = {

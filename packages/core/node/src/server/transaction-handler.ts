@@ -274,6 +274,8 @@ export class TransactionHandler {
     const reserve = this.#keysToReserve(request)
     const allowsCache = hasRole(this.#login.principal, 'admin', name)
     const cache = allowsCache ? request.cache : undefined
+    const kind = readOnly ? 'query' : concurrent ? 'concurrent' : 'begin'
+    if (request.sheddable) this.#quotas.admission.admit(kind, name, timeoutMs, responder)
     if (readOnly) this.#quotas.openReads.acquire(this.#stream, 1, database)
     else this.#admitWriter(database, concurrent)
     const basis = readOnly ? undefined : { term: writes.term, database }

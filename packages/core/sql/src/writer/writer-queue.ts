@@ -71,6 +71,9 @@ const SHORT_WRITE_BYTES_MAX = 1024 * 1024
 /**
  * The requests that wait for one writer, in a deficit round robin. They run in order of arrival
  * until the writer has to pause, which ends a quantum. Accounts with a deficit are not served.
+ *
+ * It is not a `FairQueue`, which orders by account: group commit needs the order of arrival across
+ * accounts, and looks ahead in it, splits tasks and puts them back.
  */
 export class WriterQueue {
   readonly #scheduler: Scheduler

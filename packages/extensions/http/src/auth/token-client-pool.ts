@@ -117,7 +117,7 @@ export class TokenClientPool {
       const end = (error?: Error): void => {
         timer.cancel()
         listener[Symbol.dispose]()
-        this.#waiting.remove(path, end)
+        this.#waiting.remove(place)
         if (error) reject(error)
         else resolve()
       }
@@ -125,7 +125,7 @@ export class TokenClientPool {
         end(tooMany('too many pending logins from this address')),
       )
       const listener = onAbort(signal, () => end(gone()))
-      this.#waiting.add(path, end)
+      const place = this.#waiting.add(path, end)
     })
   }
 

@@ -155,12 +155,15 @@ export class Connection implements Carrier, Holder {
   #onClosed(): void {
     this.#waiting.length = 0
     this.holding.close()
-    this.#closed.abort()
+    this.#closed.abort(DISCONNECTED)
     // A pipelined response that waits behind the response of another handler of the server gets no
     // 'close' event, so its wait is ended here.
     this.#onResponseEnd?.()
   }
 }
+
+/** Shared, because creating the default reason takes as long as refusing a request. */
+const DISCONNECTED = new DOMException('the client disconnected', 'AbortError')
 
 /**
  * Estimates the memory of the URL and the headers. Each header is two strings and a property of an

@@ -75,17 +75,15 @@ export class ReaderSlots {
   take(database: Holding, user: Holding, signal: AbortSignal): Promise<void> {
     const path = [database.path[0]!, user.path[0]!]
     return new Promise((resolve) => {
-      let isGranted = false
       const grant = (): void => {
-        isGranted = true
         this.#free--
         resolve()
       }
-      if (this.#free > 0) grant()
-      else this.#waiting.add(path, grant)
+      const place = this.#free > 0 ? undefined : this.#waiting.add(path, grant)
+      if (!place) grant()
       onAbort(signal, () => {
         resolve()
-        if (!isGranted) return this.#waiting.remove(path, grant)
+        if (place && this.#waiting.remove(place)) return
         this.#free++
         this.#waiting.take()?.()
       })

@@ -1,3 +1,4 @@
+import { FairQueue } from '@quorumlite/runtime'
 import { Quota } from './quota.ts'
 
 /**
@@ -15,32 +16,37 @@ const USER = { id: 0, principal: 0 }
 
 /**
  * Limits the running queries of one client stream, because each holds a connection, a snapshot and
- * some chunks. Further queries wait in order. The same number of slots again is reserved for
+ * some chunks. Further queries wait, and their databases take turns. The same number of slots again is reserved for
  * databases that have less than their share, so that long queries of one database do not stop the
  * queries of the others.
  */
 export class QuerySlots {
-  /** The `start` function of each waiting query, with the id of its database. */
-  readonly #waiting = new Map<() => void, number>()
+  /** The `start` function of each waiting query, under the id of its database. */
+  readonly #waiting = new FairQueue<() => void>(false)
   readonly #running = new Quota(LIMITS, 'queries', { description: 'queries', hasShares: true })
 
-  /** Calls `start` as soon as a slot is free. The slot is taken until `release`. */
-  acquire(start: () => void, database: number): void {
-    if (!this.#running.hasRoom(USER, 1, database)) return void this.#waiting.set(start, database)
-    this.#running.add(USER, 1, database)
-    start()
-  }
-
-  /** Removes a waiting query. Returns false if `start` was not waiting. */
-  withdraw(start: () => void): boolean {
-    return this.#waiting.delete(start)
-  }
-
-  release(released: number): void {
-    this.#running.release(USER, 1, released)
-    for (const [start, database] of this.#waiting) {
-      if (this.#running.hasRoom(USER, 1, database) && this.withdraw(start))
-        return this.acquire(start, database)
+  /**
+   * Calls `start` as soon as a slot is free. The slot is taken until `release`. If the query has to
+   * wait, returns a function that withdraws it, unless it has started, and returns whether it did.
+   */
+  acquire(start: () => void, database: number): (() => boolean) | undefined {
+    const run = (): void => {
+      this.#running.add(USER, 1, database)
+      start()
     }
+    if (this.#hasRoom(database)) {
+      run()
+      return undefined
+    }
+    const place = this.#waiting.add([database], run)
+    return () => this.#waiting.remove(place)
   }
+
+  release(database: number): void {
+    this.#running.release(USER, 1, database)
+    this.#waiting.take(this.#hasRoom)?.()
+  }
+
+  readonly #hasRoom = (database: unknown): boolean =>
+    this.#running.hasRoom(USER, 1, database as number)
 }
