@@ -1,4 +1,4 @@
-import { changes, disableChanges, enableChanges, liveQuery } from '@quorumlite/feed'
+import { disableChanges, enableChanges, liveQuery } from '@quorumlite/feed'
 import { READABLE_COLUMNS_SQL, type QuorumliteError } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { startTenants } from './tenants.ts'
@@ -154,7 +154,6 @@ test('every way to run SQL is checked, and all other access to the data is close
   const closed = {
     clone: bi.query('select name from c.users', [], { attach: { c: 'copy' } }),
     export: bi.export().head(),
-    feed: changes(bi)[Symbol.asyncIterator]().next(),
     migration: bi.execute('delete from t', [], { migration: true }),
     foreignKeys: bi.execute('delete from t', [], { foreignKeysOff: true }),
     grant: bi

@@ -2,10 +2,11 @@ import { readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync
 import { join } from 'node:path'
 import { createSeededRandom, sleep } from '@quorumlite/runtime'
 import { clusterOf } from '@quorumlite/cluster'
+import { READABLE_COLUMNS_SQL } from '@quorumlite/wire'
 import { disableChanges, enableChanges, trimChanges } from 'quorumlite/changes'
 import { beforeEach, expect, test } from 'vitest'
 import { directoryForTest } from '../../support/directories.ts'
-import { RandomSql } from '../../support/random-sql.ts'
+import { quote, RandomSql, TABLES_SQL } from '../../support/random-sql.ts'
 import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
 import { useSharedCluster } from '../../support/shared-cluster.ts'
@@ -266,4 +267,107 @@ test('losing the role erases the file and its WAL, as soon as a long reader lets
     await access.revokeToken(id)
     expect(await replica.failed).toMatchObject({ code: 'AUTHENTICATION_FAILED' })
     expect(await contentsOf(path)).toEqual(await contentsOf(db))
+  }))
+
+test('the file has exactly the granted columns, through a rebuild and changes of the grants', () =>
+  run(async ({ cluster, client, db }) => {
+    const columns = `(id integer primary key, name text unique, email text, password text check (password <> name),
+      hint as (substr(password, 1, 2)) stored, strength as (length(password)))`
+    await db.execute(`create table users ${columns}; create index by_email on users (email);
+      create index by_password on users (password, id); create table session (token text primary key, user);
+      create table post (id integer primary key, author references users, token references session);
+      create view names as select name from users;
+      insert into users values (1, 'ada', 'ada@example.com', 'SECRET'); insert into session values ('SECRET', 1);
+      insert into post values (1, 1, null)`)
+    await enableChanges(db)
+    const { access } = clusterOf(client)
+    const grant = (table: string, names?: string[]) =>
+      access.grant('analyst', 'read', db.name, { table, columns: names })
+    await grant('users', ['id', 'name', 'email', 'hint', 'strength'])
+    await Promise.all([grant('session', ['user']), grant('post'), grant('names')])
+    const { token } = await access.createToken('analyst')
+    await using bi = await cluster.connecting({ secret: undefined, token, database: db.name })
+    await using replica = await replicate(bi, path)
+    await db.execute(
+      "update users set password = 'SECRET 2', name = 'Ada'; alter table users add column later",
+    )
+    await replica.catchUp()
+    using reader = openFile(path)
+    expect(reader.all('select * from users')).toEqual([
+      { id: 1, name: 'Ada', email: 'ada@example.com', hint: 'SE' },
+    ])
+    expect((await contentsOf(path)).schema).toEqual([
+      'CREATE INDEX by_email on users (email)',
+      'CREATE TABLE post (id integer primary key, author references users, token)',
+      'CREATE TABLE users (id integer primary key, name text unique, email text, hint)',
+    ])
+    expect(replica.status.omitted.map(({ type, name }) => `${type} ${name}`)).toEqual([
+      'table session',
+      'view names',
+      'constraint users.hint GENERATED',
+      'column users.strength',
+      'constraint post.token FOREIGN KEY',
+      'index by_password',
+    ])
+    expect(reader.all(`select "table", "to" from pragma_foreign_key_list('post')`)).toEqual([
+      { table: 'users', to: 'id' },
+    ])
+    expect([isOnDisk(path, 'SECRET'), replica.warned('reload')]).toEqual([false, []])
+
+    const rebuild = `create table rebuilt ${columns}; insert into rebuilt select id, name, email, password from users;
+      drop view names; drop table users; alter table rebuilt rename to users`
+    await db.batch(rebuild.split(';'), { migration: true })
+    await replica.catchUp()
+    expect(isOnDisk(path, 'ada@example.com')).toBe(true)
+    await access.revokeGrant('analyst', db.name, { table: 'users', columns: ['email'] })
+    await replica.catchUp()
+    expect(reader.all('select * from users')).toEqual([{ id: 1, name: 'Ada', hint: 'SE' }])
+    expect(isOnDisk(path, 'ada@example.com')).toBe(false)
+
+    await disableChanges(db)
+    await access.revokeGrant('analyst', db.name, { table: 'users', columns: ['name'] })
+    await expect(replica.catchUp()).rejects.toMatchObject({ code: 'CHANGES_NOT_ENABLED' })
+    expect(isOnDisk(path, 'Ada')).toBe(false)
+  }))
+
+test('with table grants, the file equals the readable columns after random SQL', () =>
+  run(async ({ cluster, client, db }) => {
+    const random = createSeededRandom(SEED)
+    const sql = new RandomSql(random, { schemaChanges: 0.25 })
+    const { access } = clusterOf(client)
+    await db.execute(NOTES)
+    await enableChanges(db, { bytesMax: 32 << 10 })
+    await access.grant('random', 'read', db.name, { table: 'note' })
+    const { token } = await access.createToken('random')
+    await using bi = await cluster.connecting({ secret: undefined, token, database: db.name })
+    await using replica = await replicate(bi, path)
+    for (let round = 0; round < scaled(8, { nightly: 200 }); round++) {
+      for (const { name: table, columns: all } of round % 4 === 1
+        ? await db.query(TABLES_SQL)
+        : []) {
+        const columns = JSON.parse(all).filter((_, i) => i === 0 || random.next() < 0.7)
+        await access.grant('random', 'read', db.name, { table, columns })
+      }
+      for (let i = 0; i < 8; i++) await sql.run(db)
+      await replica.catchUp()
+      const readable = await bi.query(READABLE_COLUMNS_SQL)
+      const tables = [...new Set(readable.map(({ table }) => table))]
+      const omitted = replica.status.omitted.filter(({ type }) => type === 'table')
+      const copied = tables.filter((table) => !omitted.some(({ name }) => name === table))
+      const inFile = queryFile(path, TABLES_SQL).filter(
+        ({ name }) => !/^_quorumlite/.test(name as string),
+      )
+      expect(inFile.map(({ name }) => name)).toEqual(expect.arrayContaining(copied))
+      expect(inFile.length).toBe(copied.length)
+      for (const { name, columns: json } of inFile as { name: string; columns: string }[]) {
+        const columns = readable.filter(({ table }) => table === name).map(({ column }) => column)
+        expect(JSON.parse(json)).toEqual(columns)
+        const values = columns.map((it) => `typeof(${quote(it)}) || hex(${quote(it)})`)
+        const select = `select ${values.join(" || ',' || ")} as row from ${quote(name)} order by 1`
+        expect(queryFile(path, select)).toEqual([...(await bi.query(select))])
+      }
+    }
+    expect(
+      replica.warned('reload').filter((it) => !it.includes('invalid change feed cursor')),
+    ).toEqual([])
   }))

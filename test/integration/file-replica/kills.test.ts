@@ -52,7 +52,9 @@ test.skipIf(!hasReaders)(
     const db = await cluster.connect()
     await db.execute(SCHEMA)
     await enableChanges(db)
-    await clusterOf(db).access.grant('bi', 'read', 'main')
+    // With table grants, the node also has to filter the feed.
+    for (const table of ['account', 'transfer'])
+      await clusterOf(db).access.grant('bi', 'read', 'main', { table })
     const { token } = await clusterOf(db).access.createToken('bi')
     const path = join(cluster.directory, 'replica.db')
     const command = [MAIN, 'replica', path, '--connect', cluster.addresses.join()]

@@ -49,7 +49,10 @@ export async function contentsOf(source: Database | string) {
   using file = typeof source === 'string' ? openFile(source) : undefined
   const all = await sqliteContents(file ?? (source as Database))
   const { _quorumlite_replica: _, _quorumlite_omitted: __, sqlite_schema: schema, ...rows } = all
-  return { ...rows, schema: schema!.filter((sql) => !/^create trigger|_quorumlite_/i.test(sql)) }
+  const copied = schema!.filter((sql) => !/^create trigger|_quorumlite_/i.test(sql))
+  // The file names the parent column of each foreign key.
+  const implicit = (sql: string) => sql.replaceAll(/(?<=references [^(,]+)\("?\w+"?\)/g, '')
+  return { ...rows, schema: copied.map(implicit) }
 }
 
 /**

@@ -290,7 +290,7 @@ export const ERROR_CODES = {
   },
   REPLICA_FAILED: {
     retryable: false,
-    hint: 'Fix the reported problem. The file keeps its previous state. If it is damaged, stop the replica and delete the file, which is then loaded again.',
+    hint: 'Fix the reported problem. The file still has a state that the database had. If it is damaged, stop the replica and delete the file, which is then loaded again.',
   },
   DELIVERY_DELAYED: {
     retryable: true,

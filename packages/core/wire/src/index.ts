@@ -108,6 +108,7 @@ export * from './name-rules.ts'
 export { OneTimeStream } from './collections/one-time-stream.ts'
 export { SequentialIdMap } from './collections/sequential-id-map.ts'
 export * from './sql/change-format.ts'
+export * from './sql/feed-queries.ts'
 export * from './sql/foreign-key-check.ts'
 export * from './sql/schema-text.ts'
 export {

@@ -1,4 +1,5 @@
 import type { Database, OperationOptions } from '@quorumlite/client'
+import { originOf } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
 import { captureAllTables, refuseAutomaticFeed } from './capture/automatic-feed.ts'
 import { changes } from './change-stream.ts'
@@ -23,10 +24,11 @@ export async function* catchUp(
   db: Database,
   { after = 'snapshot', enable, onLost, ...call }: CatchUpOptions,
 ): AsyncGenerator<ChangeBatch, undefined> {
+  const background = originOf(db).background.database(db.name)
   for (;;) {
     try {
       // A feed never becomes automatic without a new history, so a valid cursor needs no check.
-      if (after === 'snapshot') await refuseAutomaticFeed(db, call)
+      if (after === 'snapshot') await refuseAutomaticFeed(background, call)
       return yield* changes(db, {
         after,
         follow: false,

@@ -121,8 +121,8 @@ const RULES: OptionRules<ChangesOptions> = {
 
 /**
  * Reads a database's change feed, which you must first enable with `enableChanges`. Requires the
- * `read` role. After a failover, the stream resumes on another node. It buffers about 2 MiB of
- * changes in the client, and none on the nodes.
+ * `read` role, or table grants, to which the feed is then limited. After a failover, the stream
+ * resumes on another node. It buffers about 2 MiB of changes in the client, and none on the nodes.
  *
  * @throws OptionError, or QuorumliteError INVALID_ARGUMENT if the cursor is malformed
  * @throws QuorumliteError during iteration: CURSOR_INVALID if the next changes have been deleted or

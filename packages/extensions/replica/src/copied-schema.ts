@@ -5,6 +5,7 @@ import type { ResetChange, SchemaChange, SchemaObject, TableInfo } from '@quorum
 import {
   firstTokens,
   firstWords,
+  foldName,
   type Omission,
   projectTable,
   quoteName,
@@ -12,6 +13,7 @@ import {
   type TableProjection,
   unquoteName,
 } from '@quorumlite/wire'
+import { withExplicitReferences } from './explicit-references.ts'
 import { fileErrorOf, type NativeConnection } from './native-sqlite.ts'
 
 export const STATUS_TABLE = '_quorumlite_replica'
@@ -22,6 +24,7 @@ const MENTIONS_RESERVED = new RegExp(`\\b(${STATUS_TABLE}|${OMITTED_TABLE})\\b`,
 const TABLES_SQL =
   "select name from main.sqlite_schema where type = 'table' and name not glob 'sqlite_*'"
 const COLUMNS_SQL = "select name, hidden from temp.pragma_table_xinfo(?, 'main') order by cid"
+const KEY_SQL = "select name from temp.pragma_table_info(?, 'main') where pk"
 const DEFINITION_SQL = "select sql from main.sqlite_schema where type = 'table' and name = ?"
 
 type CopiedColumns = ReadonlyMap<string, TableInfo['columns'][number]['generated']>
@@ -75,13 +78,14 @@ export class CopiedSchema {
   reset({ tables, schema }: ResetChange): Omission[] {
     this.dropAll()
     const captured = new Set(tables.map(({ name }) => name))
+    const keyOf = this.#keysWith(tables)
     this.#unbuilt = schema.filter(({ type }) => type === 'index')
     return schema
       .filter(({ type, name }) => type === 'table' && captured.has(name))
       .flatMap((table) =>
         this.#create('table', table, () => {
           const { sql, omitted } = this.#project(table.name, table.sql)
-          this.#run(sql)
+          this.#run(withExplicitReferences(sql, keyOf))
           return omitted
         }),
       )
@@ -103,7 +107,9 @@ export class CopiedSchema {
     for (const { before, after } of tables)
       if (before && !after) this.#run(`drop table if exists main.${quoteName(before.name)}`)
     const after = tables.find((it) => it.after)?.after
-    for (const sql of statements) {
+    const keyOf = this.#keysWith(after ? [after] : [])
+    for (const statement of statements) {
+      const sql = withExplicitReferences(statement, keyOf)
       const head = firstWords(sql, 2)
       // A stored definition has neither a schema name nor IF NOT EXISTS before the table's name.
       if (head === 'create table')
@@ -113,6 +119,14 @@ export class CopiedSchema {
       else if (head === 'create index' || head === 'create unique')
         this.#create('index', { name: '', sql }, () => this.#run(sql))
     }
+  }
+
+  /** Returns a function that finds the primary key of one of these tables, or of one in the file. */
+  #keysWith(tables: readonly TableInfo[]): (table: string) => readonly string[] {
+    const keys = new Map(tables.map(({ name, primaryKey }) => [foldName(name), primaryKey]))
+    const inFile = (table: string): string[] =>
+      (this.#connection.prepare(KEY_SQL).all(table) as { name: string }[]).map(({ name }) => name)
+    return (table) => keys.get(foldName(table)) ?? inFile(table)
   }
 
   #alter(sql: string, table: string): void {

@@ -50,9 +50,10 @@ export interface FileReplicaWarning {
    * - `reload`: the file's contents are being replaced with a new snapshot.
    * - `erased`: the token has lost access, so all tables were removed from the file.
    * - `blocked`: a reader's open transaction prevents the WAL from being emptied.
-   * - `failed`: the file could not be updated.
+   * - `failed`: the file could not be updated, and the replica retries.
+   * - `stopped`: the replica has stopped, and its `failed` promise has resolved.
    */
-  readonly kind: 'omitted' | 'reload' | 'erased' | 'blocked' | 'failed'
+  readonly kind: 'omitted' | 'reload' | 'erased' | 'blocked' | 'failed' | 'stopped'
   readonly message: string
   readonly error?: QuorumliteError | undefined
 }

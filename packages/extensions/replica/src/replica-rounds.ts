@@ -1,7 +1,7 @@
 // One round brings the file up to date with the commits made before it, or records why it could not.
 
 import type { Database, OperationOptions } from '@quorumlite/client'
-import type { Deadline } from '@quorumlite/client/internal'
+import { type Deadline, originOf } from '@quorumlite/client/internal'
 import { catchUp, mayPass, readFeedContents } from '@quorumlite/feed'
 import { type Omission, QuorumliteError, quoteName } from '@quorumlite/wire'
 import type { ClaimedFile } from './claim-file.ts'
@@ -27,7 +27,7 @@ export interface RoundsParts {
 /** A long backlog is committed in parts that take about this long, which a restart then keeps. */
 const TRANSACTION_MS = 1000
 /** The feed does not report new objects that it does not capture, so they are listed this often. */
-const OMISSIONS_MS = 30_000
+const OMISSIONS_MS = 10_000
 const RELOADS_MAX = 3
 
 /** The file could not take a change, although nothing is wrong with its disk. */
@@ -38,9 +38,13 @@ export class ReplicaRounds {
   readonly #file: ReplicaFile
   readonly #wal: WalTruncation
   readonly #call: OperationOptions
+  /** Its reads leave a TIMELINE_CHANGED error for the application's own next call. */
+  readonly #background: Database
   #rows = 0
   #omitted: readonly Omission[] = []
   #omissionsDueMs = -Infinity
+  /** The last schema that was built in memory, as JSON, and what had to be left out of it. */
+  #built: { readonly json: string; readonly omitted: readonly Omission[] } | undefined
   #error: QuorumliteError | undefined
   #isBlocked = false
 
@@ -48,6 +52,7 @@ export class ReplicaRounds {
     this.#parts = parts
     this.#file = new ReplicaFile(parts.claimed, parts.db.name)
     this.#wal = new WalTruncation(parts.claimed)
+    this.#background = originOf(parts.db).background.database(parts.db.name)
     const abort = new AbortController()
     parts.deadline.onEnd(() => abort.abort())
     this.#call = { signal: abort.signal }
@@ -58,6 +63,11 @@ export class ReplicaRounds {
     const syncedAt = synced_at === null ? undefined : new Date(synced_at)
     const lagMs = syncedAt && Math.max(0, this.#parts.deadline.clock.wallMs() - syncedAt.getTime())
     return { syncedAt, lagMs, rows: this.#rows, omitted: this.#omitted, error: this.#error }
+  }
+
+  /** Makes the next round list what is omitted, even if that is not due yet. */
+  expireOmissions(): void {
+    this.#omissionsDueMs = -Infinity
   }
 
   /** Resolves with the error if the round has failed. Throws if the replica cannot go on. */
@@ -150,11 +160,14 @@ export class ReplicaRounds {
 
   /** Builds the current schema in memory, to see what this SQLite does not accept. */
   async #findOmissions(): Promise<Omission[]> {
-    const { reset, omitted } = await readFeedContents(this.#parts.db, this.#call)
+    const { reset, omitted } = await readFeedContents(this.#background, this.#call)
+    const json = JSON.stringify(reset)
+    if (json === this.#built?.json) return [...omitted, ...this.#built.omitted]
     const scratch = this.#parts.open(':memory:')
     try {
       const schema = new CopiedSchema(scratch)
-      return [...omitted, ...schema.reset(reset), ...schema.buildIndexes()]
+      this.#built = { json, omitted: [...schema.reset(reset), ...schema.buildIndexes()] }
+      return [...omitted, ...this.#built.omitted]
     } finally {
       scratch.close()
     }
@@ -186,7 +199,7 @@ export class ReplicaRounds {
       const columns = [...schema.columnsOf(table).keys()].map(quoteName).join(', ')
       const sql = `select ${columns} from main.${quoteName(table)} limit 0`
       try {
-        await this.#parts.db.query(sql, [], this.#call)
+        await this.#background.query(sql, [], this.#call)
       } catch (error) {
         if ((error as QuorumliteError).code === 'PERMISSION_DENIED') return true
         // A table may have been dropped. After any other error, the next round asks again.
@@ -234,7 +247,8 @@ function describe({ type, name, reason }: Omission): string {
 }
 
 /** Whether the client cannot recover from an error. An administrator can resolve any other. */
-function isFinal({ code }: QuorumliteError): boolean {
+function isFinal({ code, retryable }: QuorumliteError): boolean {
+  if (code === 'WRONG_TIMELINE') return !retryable
   return /^(CLOSED|AUTHENTICATION_FAILED|WRONG_CLUSTER|PROTOCOL_VERSION)$/.test(code)
 }
 

@@ -96,7 +96,7 @@ class RunningReplica implements FileReplica {
       failure.resolve(error)
       // CLOSED deserves no warning: a service closes its client when it stops.
       if (error.code === 'CLOSED') return
-      rounds.warn({ kind: 'failed', message: `the replica has stopped: ${error.message}`, error })
+      rounds.warn({ kind: 'stopped', message: `the replica has stopped: ${error.message}`, error })
     })
   }
 
@@ -135,6 +135,7 @@ class RunningReplica implements FileReplica {
       else await deadline.sleep(backoffMs(failures, RETRY_BACKOFF))
       this.#hasNews = false
       const waiters = [...this.#waiters]
+      if (waiters.length > 0) this.#rounds.expireOmissions()
       const error = await this.#rounds.run()
       // The feed's reader has already waited out its own timeout during an outage.
       failures = !error ? 0 : mayPass(error) ? 1 : failures + 1

@@ -36,7 +36,8 @@ token may read. The change feed must be enabled. See docs/guides/file-replica.md
         signal,
         onProgress: ({ syncedAt, rows }) =>
           void (syncedAt ?? io.progress(`loading ${database}: ${counted(rows, 'row')}`)),
-        onWarning: ({ message }) => io.err(`quorumlite: ${printable(message)}`),
+        onWarning: ({ kind, message }) =>
+          void (kind === 'stopped' || io.err(`quorumlite: ${printable(message)}`)),
       })
       const stopped = new AbortController()
       void replica.failed.then((error) => {

@@ -11,6 +11,7 @@ import type { ConnectionBudget, ConnectionOwner } from '../execution/connection-
 import { PrivateConnections } from '../execution/private-connections.ts'
 import { BudgetedConnection, type BudgetedRows } from './budgeted-connection.ts'
 import { BudgetedTransactions } from './budgeted-transactions.ts'
+import { isFilteredFeedQuery } from './filtered-feed/answer-feed-query.ts'
 import { ThreadBudget, type ThreadBudgetOptions } from './thread-budget.ts'
 
 /** The memory for the connections of concurrent transactions. */
@@ -57,7 +58,7 @@ export class BudgetedReader {
     statement: Statement,
     principal?: number,
   ): BudgetedRows | SlowPath {
-    if (statement.describe) return 'option'
+    if (statement.describe || isFilteredFeedQuery(statement)) return 'option'
     if (statement.parameters.cells.length > this.#budget.bytesMax) return 'large_request'
     const { statements } = this.#budget
     statements?.beginRequest(database, principal)

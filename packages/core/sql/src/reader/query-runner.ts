@@ -16,6 +16,7 @@ import { areNamesShort, namesTooLong, transferable } from '../execution/result-e
 import { failure, toStatementFailure, writesRefused } from '../execution/errors.ts'
 import { bindParameters, prepareOne } from '../execution/prepare-and-run.ts'
 import type { RequestOwner, RowsReport, TransactionTime } from '../protocol/request-messages.ts'
+import { answerFeedQuery, isFilteredFeedQuery } from './filtered-feed/answer-feed-query.ts'
 import { readerTimeLimit } from './read-time.ts'
 import type { OpenSnapshot, ReadServices } from './snapshot-registry.ts'
 
@@ -57,7 +58,7 @@ export class QueryRunner {
         this.#describe(requestId, index, connection, text)
         return pool.release(connection)
       }
-      const statement = prepareQuery(connection, text)
+      const statement = prepareQuery(connection, answerFeedQuery(connection, text))
       if (isOfClient(owner)) statement.observeRun()
       const hasTypes = text.columnTypes === true
       const stepped = { requestId, index, owner, statement, hasTypes }
@@ -90,6 +91,7 @@ export class QueryRunner {
     text: StatementText,
     owner: RequestOwner,
   ): boolean {
+    if (isFilteredFeedQuery(text)) return false
     const { statements } = this.#services.running
     statements.beginRequest(owner.database, owner.principal)
     statements.beginAttempt()

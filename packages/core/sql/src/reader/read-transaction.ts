@@ -9,6 +9,7 @@ import type { SharedSnapshot } from '../protocol/messages.ts'
 import type { BeginCommand, RequestOwner, TransactionTime } from '../protocol/request-messages.ts'
 import { beginSnapshot } from './begin-snapshot.ts'
 import type { ConnectionSource } from './connection-pool.ts'
+import { answerFeedQuery } from './filtered-feed/answer-feed-query.ts'
 import { raisedTimeOf, readerTimeLimit } from './read-time.ts'
 import type { OpenSnapshot, ReadableStore, ReadServices } from './snapshot-registry.ts'
 
@@ -88,7 +89,7 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
       const limit = readerTimeLimit(limits, raised)
       this.#services.setTimeLimit?.(limit)
       const timer = new RequestTimer(scheduler.clock, running, limit)
-      const rows = this.#runner.step(statement, budget, timer)
+      const rows = this.#runner.step(answerFeedQuery(this.#connection, statement), budget, timer)
       const result = encodeStepped(rows, budget)
       running.end()
       report({ kind: 'stepped', requestId, result }, transferable(result))

@@ -94,6 +94,12 @@ export function projectTable(table: string, sql: string, rules: ProjectionRules)
   return { sql: text.trimEnd(), columns, omitted }
 }
 
+/** Whether a CREATE INDEX statement may use one of these columns, which are in lower case. */
+export function indexMentions(sql: string, columns: ReadonlySet<string>): boolean {
+  const tokens = codeOf(sql)
+  return mentions(tokens.slice(tokens.findIndex(({ text }) => text === '(')), columns)
+}
+
 function problemOf(
   clause: readonly Term[],
   removed: ReadonlySet<string>,
@@ -103,7 +109,8 @@ function problemOf(
   const references = clause.findIndex(({ word }) => word === 'references')
   const group = clause.find(({ word }, i) => word === '(' && (references < 0 || i < references))
   const kind = kindOf(clause)
-  if (group && kind !== 'DEFAULT' && mentions(group.tokens, removed)) return NEEDS_HIDDEN_COLUMN
+  if (group && !/^(DEFAULT|PRIMARY)$/.test(kind) && mentions(group.tokens, removed))
+    return NEEDS_HIDDEN_COLUMN
   if (group && /^(CHECK|DEFAULT|GENERATED)$/.test(kind))
     return rules.problemOf?.(textOf([group]), columns)
   if (references < 0 || !rules.mayReference) return undefined

@@ -1,5 +1,12 @@
 import type { Transaction } from '@quorumlite/client'
-import { capturedBy, QuorumliteError, type SqlValue, toStoredTable } from '@quorumlite/wire'
+import {
+  capturedBy,
+  FEED_FILTER_SQL,
+  type FilteredFeed,
+  QuorumliteError,
+  type SqlValue,
+  toStoredTable,
+} from '@quorumlite/wire'
 import type { TableInfo } from '../change-types.ts'
 import { toTableInfo } from './decode-changes.ts'
 import { readSettings } from './stored-cursors.ts'
@@ -17,23 +24,32 @@ const TABLES = `select t.name, t.wr,
   from temp.pragma_table_list t where t.schema = 'main' and t.type = 'table' order by t.name`
 
 /**
- * Returns the tables that the feed captures, as a transaction sees them.
+ * Returns the tables that the feed captures, as a transaction sees them. For a principal with table
+ * grants, these are the tables of the node's `filter`.
  *
  * @throws QuorumliteError CHANGES_NOT_ENABLED
  */
-export async function readCapturedTables(tx: Pick<Transaction, 'query'>): Promise<TableInfo[]> {
+export async function readCapturedTables(
+  tx: Pick<Transaction, 'query'>,
+): Promise<{ tables: TableInfo[]; filter?: FilteredFeed }> {
   const settings = await readSettings(tx)
   if (!settings)
     throw new QuorumliteError(
       'CHANGES_NOT_ENABLED',
       'the change feed is not enabled for this database',
     )
+  const [row] = await tx.query<{ feed_filter: string | null }>(FEED_FILTER_SQL)
+  if (row!.feed_filter !== null) {
+    const filter = JSON.parse(row!.feed_filter) as FilteredFeed
+    return { tables: filter.tables.map(toTableInfo), filter }
+  }
   const captures = capturedBy(settings)
   const parse = (json: string): SqlValue[][] => JSON.parse(json) as SqlValue[][]
   const rows = await tx.query<{ name: string; wr: number; columns: string; indexes: string }>(
     TABLES,
   )
-  return rows
+  const tables = rows
     .filter(({ name }) => captures(name))
     .map((it) => toTableInfo(toStoredTable(it.name, !!it.wr, parse(it.columns), parse(it.indexes))))
+  return { tables }
 }

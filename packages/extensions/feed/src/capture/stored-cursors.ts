@@ -5,8 +5,8 @@ import type { Database, OperationOptions, QueryOptions, Transaction } from '@quo
 import { sendCaptureRequest } from '@quorumlite/client/internal'
 import {
   CAPTURE_SETTINGS_NAME,
-  CAPTURE_STATE_TABLE,
   type CaptureSettings,
+  FEED_STATE_SQL,
   QuorumliteError,
   STORED_CURSOR_PREFIX,
 } from '@quorumlite/wire'
@@ -64,10 +64,9 @@ async function readState(
   prefix: string,
   options: QueryOptions | undefined,
 ): Promise<Map<string, string>> {
-  const sql = `select name, value from main.${CAPTURE_STATE_TABLE} where name glob ?`
   try {
     const query = (from as Database).query<{ name: string; value: string }>(
-      sql,
+      FEED_STATE_SQL,
       [`${prefix}*`],
       options,
     )

@@ -1,7 +1,13 @@
 // The queries on the feed's table, and the check of a cursor.
 
 import type { Database, Transaction } from '@quorumlite/client'
-import { CHANGES_TABLE, type LogPosition, QuorumliteError } from '@quorumlite/wire'
+import {
+  CHANGES_TABLE,
+  FEED_HEAD_SQL,
+  FEED_PAGE_SQL,
+  type LogPosition,
+  QuorumliteError,
+} from '@quorumlite/wire'
 import type { Cursor } from '../change-types.ts'
 import { encodeFeedPosition, type FeedPosition } from './cursor-codec.ts'
 import type { SourceRead } from './retrying-source.ts'
@@ -33,32 +39,21 @@ interface StoredRow {
   readonly rows: Uint8Array | null
 }
 
-const PAGE_ROWS = 512
-const PAGE_BYTES = 1 << 20
-
-const FIELDS = 'history, number, tag, previous_tag, time, last'
-const HEAD_SQL = `select ${FIELDS}, null as rows from ${CHANGES_TABLE} where number = (select max(number) from ${CHANGES_TABLE})`
-/**
- * Selects the newest row, without its changes, and then a page of rows from `?1` on. It is one
- * statement, so that both come from the same snapshot.
- */
-const PAGE_SQL = `${HEAD_SQL} union all select * from (
-  select ${FIELDS}, rows from ${CHANGES_TABLE} where number >= ?1 and number < ?1 + ${PAGE_ROWS}
-    and bytes_before < (select bytes_before from ${CHANGES_TABLE} where number = ?1) + ${PAGE_BYTES}
-  order by number)`
-
 /** @throws QuorumliteError CHANGES_NOT_ENABLED */
 export async function readFeedHead(db: Database, options: SourceRead): Promise<FeedHead> {
   const rows = await orNotEnabled(
     db,
-    db.query<StoredRow>(HEAD_SQL, [], { ...options, integers: 'number' }),
+    db.query<StoredRow>(FEED_HEAD_SQL, [], { ...options, integers: 'number' }),
   )
   return toHead(rows[0]!, rows.position)
 }
 
 /** As `readFeedHead`, in a transaction of `db`. */
 export async function readFeedHeadIn(db: Database, tx: Transaction): Promise<FeedHead> {
-  const rows = await orNotEnabled(db, tx.query<StoredRow>(HEAD_SQL, [], { integers: 'number' }))
+  const rows = await orNotEnabled(
+    db,
+    tx.query<StoredRow>(FEED_HEAD_SQL, [], { integers: 'number' }),
+  )
   return toHead(rows[0]!, tx.position)
 }
 
@@ -76,7 +71,10 @@ export async function readFeedPage(
   const next = feedPosition.offset === undefined ? feedPosition.number + 1 : feedPosition.number
   const result = await orNotEnabled(
     db,
-    db.query<StoredRow>(PAGE_SQL, [next], { ...options, integers: 'number' }),
+    db.query<StoredRow>(FEED_PAGE_SQL, [next, feedPosition.tag], {
+      ...options,
+      integers: 'number',
+    }),
   )
   const [head, ...stored] = result as readonly StoredRow[] as [StoredRow, ...StoredRow[]]
   const [first] = stored
@@ -112,8 +110,8 @@ export interface FeedExtent {
 export async function readFeedExtent(db: Database): Promise<FeedExtent> {
   const sql = `select new.history, new.number, new.tag, old.time as oldestTimeMs, new.number - old.number + 1 as batches,
       new.bytes_before + length(new.rows) - old.bytes_before as bytes
-    from ${CHANGES_TABLE} old, ${CHANGES_TABLE} new
-    where old.number = (select min(number) from ${CHANGES_TABLE}) and new.number = (select max(number) from ${CHANGES_TABLE})`
+    from main.${CHANGES_TABLE} old, main.${CHANGES_TABLE} new
+    where old.number = (select min(number) from main.${CHANGES_TABLE}) and new.number = (select max(number) from main.${CHANGES_TABLE})`
   const [row] = await orNotEnabled(
     db,
     db.query<FeedPosition & FeedExtent>(sql, [], { integers: 'number' }),
@@ -134,7 +132,8 @@ function diverged({ name }: Database, what: string): QuorumliteError {
 function orNotEnabled<T>({ name }: Database, read: Promise<T>): Promise<T> {
   return read.catch((cause: unknown) => {
     const isMissing =
-      cause instanceof QuorumliteError && cause.message.includes(`no such table: ${CHANGES_TABLE}`)
+      cause instanceof QuorumliteError &&
+      cause.message.includes(`no such table: main.${CHANGES_TABLE}`)
     if (!isMissing) throw cause
     throw new QuorumliteError(
       'CHANGES_NOT_ENABLED',

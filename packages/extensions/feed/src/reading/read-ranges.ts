@@ -49,7 +49,9 @@ export async function readRanges(
   options: RangeOptions,
 ): Promise<CopyStep[]> {
   const { rowsMax, restarts, selection } = options
-  const tables = (await readCapturedTables(tx)).filter((it) => selection?.has(it.name) ?? true)
+  const tables = (await readCapturedTables(tx)).tables.filter(
+    (it) => selection?.has(it.name) ?? true,
+  )
   const existing = new Map(tables.map((it) => [it.name, it]))
   const { partial, waiting } = start
   const unread = [...existing.keys()].filter((name) => isUnread(start, name)).toSorted(compareNames)

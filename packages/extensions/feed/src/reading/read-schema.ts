@@ -1,5 +1,5 @@
 import type { Database, OperationOptions, Transaction } from '@quorumlite/client'
-import { type Omission, storedDefinition } from '@quorumlite/wire'
+import { notCaptured, type Omission, storedDefinition } from '@quorumlite/wire'
 import { readCapturedTables } from '../capture/captured-tables.ts'
 import { readSettings } from '../capture/stored-cursors.ts'
 import type { ResetChange, SchemaObject, TableInfo } from '../change-types.ts'
@@ -14,7 +14,7 @@ const SCHEMA_SQL = `select lower(type) as type, cast(name as text) as name,
   from sqlite_schema where sql <> ''
   order by case lower(type) when 'table' then 0 when 'index' then 1 when 'view' then 2 else 3 end, rowid`
 
-const RELATIONS_SQL = `select iif(type = 'virtual', 'virtual table', type) as type, name, null as reason
+const RELATIONS_SQL = `select iif(type = 'virtual', 'virtual table', type) as type, name
   from temp.pragma_table_list where schema = 'main' and type <> 'shadow'
     and name not like 'sqlite\\_%' escape '\\' order by name`
 
@@ -31,7 +31,14 @@ function withSafeSql(object: SchemaObject): SchemaObject {
 }
 
 export async function readReset(tx: Transaction): Promise<ResetChange> {
-  const tables = await readCapturedTables(tx)
+  return toReset(tx, await readCapturedTables(tx))
+}
+
+async function toReset(
+  tx: Transaction,
+  { tables, filter }: Awaited<ReturnType<typeof readCapturedTables>>,
+): Promise<ResetChange> {
+  if (filter) return { op: 'reset', tables, schema: filter.schema.map(withSafeSql) }
   const objects = await tx.query<SchemaObject>(SCHEMA_SQL)
   // Views and virtual tables are included only if all tables are captured. A feed of selected
   // tables does not report their later changes.
@@ -55,16 +62,13 @@ export function readFeedContents(
   options: OperationOptions,
 ): Promise<{ reset: ResetChange; omitted: Omission[] }> {
   const read = async (tx: Transaction): Promise<{ reset: ResetChange; omitted: Omission[] }> => {
-    const reset = await readReset(tx)
-    const captured = new Set(reset.tables.map(({ name }) => name))
-    type Relation = Omit<Omission, 'reason'> & { reason: string | null }
-    const omitted = (await tx.query<Relation>(RELATIONS_SQL))
-      .filter(({ type, name }) => type !== 'table' || !captured.has(name))
-      .map(({ type, name, reason }) => {
-        const usual =
-          type === 'table' ? 'is not enabled for this table' : `does not capture ${type}s`
-        return { type, name, reason: reason ?? `the change feed ${usual}` }
-      })
+    const captured = await readCapturedTables(tx)
+    const reset = await toReset(tx, captured)
+    if (captured.filter) return { reset, omitted: [...captured.filter.omitted] }
+    const names = new Set(reset.tables.map(({ name }) => name))
+    const omitted = (await tx.query<Omit<Omission, 'reason'>>(RELATIONS_SQL))
+      .filter(({ name }) => !names.has(name))
+      .map(({ type, name }) => notCaptured(type, name))
     return { reset, omitted }
   }
   return db.transaction(read, { ...options, readOnly: true })
