@@ -181,8 +181,8 @@ static int grants_checks_item(const Parse *parse, const SrcItem *item) {
   return !(parse->grants.restriction && item->fg.fromDDL);
 }
 
-void ql_check_item_column(Parse *parse, const SrcItem *item, int column) {
-  if (grants_checks_item(parse, item)) ql_check_column(parse, item->pSTab, column);
+void ql_check_item_column(Parse *parse, const SrcItem *item, int column, int matches) {
+  if (matches > 0 && grants_checks_item(parse, item)) ql_check_column(parse, item->pSTab, column);
 }
 
 static int grants_find_hidden(Walker *walker, Expr *expr) {
@@ -223,7 +223,8 @@ void ql_check_table(Parse *parse, const SrcItem *item) {
 ** rows that it hides, and reveal them through an error. */
 int ql_is_barrier(Parse *parse, const SrcItem *item) {
   const char *restriction = parse->grants.restriction;
-  if (!restriction || item->fg.fromDDL || !IsView(item->pSTab)) return 0;
+  /* IsView is also true for the table that stands for a subquery, which has no schema. */
+  if (!restriction || item->fg.fromDDL || !IsView(item->pSTab) || (item->pSTab->tabFlags & TF_Ephemeral)) return 0;
   return !ql_reads_schema(restriction, grants_schema_name(parse->db, item->pSTab));
 }
 

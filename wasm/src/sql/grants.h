@@ -64,8 +64,9 @@ struct WhereLoopBuilder;
 
 void ql_check_statement(struct Parse *parse, const char *sql);
 void ql_check_table(struct Parse *parse, const struct SrcItem *item);
-/* `item` is 0 if the name has not resolved to a term of a FROM clause. Column -1 is the rowid. */
-void ql_check_item_column(struct Parse *parse, const struct SrcItem *item, int column);
+/* `matches` counts the columns that have the name, and `item` is 0 unless they are in a FROM clause.
+** Column -1 is the rowid. */
+void ql_check_item_column(struct Parse *parse, const struct SrcItem *item, int column, int matches);
 void ql_check_column(struct Parse *parse, const struct Table *table, int column);
 /* These three return 1 after a denial. */
 int ql_check_insert(struct Parse *parse, const struct Table *table, const struct IdList *columns,

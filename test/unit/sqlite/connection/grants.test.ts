@@ -250,6 +250,17 @@ test('rows are not in the order of a hidden column', () => {
   expect(owner.cached('select id from everyone').all().flat()).toEqual([2, 1])
 })
 
+test('a subquery is not a barrier, and an unknown column is not a denial', () => {
+  const plan = run('explain query plan select name from (select id, name from users) where id = 1')
+  expect(plan).toEqual([
+    expect.anything(),
+    0,
+    expect.anything(),
+    expect.stringMatching(/^SEARCH users/),
+  ])
+  expect(run('select nope from lines')).toBe('no such column: nope')
+})
+
 test('an insert does not reveal a hidden key', () => {
   expect(run("insert into lines (text) values ('a'); select last_insert_rowid()")).toEqual([0])
 })
