@@ -1,6 +1,7 @@
 // Reads and writes the catalog of a database: the tables and columns that the ids of table grants
 // stand for. The grants themselves are in the replicated state, so the catalog permits nothing.
 
+import { createHash } from 'node:crypto'
 import { CaptureBuffer, type Connection } from '@quorumlite/sqlite'
 import {
   CATALOG_SQL,
@@ -65,7 +66,6 @@ export function grantableColumns(connection: Connection, table: string): string[
  */
 export function addToCatalog(connection: Connection, name: string): StatementResult {
   const [table] = textsOf(connection, GRANTABLE, name)
-  const columns = table === undefined ? [] : textsOf(connection, COLUMNS, table)
   if (table === undefined) {
     throw new QuorumliteError(
       'NOT_FOUND',
@@ -77,10 +77,12 @@ export function addToCatalog(connection: Connection, name: string): StatementRes
   }
   const entries = readCatalog(connection)
   const known = new Set(entries.flatMap((it) => (it.table === table ? it.columns : [])))
-  const added = columns.filter((column) => !known.has(column))
+  const added = textsOf(connection, COLUMNS, table).filter((column) => !known.has(column))
   while (added.length > 0) {
-    const id = textsOf(connection, 'SELECT lower(hex(randomblob(6)))')[0]!
-    entries.push({ id, table, columns: added.splice(0, ENTRY_COLUMNS_MAX) })
+    const entry = { table, columns: added.splice(0, ENTRY_COLUMNS_MAX) }
+    // The cookie never repeats, except after a restore. The names then keep the ids apart.
+    const hash = createHash('sha256').update(JSON.stringify([schemaCookie(connection), entry]))
+    entries.push({ id: hash.digest('hex').slice(0, 12), ...entry })
   }
   writeCatalog(connection, entries)
   const cells = encodeCells([formatCatalog(entries.filter((it) => it.table === table))]).slice()

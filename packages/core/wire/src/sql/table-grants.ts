@@ -23,7 +23,7 @@ export const ENTRY_COLUMNS_MAX = 127
 
 /** Columns of one table or view. Columns that are added later get an entry with another id. */
 export interface CatalogEntry {
-  /** 12 random hex digits. */
+  /** 12 hex digits, which no other entry of the database has had. */
   readonly id: string
   readonly table: string
   /** The current names. A column that was dropped keeps its position, as undefined. */
