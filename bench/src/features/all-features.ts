@@ -4,6 +4,7 @@ import { CLUSTER_FEATURES } from './cluster-features.ts'
 import { FEED_FEATURES } from './feed-features.ts'
 import { CSV_FEATURES } from './csv-features.ts'
 import { FILE_FEATURES } from './file-features.ts'
+import { PERMISSION_FEATURES } from './permission-features.ts'
 import { REPLICA_FEATURES } from './replica-features.ts'
 import { SCHEMA_FEATURES } from './schema-features.ts'
 import { SQL_FEATURES } from './sql-features.ts'
@@ -21,6 +22,7 @@ export const FEATURES: readonly Feature[] = [
   ...REPLICA_FEATURES,
   ...SYNC_FEATURES,
   ...TENANT_FEATURES,
+  ...PERMISSION_FEATURES,
   ...STATISTICS_FEATURES,
   ...CLUSTER_FEATURES,
 ]

@@ -1,0 +1,59 @@
+// The same work for a token with a role on the whole database, and for one with table grants.
+
+import { clusterOf } from '@quorumlite/cluster'
+import { connect } from 'quorumlite'
+import { checkCount, concurrently, type Feature } from './feature.ts'
+import { PATIENT, type Site } from './sites.ts'
+
+const ROWS = 1_000
+const TABLES = 20
+
+async function createTables({ client }: Site, count: number): Promise<string[]> {
+  const names = Array.from({ length: count }, (_, i) => `t${i}`)
+  const columns = '(id INTEGER PRIMARY KEY, name TEXT, password TEXT)'
+  await client.execute(names.map((name) => `CREATE TABLE ${name} ${columns}`).join(';'))
+  return names
+}
+
+function readsAndWrites(name: string, isRestricted: boolean): Feature {
+  return {
+    name,
+    size: 1_000,
+    interfaces: ['connect'],
+    prepare: async (site, size) => {
+      const { access } = clusterOf(site.client)
+      for (const table of await createTables(site, TABLES))
+        await access.grant(
+          'app',
+          'write',
+          'main',
+          isRestricted ? { table, columns: ['id', 'name'] } : {},
+        )
+      const rows = Array.from({ length: ROWS }, (_, id) => [id, `user ${id}`, `hash ${id}`])
+      await site.client.executeMany('INSERT INTO t0 VALUES (?, ?, ?)', rows)
+      const { token } = await access.createToken('app')
+      const { addresses } = site.cluster!
+      return async () => {
+        await using app = await connect({ addresses, token, ...PATIENT })
+        await concurrently(size, async (i) => {
+          checkCount((await app.query('SELECT name FROM t0 WHERE id = ?', [i % ROWS])).length, 1)
+          await app.execute('UPDATE t0 SET name = ? WHERE id = ?', [`name ${i}`, i % ROWS])
+        })
+      }
+    },
+  }
+}
+
+export const PERMISSION_FEATURES: readonly Feature[] = [
+  readsAndWrites('statements with a database role', false),
+  readsAndWrites('statements with table grants', true),
+  {
+    name: 'grant all tables',
+    size: TABLES,
+    interfaces: ['cli'],
+    prepare: async (site, size) => {
+      await createTables(site, size)
+      return () => site.cli(['principals', 'grant', 'bi', 'read', 'main', '--all-tables'])
+    },
+  },
+]
