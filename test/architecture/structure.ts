@@ -70,6 +70,7 @@ export const DIRECTORY_ORDER: Readonly<Record<string, readonly (string | readonl
     'capture',
     'page-cache',
     'reader',
+    'reader/filtered-feed',
     'import',
     'execution',
     'execution/table-guard',

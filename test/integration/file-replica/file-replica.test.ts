@@ -355,7 +355,7 @@ test('with table grants, the file equals the readable columns after random SQL',
       const omitted = replica.status.omitted.filter(({ type }) => type === 'table')
       const copied = tables.filter((table) => !omitted.some(({ name }) => name === table))
       const inFile = queryFile(path, TABLES_SQL).filter(
-        ({ name }) => !/^_quorumlite/.test(name as string),
+        ({ name }) => !String(name).startsWith('_quorumlite'),
       )
       expect(inFile.map(({ name }) => name)).toEqual(expect.arrayContaining(copied))
       expect(inFile.length).toBe(copied.length)
