@@ -1,4 +1,4 @@
-// Measures the CPU time that statement statistics add: `node bench/dist/statistics-overhead.js [ROUNDS]`.
+// Measures the CPU time that statement statistics add: `node bench/dist/statistics-overhead.js [ROUNDS] [LOAD]`.
 // The difference is below the noise between processes, so two single-node clusters in one process,
 // with and without statistics, take turns in short blocks.
 
@@ -22,7 +22,7 @@ const fromWorkload = (start: StartWorkload) => async (ql: Quorumlite) => {
 }
 
 const LOADS: { name: string; calls: number; start: (ql: Quorumlite) => Promise<Callers> }[] = [
-  { name: 'web request', calls: 8, start: fromWorkload(webRequests({ callers: 16 })) },
+  { name: 'web request', calls: 1, start: fromWorkload(webRequests({ callers: 16 })) },
   { name: 'TPC-C transaction', calls: 1, start: fromWorkload(tpcc(15)) },
   {
     name: '1,000 point reads through db.local',
@@ -69,6 +69,7 @@ const nodes = [
   await open({ dataDir: directories[1], bootstrap: true }),
 ]
 for (const { name, calls, start } of LOADS) {
+  if (!name.includes(process.argv[3] ?? '')) continue
   const sides = await Promise.all(nodes.map(start))
   const times: [number[], number[]] = [[], []]
   for (let round = -WARM_UP_ROUNDS; round < ROUNDS; round++) {

@@ -47,6 +47,8 @@ export class WriteCoalescer {
     const bytes = write.statements.length
     if (bytes > COALESCED_WRITE_BYTES_MAX || !canCoalesce(write)) return false
     if (!this.#first) this.#first = request
+    // A request has one address for the audit log, so the writes of different HTTP clients stay apart.
+    else if (request.forwardedFor !== this.#first.forwardedFor) return false
     else if (!this.#follows(id, key, write)) return false
     this.#timeoutMs = Math.max(this.#timeoutMs, request.timeoutMs || Infinity)
     this.#last = key

@@ -158,8 +158,8 @@ export interface ClusterVersionRaisedEvent {
 }
 
 /**
- * Records an administrative action, or a denied request or login. This event is emitted by the node
- * that handled the request. See docs/guides/security.md.
+ * Records an administrative action, a denied request or login, or a statement of an audited
+ * principal. This event is emitted by the node that handled the request. See docs/guides/security.md.
  */
 export interface AuditEvent {
   readonly kind: 'audit'
@@ -179,10 +179,15 @@ export interface AuditEvent {
    */
   readonly address: string
   /**
-   * The name of the action, such as `createToken`, `dropDatabase`, `removeNode` or `authenticate`.
+   * The name of the action, such as `createToken`, `dropDatabase`, `removeNode`,
+   * `authenticate` or `statement`.
    */
   readonly action: string
-  /** The arguments of the action. They never contain SQL, rows or keys. */
+  /**
+   * The arguments of the action. They never contain values, rows or keys. A `statement` has
+   * `database`, the normalized `sql` and the number of `rows`, and a commit also has its log
+   * `position` and `timeline`. See docs/guides/audit-trail.md.
+   */
   readonly details: Readonly<Record<string, string | number | boolean>>
   /**
    * The result of the action. `unknown` means that the action was interrupted and may still take

@@ -15,9 +15,10 @@ import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { ConfirmedAddresses } from '../replica/raft/confirmed-addresses.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { TokenClock } from './access/token-clock.ts'
-import { isAdministrative, type AuditLog } from './access/audit-log.ts'
+import { isAdministrative, isRedirect, type AuditLog } from './access/audit-log.ts'
 import { authorize } from './access/authorization.ts'
 import { SECRET_HOLDER, type Login } from './access/login-identity.ts'
+import type { StatementEvents } from './access/statement-events.ts'
 import type { ActiveClient, ActivityHandler } from './activity-handler.ts'
 import { handleAdminRequest } from './admin-handler.ts'
 import type { CascadeGuard } from './cascade-guard.ts'
@@ -31,6 +32,7 @@ import { Uploads } from './quotas/uploads.ts'
 import { ReadHandler } from './read-handler.ts'
 import { requestCountOf } from './request-validation.ts'
 import { type Responder, ResponseStream } from './responder.ts'
+import { StatementAudit } from './statement-audit.ts'
 import { handleStatisticsRequest } from './statistics-handler.ts'
 import { TransactionHandler } from './transaction-handler.ts'
 import type { TransactionRegistry } from './transaction-registry.ts'
@@ -54,6 +56,7 @@ export interface ClientConnectionOptions {
   readonly channel: Channel
   readonly login: Login
   readonly audit: AuditLog
+  readonly statementEvents: StatementEvents
   readonly replica: Replica
   readonly confirmed: ConfirmedAddresses
   readonly transactions: TransactionRegistry
@@ -82,6 +85,7 @@ export class ClientConnection implements ActiveClient {
   readonly #channel: Channel
   readonly #login: Login
   readonly #audit: AuditLog
+  readonly #statementAudit: StatementAudit
   readonly #replica: Replica
   readonly #quotas: ClientQuotas
   readonly #metrics: RequestMetrics | undefined
@@ -106,6 +110,7 @@ export class ClientConnection implements ActiveClient {
     channel,
     login,
     audit,
+    statementEvents,
     replica,
     confirmed,
     transactions,
@@ -131,7 +136,15 @@ export class ClientConnection implements ActiveClient {
     this.#replica = replica
     this.#quotas = quotas
     this.#metrics = metrics
+    this.#statementAudit = new StatementAudit({
+      replica,
+      login,
+      events: statementEvents,
+      peekUpload: (upload) => this.#uploads.peek(upload),
+      findTransaction: (transaction) => this.#transactions.open.get(transaction),
+    })
     this.#responses = new ResponseStream({
+      observer: this.#statementAudit,
       confirmed,
       id,
       channel,
@@ -263,6 +276,7 @@ export class ClientConnection implements ActiveClient {
       return this.#channel.abort(cause as Error)
     }
     this.#noteForwarded(request)
+    responder.forwardedFor = request.forwardedFor
     if (request.body.kind === 'status') {
       this.#transactions.keepAlive()
       this.#followsMembers ||= request.body.value.followsMembers === true
@@ -270,6 +284,7 @@ export class ClientConnection implements ActiveClient {
     }
     this.#metrics?.onRequest(request.body, responder)
     try {
+      this.#statementAudit.onRequest(responder)
       this.#admitOfPrincipal(request, responder)
       if (frame.length > SMALL_REQUEST_BYTES) this.#admitLarge(request, frame.length, responder)
       // A leader that was paused may have been replaced, so it refuses no read without catching up.
@@ -373,9 +388,8 @@ export class ClientConnection implements ActiveClient {
       return this.#audit.recordRequest(this.#login, request, DONE)
     const wasLeader = this.#replica.raft.role === 'leader'
     responder.whenAnswered((response) => {
-      const isRedirect =
-        !wasLeader && response?.kind === 'failure' && REDIRECTS.has(response.value.code)
-      if (response && !isRedirect) this.#audit.recordRequest(this.#login, request, response)
+      if (response && (wasLeader || !isRedirect(response)))
+        this.#audit.recordRequest(this.#login, request, response)
     })
   }
 
@@ -525,8 +539,6 @@ export class ClientConnection implements ActiveClient {
 }
 
 const DONE = { kind: 'done', value: { position: undefined } } as const
-
-const REDIRECTS: ReadonlySet<string> = new Set(['NOT_LEADER', 'NO_LEADER'])
 
 /**
  * The kinds of request that begin new work. The other kinds may be needed to end that work, so they

@@ -60,6 +60,19 @@ interface OutgoingResult {
   readonly onSent?: (() => void) | undefined
 }
 
+/** Sees each response before it is sent. */
+export interface ResponseObserver {
+  /** Announces a result that is sent in parts, before a last response without it. */
+  onParts(responder: Responder, id: number, result: Uint8Array): void
+  onResponse(
+    responder: Responder,
+    id: number,
+    count: number,
+    body: ResponseBody,
+    isLast: boolean,
+  ): void
+}
+
 /** Responds to one request, or to coalesced writes, whose ids are consecutive. */
 export class Responder {
   /** The number of requests that this responder answers. */
@@ -83,6 +96,8 @@ export class Responder {
   stepId = 0
   /** For a statement in a transaction: the id of that transaction. Otherwise 0. */
   transaction = 0
+  /** The address of the HTTP client, if a gateway has sent the request. */
+  forwardedFor: string | undefined = undefined
   listeners: readonly Listener[] = NO_LISTENERS
 
   constructor(
@@ -173,6 +188,7 @@ export interface ResponseStreamOptions {
   /** Undefined if requests are not measured. */
   readonly metrics: RequestMetrics | undefined
   readonly usage: Usage | undefined
+  readonly observer?: ResponseObserver
   readonly load: DatabaseLoad
   /** Finds a database by its name. Only existing databases get a usage account. */
   readonly findDatabase: (name: string) => Database | undefined
@@ -278,6 +294,7 @@ export class ResponseStream implements WriteOrigin {
     const responder = this.#inFlight.get(id)
     if (!responder) assert(false, `request ${id} has one last response`)
     this.#options.metrics?.onResponse(body)
+    this.#options.observer?.onResponse(responder, id, count, body, isLast)
     const frame = this.#encode(id, body)
     const { account, countsAs } = responder
     if (account) account.sentBytes += frame.length
@@ -309,6 +326,7 @@ export class ResponseStream implements WriteOrigin {
    * between the parts.
    */
   sendInParts(id: number, outgoing: OutgoingResult): void {
+    this.#options.observer?.onParts(this.#inFlight.get(id)!, id, outgoing.result)
     this.#options.unreadBytes.add(this, outgoing.result.length)
     if (this.#largeResults.push({ ...outgoing, id }) === 1) void this.#sendLargeResults()
   }

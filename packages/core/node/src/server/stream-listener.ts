@@ -19,6 +19,7 @@ import { Authenticator } from './access/authenticator.ts'
 import { answerJoinToken } from './access/answer-join-token.ts'
 import { type Login, SECRET_HOLDER } from './access/login-identity.ts'
 import type { LoginRegistry } from './access/login-registry.ts'
+import { StatementEvents } from './access/statement-events.ts'
 import { ActivityHandler } from './activity-handler.ts'
 import { CascadeGuard } from './cascade-guard.ts'
 import { ClientConnection } from './client-connection.ts'
@@ -54,6 +55,7 @@ export class StreamListener {
   readonly #metrics: RequestMetrics | undefined
   readonly #usage: Usage | undefined
   readonly #activity: ActivityHandler
+  readonly #statementEvents: StatementEvents
   readonly #archive: ArchiveMonitor
   readonly #cascades: CascadeGuard
   readonly #load: DatabaseLoad
@@ -84,6 +86,7 @@ export class StreamListener {
     this.#usage = usage
     this.#activity = new ActivityHandler(replica, logins, this.#connections)
     const isLeader = (): boolean => replica.raft.role === 'leader'
+    this.#statementEvents = new StatementEvents(clock, options.onEvent)
     this.#cascades = new CascadeGuard(options.replica)
     this.#archive = new ArchiveMonitor({ clock, metrics, isLeader, onEvent: options.onEvent })
     this.#load = new DatabaseLoad(clock, options.readActiveMs ?? (() => 0))
@@ -180,6 +183,7 @@ export class StreamListener {
       channel,
       login,
       audit,
+      statementEvents: this.#statementEvents,
       replica,
       confirmed: network.confirmed,
       transactions,
@@ -248,6 +252,7 @@ export class StreamListener {
 
   close(reason: Error): void {
     this.#closed = reason
+    this.#statementEvents.close()
     for (const connection of this.#connections) connection.close(reason)
     this.#connections.clear()
   }

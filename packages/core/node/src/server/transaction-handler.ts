@@ -272,7 +272,9 @@ export class TransactionHandler {
     const { id: stream, principal } = this.#stream
     const concurrent = Boolean(request.concurrent) && !readOnly && !long
     const reserve = this.#keysToReserve(request)
-    const allowsCache = hasRole(this.#login.principal, 'admin', name)
+    // Statements that run on a page cache would bypass the audit trail.
+    const allowsCache =
+      hasRole(this.#login.principal, 'admin', name) && !this.#login.principal.audit
     const cache = allowsCache ? request.cache : undefined
     const kind = readOnly ? 'query' : concurrent ? 'concurrent' : 'begin'
     if (request.sheddable) this.#quotas.admission.admit(kind, name, timeoutMs, responder)
@@ -486,6 +488,14 @@ export class TransactionHandler {
     if (grant && (open?.mayCommitLogs === false || open?.restriction)) {
       const message = 'committing a statement log requires the cluster secret or a page cache'
       throw new QuorumliteError('PERMISSION_DENIED', message)
+    }
+    if (open && grant && this.#login.principal.audit) {
+      const error = new QuorumliteError(
+        'TRANSACTION_LOST',
+        'auditing was enabled for the principal',
+      )
+      this.interrupt(transaction, error)
+      throw error
     }
     if (open && open.grantCommits !== (grant?.predecessors ?? open.grantCommits)) {
       const error = new QuorumliteError(

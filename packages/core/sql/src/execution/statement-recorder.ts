@@ -25,6 +25,7 @@ export class StatementRecorder implements RunObserver {
   /** Set while a statement runs that has been counted elsewhere. */
   isReplay = false
   readonly #options: StatementRecorderOptions
+  readonly #isCallingThread: boolean
   readonly #slowMs: number
   /** False if only slow runs are recorded. */
   readonly #countsAll: boolean
@@ -36,12 +37,17 @@ export class StatementRecorder implements RunObserver {
   /** The statement of the present request that has run last. */
   #last: ObservedStatement | undefined
   #attempt: 'none' | 'ordinary' | 'unlocked' = 'none'
+  /** The latest run of the attempt, not counted yet. Most attempts have no other. */
+  #ended: ObservedStatement | undefined
+  #wasReplay = false
+  /** The counters of its earlier runs. */
   #tentative: StatementCounter | undefined
-  #tentativeCalls = 0
+  #tentativeRuns = 0
   #tentativeMs = 0
 
   constructor(options: StatementRecorderOptions) {
     this.#options = options
+    this.#isCallingThread = options.isCallingThread ?? false
     this.#slowMs = options.limits.slowStatementMs
     this.#countsAll = options.limits.statementStatisticsMax > 0
   }
@@ -66,53 +72,27 @@ export class StatementRecorder implements RunObserver {
 
   /** @param lockedMs how long the attempt has held the write lock, which its statements share */
   endAttempt(isKept: boolean, lockedMs: number = 0): void {
-    const idleMs = Math.max(0, lockedMs - this.#tentativeMs) / (this.#tentativeCalls || 1)
-    for (let counter = this.#tentative; counter; counter = counter.leaveAttempt()) {
-      if (!isKept) continue
-      const { tentative } = counter
-      tentative.writeLockMs += idleMs * counter.tentativeRuns
-      addTotals(this.#list(counter).totals, tentative)
-    }
+    if (isKept && this.#ended) this.#count(this.#ended, lockedMs > 0)
+    if (this.#tentative) this.#endTentative(isKept, lockedMs)
+    this.#ended = undefined
     this.#attempt = 'none'
-    this.#tentative = undefined
-    this.#tentativeCalls = this.#tentativeMs = 0
-    if (!isKept && this.#slowRuns.length > 0) this.#slowRuns = []
     this.#reportIfDue()
   }
 
   begin(statement: ObservedStatement): number | undefined {
     const isReplayedLater = statement.isOnWritableConnection && this.#attempt !== 'unlocked'
-    if (isReplayedLater && this.#options.isCallingThread) return undefined
+    if (isReplayedLater && this.#isCallingThread) return undefined
+    if (this.#ended) this.#count(this.#ended, true)
     this.#last = statement
     return this.#principal
   }
 
   end(statement: ObservedStatement): void {
-    const { durationMs } = statement
-    this.#last = statement
-    const isSlow = durationMs >= this.#slowMs && !this.isReplay
-    const counter = (this.#countsAll || isSlow) && this.#counterOf(statement)
-    if (!counter) return
-    const totals = this.#totalsOf(counter)
-    if (this.#attempt !== 'none') {
-      counter.tentativeRuns++
-      this.#tentativeCalls++
-      this.#tentativeMs += durationMs
-    }
-    if (statement.isOnWritableConnection && this.#attempt !== 'unlocked')
-      totals.writeLockMs += durationMs
-    if (!this.isReplay) {
-      totals.calls++
-      totals.totalMs += durationMs
-      if (durationMs > totals.maxMs) totals.maxMs = durationMs
-      if (statement.hasFailed) totals.errors++
-      else if (counter.hasPlan && !statement.isReadOnly) totals.rows += statement.rowsChanged
-      else totals.rows += statement.rowsReturned
-    }
-    if (isSlow) {
-      const { database, sql } = counter
-      this.#slowRuns.push({ database, sql, principal: statement.owner, durationMs })
-    }
+    if (this.#ended) this.#count(this.#ended, true)
+    this.#last = this.#ended = statement
+    this.#wasReplay = this.isReplay
+    if (this.#attempt !== 'none') return
+    this.#count(statement, false)
     this.#reportIfDue()
   }
 
@@ -121,7 +101,8 @@ export class StatementRecorder implements RunObserver {
     const last = this.#last
     this.#last = undefined
     if (!this.#countsAll || this.isReplay || last?.hasFailed) return
-    const totals = this.#totalsOf(this.#list(StatementCounter.ofText(this.#database, sql, message)))
+    const counter = this.#list(StatementCounter.ofText(this.#database, sql, message))
+    const totals = this.#attempt === 'none' ? counter.totals : this.#tentativeOf(counter)
     totals.errors++
     if (!isTextOf(last, sql)) totals.calls++
     this.#reportIfDue()
@@ -168,6 +149,43 @@ export class StatementRecorder implements RunObserver {
     this.#options.report({ kind: 'statementCounts', counts, slowRuns })
   }
 
+  #count(statement: ObservedStatement, isTentative: boolean): void {
+    const { durationMs } = statement
+    this.#ended = undefined
+    const isSlow = durationMs >= this.#slowMs && !this.#wasReplay
+    const counter = (this.#countsAll || isSlow) && this.#counterOf(statement)
+    if (!counter) return
+    const totals = isTentative ? this.#tentativeOf(counter) : counter.totals
+    if (isTentative) {
+      counter.tentativeRuns++
+      this.#tentativeRuns++
+      this.#tentativeMs += durationMs
+    }
+    if (statement.isOnWritableConnection && this.#attempt !== 'unlocked')
+      totals.writeLockMs += durationMs
+    if (this.#wasReplay) return
+    totals.calls++
+    totals.totalMs += durationMs
+    if (durationMs > totals.maxMs) totals.maxMs = durationMs
+    if (statement.hasFailed) totals.errors++
+    else if (statement.isReadOnly || !counter.hasPlan) totals.rows += statement.rowsReturned
+    else totals.rows += statement.rowsChanged
+    if (!isSlow) return
+    const { database, sql } = counter
+    this.#slowRuns.push({ database, sql, principal: statement.owner, durationMs })
+  }
+
+  #endTentative(isKept: boolean, lockedMs: number): void {
+    const idleMs = Math.max(0, lockedMs - this.#tentativeMs) / (this.#tentativeRuns || 1)
+    for (let counter = this.#tentative; counter; counter = counter.leaveAttempt()) {
+      counter.tentative.writeLockMs += idleMs * counter.tentativeRuns
+      if (isKept) addTotals(this.#list(counter).totals, counter.tentative)
+    }
+    this.#tentative = undefined
+    this.#tentativeRuns = this.#tentativeMs = 0
+    if (!isKept) this.#slowRuns.length = 0
+  }
+
   #reportIfDue(): void {
     if (this.#slowRuns.length > 0 || this.#listedUnits > LISTED_UNITS_MAX) this.flush()
   }
@@ -193,8 +211,7 @@ export class StatementRecorder implements RunObserver {
     return counter
   }
 
-  #totalsOf(counter: StatementCounter): StatementTotals {
-    if (this.#attempt === 'none') return counter.totals
+  #tentativeOf(counter: StatementCounter): StatementTotals {
     if (!counter.isTentative) {
       counter.isTentative = true
       counter.nextTentative = this.#tentative

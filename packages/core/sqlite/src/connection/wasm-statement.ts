@@ -41,7 +41,7 @@ import type { IntegerMode, SqlParameter, SqlParameters, SqlValue } from './value
 export interface StatementConnection {
   readonly runtime: Runtime
   readonly storeName: string
-  readonly writable: boolean
+  readonly profile: string
   readonly integers: IntegerMode
   /**
    * Updates the connection's autocommit state, change count and last rowid from the header of the
@@ -104,7 +104,7 @@ export class WasmStatement implements Statement {
       sql,
       parameterCount,
       isReadOnly: this.#runtime.exports.sqlite3_stmt_readonly(pointer) !== 0,
-      isOnWritableConnection: connection.writable,
+      isOnWritableConnection: connection.profile === 'writer',
     })
   }
 

@@ -78,6 +78,7 @@ export class TokenClient {
    * so its answer is ignored.
    */
   #grantsIndex = 0
+  #isAudited = false
   #needsVerification = false
   #isClosed = false
   #retry: Timer | undefined
@@ -196,6 +197,11 @@ export class TokenClient {
   }
 
   async #ask(exchange: Exchange, permission: Permission): Promise<void> {
+    if (permission.database !== ALL_DATABASES) {
+      await this.#readPermissions(exchange.signal)
+      // The nodes have to see the SQL of an audited principal, and then refuse it themselves.
+      if (this.#isAudited) return this.addUser(exchange, permission)
+    }
     const client = this.clientFor(exchange.address)
     const options = { signal: exchange.signal }
     if (permission.role === 'admin') await clusterOf(client).access.principals(options)
@@ -216,6 +222,7 @@ export class TokenClient {
     // A node names the principal in each full status that a token has asked for.
     const caller = status.caller!
     this.principal = caller.name
+    this.#isAudited = caller.audit === true
     this.#grants = new Map(caller.grants.map(({ database, role }) => [database, role]))
     for (const grant of caller.tableGrants ?? [])
       if (!this.#has(grant)) this.#grants.set(grant.database, grant.role)

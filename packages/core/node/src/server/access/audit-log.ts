@@ -229,7 +229,12 @@ function describe(request: ClientRequestBody): Act {
   return { action: act.kind, details }
 }
 
-function outcomeOf(response: ClientResponseBody): Outcome {
+/** Whether the response only sends the client to the leader. */
+export function isRedirect({ kind, value }: ClientResponseBody): boolean {
+  return kind === 'failure' && (value.code === 'NOT_LEADER' || value.code === 'NO_LEADER')
+}
+
+export function outcomeOf(response: ClientResponseBody): Outcome {
   if (response.kind === 'failure') {
     const { retryable } = response.value
     const code = currentCode(response.value.code)

@@ -38,9 +38,10 @@ export function authorize(
       return needsAccess(principal, 'read', value.database)
     // Raw pages need the role `admin`, because their free space contains deleted rows.
     case 'export':
-    case 'fetchPages':
     case 'pages':
       return needsRole(principal, 'admin', value.database)
+    case 'fetchPages':
+      return needsRole(principal, 'admin', value.database) ?? needsNoAudit(principal)
     case 'commits':
       if (value.databases?.length)
         return needsEach(principal, value.pages ? 'admin' : 'read', value.databases)
@@ -61,8 +62,9 @@ export function authorize(
         authorizeWrite(principal, value.operation) ??
         needsSession(principal, value.request.session, sessions)
       )
+    // The writes of an audited principal are refused one by one, so that their SQL is logged.
     case 'openSession':
-      return needsWriteRole(principal)
+      return principal.audit ? undefined : needsWriteRole(principal)
     case 'importChunk':
       if (value.database === undefined) return needsWriteRole(principal)
       return needsRole(principal, 'admin', value.database)
@@ -81,7 +83,7 @@ export function authorize(
         const refusal = needsSession(principal, session, sessions)
         if (refusal) return refusal
       }
-      return value.sessions.length > 0 ? undefined : needsWriteRole(principal)
+      return value.sessions.length > 0 || principal.audit ? undefined : needsWriteRole(principal)
     // These requests belong to an earlier request of the same stream, which was authorized.
     case 'step':
     case 'rollback':
@@ -208,6 +210,12 @@ function needsCacheRole(principal: Principal, database: string): Refusal {
       hint: 'Remove the pageCacheBytes option, or connect with an admin token or the cluster secret. Cached pages expose deleted rows, and let the client choose timestamps.',
     },
   )
+}
+
+function needsNoAudit({ name, audit }: Principal): Refusal {
+  if (!audit) return undefined
+  const message = `principal '${name}' is audited, so it cannot use a page cache`
+  return new QuorumliteError('PERMISSION_DENIED', message)
 }
 
 function needsSecret(kind: string): QuorumliteError {

@@ -183,6 +183,12 @@ export class Uploads {
     )
   }
 
+  /** Returns what `take` would, without taking it. */
+  peek(id: number): Uint8Array | undefined {
+    const upload = this.#uploads.get(id)
+    return upload instanceof Upload ? upload.content : undefined
+  }
+
   /** As `take`, for a database file. */
   takeFile(id: number, request: Request): FileUpload {
     const upload = this.#take(id, request)
