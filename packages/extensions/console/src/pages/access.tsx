@@ -181,7 +181,11 @@ function PrincipalRow({
         </div>
       </td>
       <td>
-        <Button look="quiet" label={`Statement auditing for ${name}`} onClick={toggleAudit}>
+        <Button
+          look="quiet"
+          label={`Statement auditing for ${name}: ${audit ? 'On' : 'Off'}`}
+          onClick={toggleAudit}
+        >
           {audit ? 'On' : 'Off'}
         </Button>
       </td>

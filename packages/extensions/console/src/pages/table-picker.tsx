@@ -48,11 +48,11 @@ export function TablePicker(props: {
             </select>
           </Field>
           {choice && (
-            <div class="field" role="group" aria-label="Columns">
+            <div role="group" aria-label="Columns">
               <span class="field-label">Columns</span>
               <div class="chips">
                 {all.map((column) => (
-                  <label class="chip">
+                  <label>
                     <input
                       type="checkbox"
                       checked={checked.includes(column)}
