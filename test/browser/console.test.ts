@@ -431,6 +431,37 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
   )
 
   test(
+    'a principal gets some columns of a table, and sees only those',
+    { tags: ['nightly'] },
+    async () => {
+      await using tab = await openAsAdmin('Access')
+      await tab.click('New principal')
+      await tab.dialog.getByLabel('Name', { exact: true }).fill('support')
+      await tab.dialog.locator('[name=database]').selectOption('shop')
+      await tab.dialog.getByLabel('Table or view').selectOption('big')
+      await tab.dialog.getByLabel('score').uncheck()
+      await tab.audit()
+      await tab.confirm('Create')
+      await tab.click('Statement auditing for support: Off')
+      await tab.confirm('Turn on')
+      expect((await cluster.access.principals()).at(-1)).toMatchObject({
+        audit: true,
+        tableGrants: [{ table: 'big', role: 'read', columns: ['id', 'label'] }],
+      })
+
+      const { token } = await cluster.access.createToken('support')
+      await using own = await ConsoleTab.open(browser, `${gateway.url}/console/#token=${token}`)
+      await own.follow('Databases')
+      await own.page.getByRole('link', { name: 'shop' }).first().click()
+      expect(await own.row(1)).toEqual(['1', 'row 1'])
+      expect(await own.page.getByRole('link', { name: 'few' }).count()).toBe(0)
+      await tab.click('Revoke the roles on shop.big from support')
+      await tab.confirm('Revoke roles')
+      expect((await cluster.access.principals()).at(-1)).not.toHaveProperty('tableGrants')
+    },
+  )
+
+  test(
     'the leadership is transferred, and the picture follows a killed leader and a lost majority',
     { tags: ['nightly'] },
     async () => {

@@ -51,7 +51,9 @@ const HELD = { args: [...ARGS, '--limit', `clusterVersionMax=${PREVIOUS_VERSION}
  * For each cluster version that the previous release lacks, a call that needs it, or null if the
  * version adds no such call.
  */
-const FEATURES: Record<number, (() => Promise<unknown>) | null> = { 7: null }
+const FEATURES: Record<number, (() => Promise<unknown>) | null> = {
+  7: () => clusterOf(client).access.grant('bi', 'read', 'main', { table: 'probe' }),
+}
 
 let cluster: ProcessCluster
 let client: Client

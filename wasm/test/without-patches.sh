@@ -24,8 +24,7 @@ done
 cd "$copy"
 
 build() {
-  bash wasm/build.sh --unoptimized
-  cp wasm/build/quorumlite.wasm packages/core/sqlite/wasm/
+  bash wasm/build.sh --unoptimized && cp wasm/build/quorumlite.wasm packages/core/sqlite/wasm/
 }
 
 # expect_outcome passed|failed PATCH: runs the patch's test. RunReporter writes the results, so a test that does not run has neither.
@@ -52,8 +51,13 @@ for patch in "${patches[@]}"; do expect_outcome passed "$patch"; done
 for patch in "${patches[@]}"; do
   echo "without $patch"
   rm "$patch"
-  build
-  expect_outcome failed "$patch"
+  # Our code uses a field that patch 12 adds, so nothing can be built without that one.
+  if [[ "$patch" = */12-* ]] && ! build 2> /dev/null; then
+    echo "  does not build"
+  else
+    build
+    expect_outcome failed "$patch"
+  fi
   cp "$root/$patch" "$patch"
 done
 echo "each of these patches is needed"

@@ -51,6 +51,7 @@ beforeAll(async () => {
   await source.database('shop').execute('create table t as select 1 as a')
   await source.client.setSizeLimit(1 << 20, { database: 'shop' })
   await source.cluster.access.grant('api', 'admin', 'shop')
+  await source.cluster.access.grant('bi', 'read', 'shop', { table: 't', columns: ['a'] })
   token = (await source.cluster.access.createToken('api')).token
   await backup(source.client, at('first'))
 })
@@ -190,7 +191,10 @@ test('tokens keep their roles in a restored cluster if they are kept, and otherw
   await expect(backup(client, at('denied'))).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
   await restoreCluster(at('first'), { dataDir: at('without') })
   await using bare = await start('without')
-  expect(await bare.cluster.access.principals()).toMatchObject([{ name: 'api' }])
+  expect(await bare.cluster.access.principals()).toMatchObject([
+    { name: 'api' },
+    { name: 'bi', grants: [], tableGrants: [{ table: 't', columns: ['a'] }] },
+  ])
   await expect(
     connect({ addresses: bare.node.addresses, token, timeoutMs: 120_000 }),
   ).rejects.toMatchObject({ code: 'AUTHENTICATION_FAILED' })

@@ -88,6 +88,27 @@ test("a tenant's token works wherever its database is, and gains nothing on any 
   expect(copiesOf('new')).toEqual([])
 })
 
+test('table grants move with their database, and follow a rename in any cluster', async () => {
+  const { world, fleet, run, codeOf } = await setUp()
+  const shop = fleet.database('shop')
+  await run(shop.execute('create table users (name, password)'))
+  await run(fleet.access.grant('bi', 'read', 'shop', { table: 'users', columns: ['name'] }))
+  const { token } = await run(fleet.access.createToken('bi'))
+  const bi = (await run(world.connecting({ secret: undefined, token }))).database('shop')
+  const read = (column: string) => codeOf(bi.query(`select ${column} from users`))
+  await run(
+    shop.execute(
+      'alter table users rename name to alias; alter table users rename password to name',
+    ),
+  )
+  for (const cluster of ['c1', 'c2']) {
+    await run(fleet.move('shop', cluster))
+    expect([await read('alias'), await read('name')]).toEqual(['ok', 'PERMISSION_DENIED'])
+  }
+  await run(fleet.access.revokeGrant('bi', 'shop', { table: 'users' }))
+  expect(await read('alias')).toBe('PERMISSION_DENIED')
+})
+
 test('a token for all databases manages the fleet as the secret does', async () => {
   const { run, login } = await setUp()
   const { user } = await login('operator', 'admin', '*')
