@@ -413,6 +413,14 @@ void QL_EXPORT(ql_conn_allow_transactions)(sqlite3 *conn, int allow);
 /* Sets whether the connection calls the import `new_key` for each key that it generates in the main database. */
 void QL_EXPORT(ql_conn_choose_keys)(sqlite3 *conn, int chooses);
 
+/* Whether a row with a rowid was inserted since ql_conn_next_statement or the start of the request. */
+int QL_EXPORT(ql_conn_has_inserted)(sqlite3 *conn);
+
+/* Between these calls, statements record what they read and write. The second one returns the
+** ql_footprint of src/sql/footprint.h. */
+void QL_EXPORT(ql_footprint_begin)(void);
+const void *QL_EXPORT(ql_footprint_end)(void);
+
 /* Allows temporary objects of up to `pages_max` pages, until ql_conn_reset. The reset does not remove such objects,
 ** so the host must close a connection that has compiled a statement which creates one. ql_conn_state reports whether
 ** that is the case. */

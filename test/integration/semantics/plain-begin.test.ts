@@ -54,6 +54,13 @@ async function increment(): Promise<unknown> {
   return run(`update account set n = ${n + 1} where id = 1`, 'commit')
 }
 
+test('last_insert_rowid() is 0 after an insert of that rowid, but not after an upsert that updates', async () => {
+  const { run } = openSession()
+  const upsert = 'insert into account values (7, 0) on conflict do update set n = 1'
+  expect(await run(upsert, upsert, 'select last_insert_rowid()')).toBe(7)
+  expect(await run('insert into account values (0, 0)', 'select last_insert_rowid()')).toBe(0)
+})
+
 test('a reader that pauses holds up no writer, and keeps its snapshot', async () => {
   const { run } = openSession()
   await run('begin', 'select n from account where id = 1')

@@ -8,6 +8,10 @@ import { type LocalCluster, valuesOf, withLocalCluster } from './local-cluster.t
 
 const SCHEMA = `create table payment (id integer primary key, code unique, amount);
   create table counted (id integer primary key autoincrement); create table plain (v);
+  create table checked (id integer primary key autoincrement, v check (v > 0)); create table copied (v);
+  create trigger copying after update on checked begin
+    insert into copied select amount from payment where id = 1 and amount > 0;
+  end;
   create virtual table search using fts5(text);
   insert into payment values (1, 'a', 10), (2, 'b', 20)`
 const PAY = "insert into payment (code, amount) values ('c', 30)"
@@ -23,7 +27,9 @@ async function withCache({ cluster, pause }: LocalCluster): Promise<Client> {
   const cache = new ObservedPageCache(256)
   const db = await cluster.connecting(cache.options)
   while (cache.paths.at(-1) !== 'local') {
-    await db.transaction((tx) => tx.query('select * from payment, counted, plain, search'))
+    await db.transaction((tx) =>
+      tx.query('select * from payment, counted, plain, search, checked, copied'),
+    )
     await pause(10)
   }
   return db
@@ -47,7 +53,9 @@ async function seenEarly(
     db.transaction(async (tx) => {
       runs++
       await tx.query('select 1')
-      seen = await seenBy(tx, second)
+      const statements = second.split('; ')
+      for (const sql of statements.slice(0, -1)) await tx.execute(sql)
+      seen = await seenBy(tx, statements.at(-1)!)
     }, options),
   ])
   await pause(100)
@@ -90,6 +98,27 @@ describe.each([
           'select seq from sqlite_sequence',
           [[803], 0, undefined],
         ],
+        [
+          'insert or ignore into checked values (900, 0)',
+          'insert into checked values (null, 1)',
+          [[], 1, 901],
+        ],
+        [
+          'update payment set amount = 77 where id = 1',
+          'insert into plain select amount from payment where id = 1; select v from plain where rowid = 1',
+          [[77], 0, undefined],
+        ],
+        // Only the run on committed data inserts the row.
+        [
+          'update payment set amount = 0 where id = 1',
+          'update checked set v = 2 where id = 901; select count(*) from copied',
+          [[0], 0, undefined],
+        ],
+        [
+          'update payment set amount = 5 where id = 1',
+          'update checked set v = 3 where id = 901; insert into copied values (0)',
+          [[], 1, 2],
+        ],
       ]
       for (const [first, second, late] of cases)
         expect(await seenEarly(context, db, [first, second]), second).toEqual({
@@ -115,6 +144,11 @@ describe.each([
           [[3], 1, 3],
         ],
         ['insert into plain values (1)', 'insert into plain values (2)', [[], 1, 2]],
+        [
+          'update payment set amount = 1 where id = 2',
+          'insert into copied values (8); select v from copied, payment where id = 2',
+          [[8], 0, undefined],
+        ],
         [
           'insert into plain values (3)',
           "insert into payment (code) values ('a')",

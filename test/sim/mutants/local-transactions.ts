@@ -84,13 +84,45 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
     'waits for an outcome that would reveal it': {
       '12: outcomes are not compared with those of committed data': [
         VIEW,
-        'isSame(outcome, again) &&',
+        'isSame(outcome, again) && isHidden',
+        'isHidden',
+      ],
+      '12: the writes of earlier transactions are not noted': [
+        VIEW,
+        'this.#note(write, false)',
         '',
+      ],
+      '12: a virtual table is taken to write nothing': [
+        VIEW,
+        'return (this.#differing = undefined)',
+        'return',
+      ],
+      '12: a statement copies unconfirmed data to a row that is then read': [
+        VIEW,
+        'of [outcome, again]',
+        'of [again].slice(1)',
+      ],
+      '12: what a statement writes only on committed data is ignored': [
+        VIEW,
+        'of [outcome, again]',
+        'of [outcome]',
+      ],
+      '13: a key reveals whether unconfirmed data has made a trigger insert': [
+        VIEW,
+        'if (withGeneratedKeys)',
+        'if (false)',
       ],
       '13: a key reveals an unconfirmed explicit key': [
         VIEW,
         'if (first === natural) return true',
         'return true',
+      ],
+    },
+    'gets an outcome at once': {
+      '12: a second run lacks the earlier writes of its transaction': [
+        VIEW,
+        'this.#writes.slice(this.#repeatedCount)',
+        'this.#writes.slice(-1, 0)',
       ],
     },
     'never sees it if it fails for lack of space': {

@@ -8,7 +8,7 @@
 #include "sql/planning.h"
 
 #define CLIENT_DATA "quorumlite"
-/* What SQLite's last rowid is set to from ql_conn_next_statement until a row is inserted. */
+/* What SQLite's last rowid is set to from the start of a statement until a row is inserted. */
 #define NO_ROWID INT64_MIN
 
 ql_conn *ql_conn_of(sqlite3 *db) { return sqlite3_get_clientdata(db, CLIENT_DATA); }
@@ -36,6 +36,8 @@ sqlite3_int64 ql_conn_inserted_rowid(sqlite3 *db) {
   return rowid == NO_ROWID ? 0 : rowid;
 }
 
+int ql_conn_has_inserted(sqlite3 *db) { return sqlite3_last_insert_rowid(db) != NO_ROWID; }
+
 static sqlite3_int64 last_rowid(const ql_conn *conn) {
   sqlite3_int64 rowid = sqlite3_last_insert_rowid(conn->db);
   return rowid == NO_ROWID ? conn->earlier_rowid : rowid;
@@ -61,6 +63,7 @@ int ql_conn_setup(sqlite3 *db, uint32_t flags) {
   if (!conn) {
     conn = ql_alloc_zeroed(sizeof *conn);
     if (!conn) return SQLITE_NOMEM;
+    if (flags & QL_OPEN_WRITABLE) sqlite3_set_last_insert_rowid(db, NO_ROWID);
     ql_allocations_init(&conn->allocations);
     int code = sqlite3_set_clientdata(db, CLIENT_DATA, conn, free_conn);
     if (code != SQLITE_OK) return code;
@@ -182,7 +185,7 @@ void ql_conn_poll_every(sqlite3 *db, int operations) {
 
 /* Undoes what a request has done to the connection itself. */
 static int forget_request(ql_conn *conn) {
-  sqlite3_set_last_insert_rowid(conn->db, 0);
+  sqlite3_set_last_insert_rowid(conn->db, NO_ROWID);
   conn->earlier_rowid = 0;
   conn->changes_before = sqlite3_total_changes64(conn->db);
   return conn->settings_changed ? ql_settings_restore(conn) : SQLITE_OK;

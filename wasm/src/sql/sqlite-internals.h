@@ -22,7 +22,7 @@ void ql_forget_actions(sqlite3 *db) {
 
 /* SQLite inserts a generated key without checking that it is free. Only a key below its own can be
 ** taken. If the search fails, so does the insert that follows. */
-i64 ql_choose_key(Vdbe *program, const VdbeOp *op, VdbeCursor *cursor, i64 key) {
+static i64 choose_key(Vdbe *program, const VdbeOp *op, VdbeCursor *cursor, i64 key) {
   if (op->p4type != P4_TABLE || cursor->iDb != 0 || cursor->useRandomRowid) return key;
   sqlite3 *db = program->db;
   const Table *table = op->p4.pTab;
@@ -34,6 +34,12 @@ i64 ql_choose_key(Vdbe *program, const VdbeOp *op, VdbeCursor *cursor, i64 key) 
   if (sqlite3BtreeTableMoveto(cursor->uc.pCursor, chosen, 0, &comparison) == SQLITE_OK && comparison != 0) return chosen;
   chosen = ql_ask_for_key(db, table->zName, flags | QL_KEY_TAKEN, key);
   return MAX(chosen, key);
+}
+
+i64 ql_choose_key(Vdbe *program, const VdbeOp *op, VdbeCursor *cursor, i64 key) {
+  key = choose_key(program, op, cursor, key);
+  footprint_new_key(cursor, key);
+  return key;
 }
 
 int ql_has_statistics(sqlite3 *db) {

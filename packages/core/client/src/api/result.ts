@@ -62,7 +62,7 @@ export interface ExecuteResult<T = Row> {
   readonly changes: number
   /**
    * The rowid of the last inserted row, as a bigint if it is above 2^53-1. Undefined if the
-   * statement inserted nothing, or a row with the rowid 0.
+   * statement inserted no row that has a rowid.
    */
   readonly lastInsertRowid: number | bigint | undefined
   /** The rows of a RETURNING clause. */

@@ -6,8 +6,6 @@
 import { type Clock, type Timer, withResolvers } from '@quorumlite/runtime'
 import {
   encodeTransactionLogs,
-  firstWord,
-  type GeneratedKeys,
   type GrantWriter,
   isSlowPath,
   type KeyRange,
@@ -112,9 +110,8 @@ export class WriteLockGrant {
       // The transaction may have been abandoned while it waited for a page.
       if (isSlowPath(attempt) || this.#running !== transaction)
         return isSlowPath(attempt) ? attempt : 'error'
-      transaction.mayHaveWritten ||= firstWord(statement.sql) !== 'select'
-      if (attempt.generated) transaction.generated.push(...attempt.generated)
-      if (isSeen || !this.#committed.isBehind) return attempt
+      this.#committed.record(attempt)
+      if (isSeen || !this.#committed.isBehind || !this.#committed.mayDiffer(attempt)) return attempt
       if (this.isOpen && this.#unanswered.size === 0) this.#committed.refresh()
       return this.#committed.confirms(attempt) ? attempt : this.#afterEarlier(transaction, attempt)
     }
@@ -156,17 +153,12 @@ export class WriteLockGrant {
     assert(running && statements, 'the log has all statements of the running transaction')
     if (!writer?.endTransaction(rollsBack)) return undefined
     this.#running = undefined
-    this.#committed.endTransaction()
     this.#unsettled.add(settled)
     void settled.then(() => this.#unsettled.delete(settled))
     const group = (this.#unsent ??= this.#createGroup())
     group.logs.push({ statements, rollsBack })
     group.bytes += bytes
-    if (running.mayHaveWritten && !rollsBack) {
-      this.#committed.add(group)
-      for (const { table, count } of running.generated)
-        group.keyCounts.set(table, (group.keyCounts.get(table) ?? 0) + count)
-    }
+    this.#committed.endTransaction(rollsBack ? undefined : group)
     if (group.bytes > STATEMENT_LOG_BYTES_MAX || !writer.mayShareCommit) this.flush()
     return this.#awaitOutcome(group, deadline)
   }
@@ -346,8 +338,6 @@ export class WriteLockGrant {
 /** One transaction of a grant. */
 export class GrantTransaction implements LocalTransaction {
   readonly grant: WriteLockGrant
-  readonly generated: GeneratedKeys[] = []
-  mayHaveWritten = false
 
   constructor(grant: WriteLockGrant) {
     this.grant = grant

@@ -1,12 +1,13 @@
 import type { Connection, Statement } from '@quorumlite/sqlite'
 import {
+  encodeIntegerCell,
   firstWord,
   QuorumliteError,
   type Statement as StatementText,
   type StatementResult,
 } from '@quorumlite/wire'
 import { RowError, isOrdinarySqlError } from './errors.ts'
-import { EMPTY_RESULT, rowidCell, type ResultBudget } from './result-encoding.ts'
+import { EMPTY_RESULT, type ResultBudget } from './result-encoding.ts'
 import { mayStoreCall, refusingStoredCalls } from './stored-function-calls.ts'
 
 const ROWS_MAX = 0x7fff_ffff
@@ -165,10 +166,16 @@ function resultOf(
   const effect = effectOf(statement)
   const changes = effect === 'none' ? 0 : connection.changes
   const inserted = effect === 'inserts' && changes > 0
-  const lastInsertRowid = inserted
-    ? rowidCell(connection.lastInsertRowid())
-    : EMPTY_RESULT.lastInsertRowid
+  const lastInsertRowid = inserted ? insertedRowid(connection) : EMPTY_RESULT.lastInsertRowid
   return { changes, lastInsertRowid, columns: statement.columns, rowCount, cells }
+}
+
+/** Empty if no rowid was inserted, as after an upsert that has updated a row. */
+function insertedRowid(connection: Connection): Uint8Array {
+  const rowid = connection.lastInsertRowid()
+  return rowid !== 0 || connection.hasInserted
+    ? encodeIntegerCell(rowid)
+    : EMPTY_RESULT.lastInsertRowid
 }
 
 type RowEffect = 'inserts' | 'changes' | 'none'

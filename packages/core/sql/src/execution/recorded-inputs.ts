@@ -69,10 +69,9 @@ export class RecordedInputs {
       if (first !== natural) keys.push({ table, first: String(first), count: 0 })
     if (nowMs === undefined && !seed && firstTick === undefined && !hidesRowid && keys.length === 0)
       return statement.inputs ? { ...statement, inputs: undefined } : statement
-    return {
-      ...statement,
-      inputs: { nowMs, seed, firstTick: firstTick?.toString(), keys, hidesRowid },
-    }
+    // V8 is very slow to extend a copy made with `...`.
+    const inputs = { nowMs, seed, firstTick: firstTick?.toString(), keys, hidesRowid }
+    return Object.assign({}, statement, { inputs })
   }
 
   /** Calls `run`, which runs the statement on `connection`. */

@@ -45,7 +45,7 @@ export function isRepeatableScript(connection: Connection, statement: Statement)
 }
 
 function repeats({ mayCallFunction, columns }: Prepared): boolean {
-  return !mayCallFunction && !columns.some((name) => RANDOM_NAME.test(name))
+  return !mayCallFunction && !columns.some((name) => name.includes(':') && RANDOM_NAME.test(name))
 }
 
 function hasOnlyVerbs(sql: string, verbs: ReadonlySet<string>): boolean {

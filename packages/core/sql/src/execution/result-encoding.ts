@@ -2,7 +2,6 @@ import {
   BATCH_STATEMENTS_MAX,
   checkRowsMemory,
   COLUMNS_MAX,
-  encodeIntegerCell,
   encodeRecordedResult,
   encodeStatementResult,
   FRAME_FIELDS_MAX,
@@ -156,14 +155,6 @@ export function encodeStepped(result: StatementResult, budget: ResultBudget): Ui
   const encoded = encodeStatementResult(result)
   budget.check(encoded.length)
   return encoded
-}
-
-/**
- * Encodes a last insert rowid. The result is empty for 0, which means that nothing was inserted:
- * each request begins with that value.
- */
-export function rowidCell(rowid: number | bigint): Uint8Array {
-  return rowid === 0 ? NO_BYTES : encodeIntegerCell(rowid)
 }
 
 export const EMPTY_RESULT: StatementResult = {

@@ -352,16 +352,25 @@ export class BudgetedTransactions {
     const { engine, bytesMax } = this.#budget
     engine.setTimeLimit(connection.writable ? READ_BUDGET.runWithWriteLockMs : READ_BUDGET.runMs)
     const room = new ResultBudget(bytesMax, statement.rowsBytesMax)
+    engine.beginFootprint()
     try {
       const result = inputs.apply(engine, connection, () => runner.step(statement, room, NO_TIMER))
       const encoded = encodeStepped(result, room)
       // The caller may change the array of names, and the compiled statement keeps its own.
       const copy = { ...result, columns: [...result.columns] }
-      return { statement: inputs.statement, generated: inputs.generated, result: copy, encoded }
+      const footprint = engine.endFootprint()
+      return {
+        statement: inputs.statement,
+        generated: inputs.generated,
+        footprint,
+        result: copy,
+        encoded,
+      }
     } catch (error) {
+      const footprint = engine.closed ? undefined : engine.endFootprint()
       if (!violatesConstraint(error)) throw error
       const failure = toStatementFailure(error, { sql: statement.sql })
-      return { statement: inputs.statement, generated: inputs.generated, failure }
+      return { statement: inputs.statement, generated: inputs.generated, footprint, failure }
     }
   }
 

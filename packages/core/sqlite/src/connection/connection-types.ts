@@ -97,6 +97,8 @@ export interface Connection extends Disposable {
    */
   repeat(texts: readonly ({ readonly sql: string } | undefined)[], step: () => boolean): void
   lastInsertRowid(): number | bigint
+  /** Tells a `lastInsertRowid()` of 0 from none. */
+  readonly hasInserted: boolean
 
   /** Begins a transaction, also if the profile refuses BEGIN in SQL text. Default: immediate. */
   begin(mode?: 'deferred' | 'immediate'): void

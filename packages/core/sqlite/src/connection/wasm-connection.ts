@@ -141,6 +141,10 @@ export class WasmConnection implements Connection, StatementConnection {
     return (BigInt(this.#rowidHigh) << 32n) | BigInt(this.#rowidLow >>> 0)
   }
 
+  get hasInserted(): boolean {
+    return this.runtime.exports.ql_conn_has_inserted(this.usePointer()) !== 0
+  }
+
   /** True if this connection has read a speculative version that was aborted. */
   get sawAbortedVersion(): boolean {
     return this.runtime.heap.u32(this.#queryState() + 8) !== 0

@@ -5,6 +5,7 @@ import { POLL_EVERY_STEPS } from '../connection/connection-limits.ts'
 import { DefinedFunctions } from '../functions/defined-functions.ts'
 import type { FunctionDefinition } from '../functions/definition-types.ts'
 import { type Pointer, PAGE_BYTES } from '../module/abi.ts'
+import { endFootprint, type Footprint } from '../module/footprint.ts'
 import type { StatementInputs } from '../module/instantiate.ts'
 import type { RunObserver } from '../module/run-observer.ts'
 import { type PageStoreOwner, WasmPageStore } from '../page-store/wasm-page-store.ts'
@@ -126,6 +127,9 @@ export interface EngineBase extends Disposable {
    * with the same `inputs`. Pass `{}` the first time; the engine fills it in.
    */
   withInputs<T>(inputs: StatementInputs, run: () => T): T
+  /** Records what statements read and write, until `endFootprint`. */
+  beginFootprint(): void
+  endFootprint(): Footprint
   /** Replaces the option `onPoll`: statements are interrupted while it returns true. */
   setOnPoll(onPoll: () => boolean): void
   /** Sets the observer of the runs for which `Statement.observeRun` is called. */
@@ -249,6 +253,14 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
       // inputs would get the same random values.
       if (inputs.seed && !this.closed) runtime.exports.sqlite3_randomness(0, 0)
     }
+  }
+
+  beginFootprint(): void {
+    this.#runtime.exports.ql_footprint_begin()
+  }
+
+  endFootprint(): Footprint {
+    return endFootprint(this.#runtime)
   }
 
   setOnPoll(onPoll: () => boolean): void {

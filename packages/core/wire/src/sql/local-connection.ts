@@ -18,6 +18,10 @@ export type LocalOutcome = {
   readonly statement: Statement
   /** Absent unless the statement has generated keys that are not reserved. */
   readonly generated?: readonly GeneratedKeys[] | undefined
+  /** As `Footprint` in @quorumlite/sqlite. If it is absent, the statement may have used any row. */
+  readonly footprint?:
+    | (Record<'reads' | 'writes', readonly number[] | undefined> & { generated: readonly number[] })
+    | undefined
 } & (
   | { readonly result: StatementResult; readonly encoded: Uint8Array }
   /** The statement has violated a constraint, and its transaction goes on. */
