@@ -38,7 +38,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 25                   /* is raised whenever a signature or a layout below changes */
+#define QL_ABI 26                   /* is raised whenever a signature or a layout below changes */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 28) - 1) /* a database can have about 1 TiB */
 #define QL_ROOT_BYTES 32

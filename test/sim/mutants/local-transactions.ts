@@ -133,6 +133,22 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
+  ...mutantsOfTests('test/integration/transactions/replay-ahead.test.ts', {
+    'each log runs once on the leader': {
+      '5: a commit keeps other logs than its own, which were sent ahead': [
+        'sql/src/writer/transactions/logs-ahead.ts',
+        'Buffer.compare(logs, rest.subarray(0, logs.length)) !== 0',
+        'false',
+      ],
+    },
+    'a mismatch in a log that was sent ahead': {
+      '5: a mismatch in a log that was sent ahead is forgotten': [
+        'sql/src/writer/transactions/write-transaction.ts',
+        'ahead.mismatch = why',
+        'void why',
+      ],
+    },
+  }),
   ...mutantsOfTests('test/integration/transactions/replay.test.ts', {
     'if its results have changed during a failover': {
       '9: a transaction goes on although its results have changed': [

@@ -538,6 +538,7 @@ export interface ClientRequestAlternatives {
   readonly reportArchive: ArchiveReport
   readonly fetchPages: FetchPagesRequest
   readonly grantCredit: GrantCreditRequest
+  readonly replayAhead: ReplayAheadRequest
   readonly setPolicy: SetPolicyRequest
   readonly activity: ActivityRequest
   readonly cancelActivity: CancelActivityRequest
@@ -935,6 +936,21 @@ export interface GrantCommit {
 }
 
 export declare const GrantCommit: MessageCodec<GrantCommit>
+
+/**
+ * Lets the leader replay transactions of a grant while the client runs later ones. It has no response,
+ * and the leader may ignore it, because the next GrantCommit contains these logs too.
+ */
+export interface ReplayAheadRequest {
+  readonly transaction: number
+  /** As in that GrantCommit. */
+  readonly predecessors: number
+  /** An encoded TransactionLogs, and where it begins within the logs of that GrantCommit. */
+  readonly logs: Uint8Array
+  readonly offset: number
+}
+
+export declare const ReplayAheadRequest: MessageCodec<ReplayAheadRequest>
 
 export interface RollbackRequest {
   readonly transaction: number

@@ -2656,6 +2656,8 @@ export const ClientRequest = {
       ForeignKeysReport.encode(m.body.value, w.uint32(3522).fork(), q + 1).ldelim()
     if (m.body.kind === 'checkTerm')
       CheckTermRequest.encode(m.body.value, w.uint32(3682).fork(), q + 1).ldelim()
+    if (m.body.kind === 'replayAhead')
+      ReplayAheadRequest.encode(m.body.value, w.uint32(3762).fork(), q + 1).ldelim()
 
     return w
   },
@@ -3076,6 +3078,18 @@ export const ClientRequest = {
             m.body?.kind === 'grantCredit' ? m.body.value : undefined,
           )
           m.body = { kind: 'grantCredit', value }
+          continue
+        }
+        case 470: {
+          if (u !== 2) break
+          const value = ReplayAheadRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'replayAhead' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'replayAhead', value }
           continue
         }
         case 70: {
@@ -5131,6 +5145,71 @@ export const GrantCommit = {
           if (u !== 0) break
           if ((v = r.bool())) m.keepsWriteLock = v
           else m.keepsWriteLock = false
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const ReplayAheadRequest = {
+  create: () => ({ transaction: 0, predecessors: 0, logs: EMPTY_BYTES, offset: 0 }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.transaction != null && m.transaction !== 0) w.uint32(8).uint64(m.transaction)
+    if (m.predecessors != null && m.predecessors !== 0) w.uint32(16).uint32(m.predecessors)
+    if (m.logs != null && m.logs.length) w.uint32(26).bytes(m.logs)
+    if (m.offset != null && m.offset !== 0) w.uint32(32).uint32(m.offset)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ReplayAheadRequest.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.transaction = v
+          else m.transaction = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.predecessors = v
+          else m.predecessors = 0
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.logs = v
+          else m.logs = EMPTY_BYTES
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.offset = v
+          else m.offset = 0
           continue
         }
       }

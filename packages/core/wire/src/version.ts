@@ -155,6 +155,7 @@ const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {
   explainStatements: 8,
   resetStatements: 8,
   checkTerm: 8,
+  replayAhead: 8,
   reportForeignKeys: 8,
   grantTable: 8,
   revokeTable: 8,

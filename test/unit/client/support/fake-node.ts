@@ -197,6 +197,7 @@ export class FakeStream {
       case 'transferLeadership':
         return done()
       case 'grantCredit':
+      case 'replayAhead':
         return
       case 'listDatabases': {
         const databasePagesMax = 524_288

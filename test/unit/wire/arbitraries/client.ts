@@ -203,6 +203,12 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
       check: fc.option(fc.record({ name: text, error: text }), { nil: undefined }),
     }),
     reportForeignKeys: fc.record({ database: text, isOff: flag, isRepeated: flag }),
+    replayAhead: fc.record({
+      transaction: natural,
+      predecessors: uint32,
+      logs: bytes,
+      offset: uint32,
+    }),
     grantCredit: fc.record({ requestId: natural, chunks: uint32 }),
   }),
 })

@@ -5,7 +5,6 @@
 
 import { type Clock, type Timer, withResolvers } from '@quorumlite/runtime'
 import {
-  encodeTransactionLogs,
   type GrantWriter,
   isSlowPath,
   type KeyRange,
@@ -18,15 +17,15 @@ import {
   type Statement,
   STATEMENT_LOG_BYTES_MAX,
   type StatementLog,
-  type TransactionLog,
 } from '@quorumlite/wire'
 import assert from 'node:assert'
 import { WriteError } from '../api/write-error.ts'
 import { GRANT_MS, LOCAL_TRANSACTION_MS, LOG_DELAY_MS } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
-import type { SendWrite, SentOnce } from '../writes/exactly-once-requests.ts'
-import { type Changes, CommittedView, withLowestKeys } from './committed-view.ts'
+import type { SendWrite } from '../writes/exactly-once-requests.ts'
+import { CommittedView, withLowestKeys } from './committed-view.ts'
 import type { LocalWriting } from './local-writers.ts'
+import { LogGroup } from './log-group.ts'
 import { type LocalTransaction, type NodeTransaction, rollBack } from './transaction-sites.ts'
 
 type Attempt = LocalOutcome | SlowPath
@@ -42,18 +41,6 @@ export interface GrantOptions extends LocalWriting {
   readonly onFailure: () => void
 }
 
-/** Transactions that have ended, and are committed together or not at all. */
-interface Group extends Changes {
-  readonly logs: TransactionLog[]
-  bytes: number
-  /** Resolves with undefined if the grant has failed before the group was sent. */
-  readonly sent: Promise<SentOnce | undefined>
-  readonly onSent: (sent: SentOnce | undefined) => void
-  timer: Timer
-  /** Whether the commit is counted in `NodeTransaction.ownSequence`. */
-  isCounted: boolean
-}
-
 export class WriteLockGrant {
   readonly node: NodeTransaction
   /** Why the leader has not committed a group, or may not have. No later group is sent then. */
@@ -67,7 +54,7 @@ export class WriteLockGrant {
   #running: GrantTransaction | undefined
   /** Whether a statement has run since the timer of the unsent group was set. */
   #hasRun = false
-  #unsent: Group | undefined
+  #unsent: LogGroup | undefined
   #sentCount = 0
   /** The answers that the groups in flight wait for. They never reject. */
   readonly #unanswered = new Set<Promise<void>>()
@@ -100,6 +87,7 @@ export class WriteLockGrant {
 
   begin(): GrantTransaction {
     assert(this.isOpen && !this.#running, 'a grant runs one transaction at a time')
+    this.#unsent?.sendAhead(this.node, this.#sentCount)
     return (this.#running = new GrantTransaction(this))
   }
 
@@ -155,9 +143,8 @@ export class WriteLockGrant {
     this.#running = undefined
     this.#unsettled.add(settled)
     void settled.then(() => this.#unsettled.delete(settled))
-    const group = (this.#unsent ??= this.#createGroup())
-    group.logs.push({ statements, rollsBack })
-    group.bytes += bytes
+    const group = (this.#unsent ??= new LogGroup(this.#flushOnPause()))
+    group.add({ statements, rollsBack }, bytes)
     this.#committed.endTransaction(rollsBack ? undefined : group)
     if (group.bytes > STATEMENT_LOG_BYTES_MAX || !writer.mayShareCommit) this.flush()
     return this.#awaitOutcome(group, deadline)
@@ -238,12 +225,6 @@ export class WriteLockGrant {
     return mayReadWritten(thread.tablesOf(database, sql), writer.writtenTables)
   }
 
-  #createGroup(): Group {
-    const { promise: sent, resolve: onSent } = withResolvers<SentOnce | undefined>()
-    const timer = this.#flushOnPause()
-    return { logs: [], bytes: 0, keyCounts: new Map(), sent, onSent, timer, isCounted: false }
-  }
-
   /** Logs wait for later transactions only while those make progress: one may be waiting for them. */
   #flushOnPause(): Timer {
     this.#hasRun = false
@@ -265,7 +246,7 @@ export class WriteLockGrant {
     const { connection, begun, commits } = this.node
     const { transaction } = begun
     const send: SendWrite = (to, number, until) => {
-      const logs = encodeTransactionLogs(group.logs)
+      const logs = group.encode()
       const grant = {
         logs,
         count: group.logs.length,
@@ -293,7 +274,7 @@ export class WriteLockGrant {
     this.#unanswered.add(answered)
   }
 
-  async #awaitOutcome(group: Group, deadline: Deadline): Promise<void> {
+  async #awaitOutcome(group: LogGroup, deadline: Deadline): Promise<void> {
     const unsubscribe = deadline.onEnd(() => this.flush())
     const sent = await group.sent
     unsubscribe()
@@ -305,12 +286,12 @@ export class WriteLockGrant {
     this.#count(group, (await this.node.commits.awaitShared(sent, deadline)).hasChanged)
   }
 
-  #count(group: Group, hasChanged: boolean | undefined): void {
+  #count(group: LogGroup, hasChanged: boolean | undefined): void {
     if (hasChanged && !group.isCounted) this.node.ownSequence.value++
     group.isCounted = true
   }
 
-  #onRefused({ logs }: Group, error: QuorumliteError): void {
+  #onRefused({ logs }: LogGroup, error: QuorumliteError): void {
     if (error.code !== 'TRANSACTION_CONFLICT') return this.#fail(error)
     const differing = logs.flatMap(({ statements }) => statements)[
       error.details.statementIndex ?? -1

@@ -268,7 +268,9 @@ export class ClientConnection implements ActiveClient {
     let responder: Responder
     try {
       request = decodeClientRequest(frame)
-      // `grantCredit` has no response, so it needs no responder.
+      // These two have no response, so they need no responder.
+      if (request.body.kind === 'replayAhead')
+        return this.#transactions.replayAhead(request.body.value)
       if (request.body.kind === 'grantCredit') return this.#reads.grantCredit(request.body.value)
       responder = this.#responses.open(request.id, requestCountOf(request), request.body)
     } catch (cause) {

@@ -1,6 +1,7 @@
 import type { TransactionTime } from '@quorumlite/sql'
 import {
   CONCURRENT_TRANSACTIONS_MAX,
+  ENCODED_LOGS_BYTES_MAX,
   QuorumliteError,
   failureToError,
   RESULT_PART_BYTES,
@@ -13,6 +14,7 @@ import {
   type CommitRequest,
   type Failure,
   errorToFailure,
+  type ReplayAheadRequest,
   type RollbackRequest,
   type StepRequest,
   PRODUCT_VERSION,
@@ -66,6 +68,8 @@ export interface OpenTransaction {
   readonly keepsLog: boolean
   /** How often the client has committed and kept the write lock, which it was granted. */
   grantCommits: number
+  /** The size of the logs that it has sent ahead of its next commit. */
+  aheadBytes: number
   /** Whether the client may commit statement logs, in which it chooses timestamps and random values. */
   readonly mayCommitLogs: boolean
   /** When it acquired the write lock. Set only if a page cache would shorten the transaction. */
@@ -146,6 +150,18 @@ export class TransactionHandler {
       case 'rollback':
         return this.#rollback(body.value, responder)
     }
+  }
+
+  replayAhead(request: ReplayAheadRequest): void {
+    const { transaction, predecessors, logs, offset } = request
+    const open = this.#open.get(transaction)
+    if (!open?.mayCommitLogs || open.restriction || open.readOnly || this.#login.hasEnded) return
+    const isNext = predecessors === open.grantCommits && offset === open.aheadBytes
+    if (!isNext || logs.length === 0 || offset + logs.length > ENCODED_LOGS_BYTES_MAX) return
+    open.aheadBytes += logs.length
+    // The logs are copied, because they are a view of a buffer of any size.
+    const copy = new Uint8Array(logs)
+    this.#replica.sql.send({ kind: 'replayAhead', transaction, predecessors, logs: copy, offset })
   }
 
   get isBusy(): boolean {
@@ -303,6 +319,7 @@ export class TransactionHandler {
       lastStep: undefined,
       keepsLog,
       grantCommits: 0,
+      aheadBytes: 0,
       mayCommitLogs: !principal || cache !== undefined,
       uncachedSinceMs: undefined,
       isLong: Boolean(long),
@@ -516,6 +533,7 @@ export class TransactionHandler {
     if (open && grant) this.#endIdleTime(open, () => peekLogs(grant.logs))
     if (open && grant?.keepsWriteLock) {
       open.grantCommits++
+      open.aheadBytes = 0
       this.#becomeIdle(open)
     } else this.#forget(transaction)
     const willRun = writes.submit(request, operation, respondWith(this.#replica, responder))

@@ -1,6 +1,6 @@
 import { decodeStatement, errorToFailure, type Failure, type Statement } from '@quorumlite/wire'
 import type { SendReaderReport } from '../protocol/messages.ts'
-import type { GrantLogs, StepCommand } from '../protocol/request-messages.ts'
+import type { GrantLogs, ReplayAheadCommand, StepCommand } from '../protocol/request-messages.ts'
 import { failure, toStatementFailure } from './errors.ts'
 
 /** An interactive transaction. It holds the write lock of its database, or a snapshot. */
@@ -8,6 +8,7 @@ export interface OpenTransaction {
   readonly transaction: number
   step(requestId: number, statement: Statement): void
   commit(requestId: number, grant?: GrantLogs): void
+  replayAhead?(command: ReplayAheadCommand): void
   /** Restarts the idle timeout, if the transaction has one. */
   touch?(isKeepAlive: boolean): void
   /** Refuses the request if it waits for this transaction. Returns whether it did. */
@@ -55,6 +56,10 @@ export class OpenTransactions {
 
   touch(transaction: number, isKeepAlive: boolean): void {
     this.#open.get(transaction)?.touch?.(isKeepAlive)
+  }
+
+  replayAhead(command: ReplayAheadCommand): void {
+    this.#open.get(command.transaction)?.replayAhead?.(command)
   }
 
   withdrawBlocked(requestId: number): void {

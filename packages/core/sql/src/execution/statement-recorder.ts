@@ -79,6 +79,24 @@ export class StatementRecorder implements RunObserver {
     this.#reportIfDue()
   }
 
+  /** Sets the present attempt aside. The returned function makes it a part of a later one. */
+  suspendAttempt(): () => void {
+    const [calls, ms] = [this.#tentativeCalls, this.#tentativeMs]
+    const parts: [StatementCounter, StatementTotals, number][] = []
+    for (let counter = this.#tentative; counter; counter = counter.leaveAttempt())
+      parts.push([counter, { ...counter.tentative }, counter.tentativeRuns])
+    this.#tentative = undefined
+    this.endAttempt(true)
+    return () => {
+      for (const [counter, totals, runs] of parts) {
+        addTotals(this.#totalsOf(counter), totals)
+        counter.tentativeRuns += runs
+      }
+      this.#tentativeCalls += calls
+      this.#tentativeMs += ms
+    }
+  }
+
   begin(statement: ObservedStatement): number | undefined {
     const isReplayedLater = statement.isOnWritableConnection && this.#attempt !== 'unlocked'
     if (isReplayedLater && this.#isCallingThread) return undefined

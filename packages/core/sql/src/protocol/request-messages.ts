@@ -10,6 +10,7 @@ import type {
   KeyRequest,
   PinnedSnapshot,
   TableList,
+  ReplayAheadRequest,
 } from '@quorumlite/wire'
 import type { StatementCountsReport } from './statistics-messages.ts'
 
@@ -34,6 +35,7 @@ export type RequestCommand =
   | WithdrawStreamCommand
   | WithdrawBlockedCommand
   | TouchTransactionCommand
+  | ReplayAheadCommand
 
 export type RequestReport =
   | Executed
@@ -335,6 +337,11 @@ export interface TouchTransactionCommand {
   readonly transaction: number
   /** True if the client has not used the transaction, and has only shown that it is still alive. */
   readonly isKeepAlive: boolean
+}
+
+/** Has no report. */
+export interface ReplayAheadCommand extends ReplayAheadRequest {
+  readonly kind: 'replayAhead'
 }
 
 /**

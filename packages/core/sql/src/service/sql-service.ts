@@ -349,6 +349,8 @@ export class SqlService {
         this.#transactions.withdrawBlocked(command.blocked)
         for (const { writer } of databases.all()) writer.withdrawBlocked(command.blocked)
         return
+      case 'replayAhead':
+        return this.#transactions.replayAhead(command)
       case 'touchTransaction':
         return this.#transactions.touch(command.transaction, command.isKeepAlive)
       case 'publishCommit':

@@ -3,7 +3,7 @@
 // statement then has the same outcome, its application cannot tell this run from the first one. This
 // file has the one log and the one comparison that all these cases use.
 
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import * as pb from '../../generated/messages.js'
 import { malformed } from '../errors.ts'
 import type { Failure } from '../failure.ts'
@@ -24,11 +24,12 @@ export const STATEMENT_LOG_BYTES_MAX: number = 128 * 1024
 /** The limit for a concurrent transaction, which has to take the write lock when its log is full. */
 export const CONCURRENT_LOG_BYTES_MAX: number = 1024 * 1024
 /** A driver sends at most two full logs together, and UTF-8 can triple the size of their SQL. */
-const ENCODED_LOGS_BYTES_MAX = 8 * STATEMENT_LOG_BYTES_MAX
+export const ENCODED_LOGS_BYTES_MAX: number = 8 * STATEMENT_LOG_BYTES_MAX
 /** The limit on the size of all results. Hashing more would take more than a few milliseconds. */
 const RESULT_BYTES_MAX = 4 * 1024 * 1024
 /** A result up to this size is its own digest, because copying it costs less than hashing it. */
 const UNHASHED_BYTES_MAX = 256
+const SHA256_BYTES = 32
 /** Counted for each statement, so that the limit also bounds their number. */
 const ENTRY_BYTES = 64
 /** Counted for each range of generated keys, in addition to the name of its table. */
@@ -135,8 +136,12 @@ export function decodeTransactionLogs(bytes: Uint8Array): readonly TransactionLo
 function digestOf(outcome: StatementOutcome): Uint8Array {
   const isError = 'code' in outcome
   if (!isError && outcome.length <= UNHASHED_BYTES_MAX) return Buffer.from(outcome)
-  const hash = createHash('sha256').update(isError ? `${outcome.code} ${outcome.message}` : outcome)
-  return Buffer.concat([Uint8Array.of(Number(isError)), hash.digest()])
+  const seen = isError ? `${outcome.code} ${outcome.message}` : outcome
+  const digest = Buffer.allocUnsafe(1 + SHA256_BYTES)
+  digest[0] = Number(isError)
+  // A string is much cheaper to return than a buffer with its own memory.
+  digest.write(hash('sha256', seen, 'hex'), 1, 'hex')
+  return digest
 }
 
 function sizeOf({ sql, parameters }: Statement): number {

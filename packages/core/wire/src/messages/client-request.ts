@@ -22,6 +22,7 @@ export type {
   OutcomeRequest,
   PinnedSnapshot,
   RemoveNodeRequest,
+  ReplayAheadRequest,
   RollbackRequest,
   ListDatabasesRequest,
   SetPolicyRequest,

@@ -89,6 +89,7 @@ export function authorize(
     case 'rollback':
     case 'cancel':
     case 'grantCredit':
+    case 'replayAhead':
       return undefined
     // Everyone may send these. `redact` removes the databases that the principal may not read from
     // the response.

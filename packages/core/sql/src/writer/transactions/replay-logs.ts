@@ -25,6 +25,12 @@ export interface ReplayTarget {
   readonly statements: TransactionStatements
 }
 
+/** What has run in a transaction so far. */
+export interface Replayed {
+  logs: number
+  statements: number
+}
+
 /**
  * Runs encoded TransactionLogs. Returns a failure if they must not be committed. Its `statementIndex`
  * counts the statements of all logs.
@@ -33,21 +39,21 @@ export function replayLogs(
   encoded: Uint8Array,
   target: ReplayTarget,
   timer: RequestTimer,
+  replayed: Replayed,
 ): Failure | undefined {
   const { writer, statements } = target
-  let firstIndex = 0
   try {
-    for (const [position, log] of decodeTransactionLogs(encoded).entries()) {
+    for (const log of decodeTransactionLogs(encoded)) {
       // The deferred constraints of the last transaction are checked by COMMIT.
-      if (position > 0) writer.nextRequest()
+      if (replayed.logs++ > 0) writer.nextRequest()
       statements.beginNext()
       beginInner(writer)
       const why = replayLog(log.statements, target, timer, (index) => ({
         ...failure('TRANSACTION_CONFLICT', MISMATCH),
-        statementIndex: firstIndex + index,
+        statementIndex: replayed.statements + index,
       }))
       if (why) return why
-      firstIndex += log.statements.length
+      replayed.statements += log.statements.length
       endInner(writer, log.rollsBack)
       timer.check()
     }

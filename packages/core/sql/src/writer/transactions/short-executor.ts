@@ -35,6 +35,7 @@ export class ShortExecutor implements TransactionExecutor {
   readonly #target: ReplayTarget
   readonly #host: TransactionHost
   readonly #owner: TransactionOwner
+  readonly #replayed = { logs: 0, statements: 0 }
 
   /** Begins the transaction. */
   constructor(host: TransactionHost, owner: TransactionOwner, writer: Connection) {
@@ -92,7 +93,7 @@ export class ShortExecutor implements TransactionExecutor {
   }
 
   runLogs(requestId: number, logs: Uint8Array): Failure | undefined {
-    return this.#replay(requestId, (timer) => replayLogs(logs, this.#target, timer))
+    return this.#replay(requestId, (timer) => replayLogs(logs, this.#target, timer, this.#replayed))
   }
 
   #replay(

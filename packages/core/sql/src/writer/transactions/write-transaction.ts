@@ -3,13 +3,15 @@ import { decodeRecordedFailure, type Failure, type Statement } from '@quorumlite
 import { failure } from '../../execution/errors.ts'
 import type { OpenTransaction } from '../../execution/open-transactions.ts'
 import { transferable } from '../../execution/result-encoding.ts'
+import { NO_REQUEST } from '../../execution/thread-signals.ts'
 import { type Contention, TransactionDeadline } from '../../execution/transaction-deadline.ts'
-import type { FromStream, GrantLogs } from '../../protocol/request-messages.ts'
+import type { FromStream, GrantLogs, ReplayAheadCommand } from '../../protocol/request-messages.ts'
 import type { WriteOutcome } from '../batch-execution.ts'
 import type { GrowthLimits } from '../growth-limits.ts'
 import type { StepOutcome } from '../step-outcome.ts'
 import type { BeginTask } from '../writer-queue.ts'
 import type { WriterServices } from '../writer-services.ts'
+import { LogsAhead } from './logs-ahead.ts'
 import { WriteLockTime } from './write-lock-time.ts'
 
 export type TransactionOwner = FromStream & Pick<BeginTask, 'cache'>
@@ -53,6 +55,10 @@ export interface TransactionExecutor {
 }
 
 const GRANT_EXHAUSTED = failure('TRANSACTION_LOST', 'the write lock grant has used up its time')
+const OTHER_LOGS = failure(
+  'TRANSACTION_LOST',
+  'the statement logs that were sent ahead were not committed',
+)
 const NOT_GRANTABLE = failure(
   'INVALID_ARGUMENT',
   'the write lock cannot be granted to a client in this kind of transaction',
@@ -71,6 +77,9 @@ export class WriteTransaction implements OpenTransaction {
   #executor: TransactionExecutor
   /** The time spent running the logs of the grant. */
   #logsMs = 0
+  /** The number of commits of the grant. */
+  #commitCount = 0
+  #ahead: LogsAhead | undefined
 
   constructor(
     host: TransactionHost,
@@ -96,6 +105,7 @@ export class WriteTransaction implements OpenTransaction {
 
   step(requestId: number, given: Statement): void {
     const { unsentResults, report } = this.#host.services
+    if (this.#ahead) return this.#refuseAfterLogs(requestId)
     // The holder of a token must not hide its statements from the statistics.
     const statement =
       given.isCounted && this.#owner.principal ? { ...given, isCounted: false } : given
@@ -128,12 +138,27 @@ export class WriteTransaction implements OpenTransaction {
 
   commit(requestId: number, grant?: GrantLogs): void {
     if (grant) return this.#commitLogs(requestId, grant)
+    if (this.#ahead) return this.#refuseAfterLogs(requestId)
     this.#unregister()
     this.#executor.commit(requestId, (outcome) => {
       this.#lockTime.endIdle()
       this.#host.reportExecuted(requestId, outcome)
       this.#host.onTransactionEnd(this)
     })
+  }
+
+  replayAhead({ predecessors, offset, logs }: ReplayAheadCommand): void {
+    const { transactions, scheduler, running } = this.#host.services
+    const isNext = predecessors === this.#commitCount && offset === (this.#ahead?.bytes ?? 0)
+    if (!isNext || this.#ahead?.mismatch || this.#isExhausted || !this.#executor.runLogs) return
+    const ahead = (this.#ahead ??= new LogsAhead())
+    const startedMs = scheduler.clock.nowMs()
+    running.statements.beginAttempt()
+    const why = this.#executor.runLogs(NO_REQUEST, logs)
+    ahead.add(logs, running.statements.suspendAttempt())
+    this.#logsMs += scheduler.clock.nowMs() - startedMs
+    if (why?.code === 'TRANSACTION_CONFLICT') ahead.mismatch = why
+    else if (why) transactions.end(this, failure('TRANSACTION_LOST', why.message))
   }
 
   rollback(): void {
@@ -157,10 +182,14 @@ export class WriteTransaction implements OpenTransaction {
       const refusal = why.code === 'TRANSACTION_CONFLICT' ? why : lost
       report({ kind: 'refused', requestId, failure: refusal })
     }
-    if (this.#owner.principal && this.#logsMs > TOKEN_GRANT_MS_MAX) return refuse(GRANT_EXHAUSTED)
+    if (this.#isExhausted) return refuse(GRANT_EXHAUSTED)
+    const ahead = this.#ahead
+    const rest = ahead ? ahead.restOf(logs) : logs
+    if (!rest || ahead?.mismatch) return refuse(ahead?.mismatch ?? OTHER_LOGS)
+    this.#ahead = undefined
     const startedMs = scheduler.clock.nowMs()
     const executor = this.#executor
-    const why = executor.runLogs ? executor.runLogs(requestId, logs) : NOT_GRANTABLE
+    const why = executor.runLogs ? executor.runLogs(requestId, rest) : NOT_GRANTABLE
     if (why) return refuse(why)
     executor.commit(requestId, (outcome) => {
       if (outcome.failed) return refuse(decodeRecordedFailure(outcome.result)!)
@@ -173,9 +202,21 @@ export class WriteTransaction implements OpenTransaction {
       const next = this.#host.beginAgain(this.#owner)
       if ('code' in next) return transactions.end(this, failure('TRANSACTION_LOST', next.message))
       this.#executor = next
+      this.#commitCount++
       this.#logsMs += scheduler.clock.nowMs() - startedMs
       this.#deadline.restart()
     })
+  }
+
+  get #isExhausted(): boolean {
+    return Boolean(this.#owner.principal) && this.#logsMs > TOKEN_GRANT_MS_MAX
+  }
+
+  /** Only their own commit may follow logs that were replayed ahead. */
+  #refuseAfterLogs(requestId: number): void {
+    const { transactions, report } = this.#host.services
+    transactions.end(this, OTHER_LOGS)
+    report({ kind: 'refused', requestId, failure: OTHER_LOGS })
   }
 
   #endRolledBack(cause: Failure): void {
