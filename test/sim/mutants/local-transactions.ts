@@ -11,7 +11,7 @@ const THREAD = 'sql/src/reader/budgeted-transactions.ts'
 
 export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('transactions', {
-    '3: a snapshot reads the changes of the open grant': [
+    '2: a snapshot reads the changes of the open grant': [
       [THREAD, 'let isHeld = true', 'let isHeld = true; Object.assign(this, { last: connection })'],
       [
         THREAD,
@@ -20,22 +20,22 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
            return this.#run(own, new StatementRunner(own, 'interactive'), statement) }`,
       ],
     ],
-    '4: a query beside a transaction does not wait for earlier logs': [
+    '3: a query beside a transaction does not wait for earlier logs': [
       MOVING,
       'return this.#tx.grant?.awaitEarlier(sql)',
       'return void sql',
     ],
-    '12: a callback sees the changes of an unconfirmed transaction': [
+    '9: a callback sees the changes of an unconfirmed transaction': [
       GRANT,
       'isSeen || !this.#committed.isBehind',
       'isSeen || Boolean(this)',
     ],
-    '6: the end of a transaction without writes is not verified': [
+    '5: the end of a transaction without writes is not verified': [
       MOVING,
       'const loss = sent && (await',
       "const loss = sent && how === 'rollback' ? void sent.catch(() => undefined) : sent && (await",
     ],
-    '10: a log runs again although its commit may have succeeded': [
+    '7: a log runs again although its commit may have succeeded': [
       MOVING,
       "const sent = this.#endInGrant(how !== 'commit', deadline)",
       `const log = this.#endInGrant(how !== 'commit', deadline)
@@ -59,21 +59,21 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
       ],
     },
     'when others have changed': {
-      '9: a transaction goes on although it has read beside it, and others have committed': [
+      '6: a transaction goes on although it has read beside it, and others have committed': [
         MOVE,
         'ticket?.hasReadOutside && !isUnchanged(before, now)',
         'false',
       ],
     },
     'does not run again after it': {
-      '10: a transaction runs again after it was cancelled or has timed out': [
+      '7: a transaction runs again after it was cancelled or has timed out': [
         MOVE,
         "if (ended && (ended.code === 'CANCELLED' || isOwnTimeout))",
         'if (ended && false)',
       ],
     },
     'cannot choose the time': {
-      '11: the holder of a token chooses the time of a statement': [
+      '8: the holder of a token chooses the time of a statement': [
         'sql/src/writer/transactions/short-executor.ts',
         '!principal || cache !== undefined',
         'true',
@@ -82,51 +82,47 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
   }),
   ...mutantsOfTests('test/integration/transactions/committed-reads.test.ts', {
     'waits for an outcome that would reveal it': {
-      '12: outcomes are not compared with those of committed data': [
+      '9: outcomes are not compared with those of committed data': [
         VIEW,
         'isSame(outcome, again) && isHidden',
         'isHidden',
       ],
-      '12: the writes of earlier transactions are not noted': [
-        VIEW,
-        'this.#note(write, false)',
-        '',
-      ],
-      '12: a virtual table is taken to write nothing': [
+      '9: the writes of earlier transactions are not noted': [VIEW, 'this.#note(write, false)', ''],
+      '9: a virtual table is taken to write nothing': [
         VIEW,
         'return (this.#differing = undefined)',
         'return',
       ],
-      '12: a statement copies unconfirmed data to a row that is then read': [
+      '9: a statement copies unconfirmed data to a row that is then read': [
         VIEW,
         'of [outcome, again]',
         'of [again].slice(1)',
       ],
-      '12: what a statement writes only on committed data is ignored': [
+      '9: what a statement writes only on committed data is ignored': [
         VIEW,
         'of [outcome, again]',
         'of [outcome]',
       ],
-      '13: a key reveals whether unconfirmed data has made a trigger insert': [
+      '9: a key reveals whether unconfirmed data has made a trigger insert': [
         VIEW,
         'if (withGeneratedKeys)',
         'if (false)',
       ],
-      '13: a key reveals an unconfirmed explicit key': [
+      '9: a key reveals an unconfirmed explicit key': [
         VIEW,
         'if (first === natural) return true',
         'return true',
       ],
     },
     'gets an outcome at once': {
-      '12: a second run lacks the earlier writes of its transaction': [
+      '9: a second run lacks the earlier writes of its transaction': [
         VIEW,
         'this.#writes.slice(this.#repeatedCount)',
         'this.#writes.slice(-1, 0)',
       ],
     },
     'never sees it if it fails for lack of space': {
-      '12: an outcome is returned although the earlier transaction has failed': [
+      '9: an outcome is returned although the earlier transaction has failed': [
         GRANT,
         'this.#committed.isBehind || this.#running !== transaction',
         'false',
@@ -135,14 +131,14 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
   }),
   ...mutantsOfTests('test/integration/transactions/replay-ahead.test.ts', {
     'each log runs once on the leader': {
-      '5: a commit keeps other logs than its own, which were sent ahead': [
+      '4: a commit keeps other logs than its own, which were sent ahead': [
         'sql/src/writer/transactions/logs-ahead.ts',
         'Buffer.compare(logs, rest.subarray(0, logs.length)) !== 0',
         'false',
       ],
     },
     'a mismatch in a log that was sent ahead': {
-      '5: a mismatch in a log that was sent ahead is forgotten': [
+      '4: a mismatch in a log that was sent ahead is forgotten': [
         'sql/src/writer/transactions/write-transaction.ts',
         'ahead.mismatch = why',
         'void why',
@@ -151,28 +147,28 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
   }),
   ...mutantsOfTests('test/integration/transactions/replay.test.ts', {
     'if its results have changed during a failover': {
-      '9: a transaction goes on although its results have changed': [
+      '6: a transaction goes on although its results have changed': [
         MOVE,
         "typeof replayed !== 'number') {\n      tx.log = replayed",
         "typeof replayed !== 'number' || loss) {",
       ],
     },
     'in a new database of the same name': {
-      '9: a transaction goes on in a database that was dropped and created again': [
+      '6: a transaction goes on in a database that was dropped and created again': [
         MOVE,
         'database !== begun.grant?.database',
         'false',
       ],
     },
     'only after the earlier one': {
-      '9: a transaction runs again before the one whose rows it has seen': [
+      '6: a transaction runs again before the one whose rows it has seen': [
         MOVE,
         'if (ticket) await deadline.race(ticket.queue.afterEarlier(ticket))',
         '',
       ],
     },
     'does not hide a cancellation': {
-      '10: a transaction runs again on a leader that may have cancelled it': [
+      '7: a transaction runs again on a leader that may have cancelled it': [
         MOVE,
         '(wasInGrant && connection.isOpen)',
         'true',
@@ -197,7 +193,7 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
   }),
   ...mutantsOfTests('test/integration/recovery/open-transaction.test.ts', {
     'after the recovery of a lost majority': {
-      '9: a transaction goes on in another timeline': [
+      '6: a transaction goes on in another timeline': [
         MOVE,
         '!isSameTimeline(position, begun.position)',
         'false',
@@ -213,19 +209,19 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
       ],
     },
     'no update is lost': {
-      '4: a query whose tables are unknown does not wait for earlier logs': [
+      '3: a query whose tables are unknown does not wait for earlier logs': [
         'wire/src/sql/table-list.ts',
         'if (!read?.length) return true',
         'if (!read?.length) return false',
       ],
-      '4: a query does not wait for the logs of a database that it attaches': [
+      '3: a query does not wait for the logs of a database that it attaches': [
         'client/src/transactions/transaction-runner.ts',
         '[database, ...Object.values(options.attach)]',
         '[database]',
       ],
     },
     'does not cancel out the violation': {
-      '5: transactions share a commit although the schema has a deferred constraint': [
+      '4: transactions share a commit although the schema has a deferred constraint': [
         GRANT,
         '!writer.mayShareCommit',
         'false',

@@ -20,6 +20,6 @@ export const RARE: ReadonlySet<string> = new Set([
   'a duplicate of a request in flight is executed again',
   'a session read does not wait for its position',
   'only one of several coalesced writes is recorded',
-  '3: a snapshot reads the changes of the open grant',
-  '6: the end of a transaction without writes is not verified',
+  '2: a snapshot reads the changes of the open grant',
+  '5: the end of a transaction without writes is not verified',
 ])
