@@ -1,6 +1,7 @@
 // The leader replays the logs of a grant while the client runs later transactions.
 
 import type { Client } from '@quorumlite/client'
+import { clusterOf } from '@quorumlite/cluster'
 import { expect, test, vi } from 'vitest'
 import { NodeConnection } from '../../../packages/core/client/src/connections/node-connection.ts'
 import { ShortExecutor } from '../../../packages/core/sql/src/writer/transactions/short-executor.ts'
@@ -55,6 +56,10 @@ test('each log runs once on the leader, even if parts are lost, repeated or alte
       if (runCount) expect(runs).toHaveBeenCalledTimes(runCount)
       await pause(1_100)
     }
+    const { statements } = await clusterOf(remote).statements()
+    expect(statements.filter(({ sql }) => /^insert/i.test(sql))).toMatchObject([
+      { calls: 200 * faults.length },
+    ])
   }))
 
 test('a mismatch in a log that was sent ahead commits nothing of that transaction', () =>

@@ -81,18 +81,20 @@ export class StatementRecorder implements RunObserver {
 
   /** Sets the present attempt aside. The returned function makes it a part of a later one. */
   suspendAttempt(): () => void {
-    const [calls, ms] = [this.#tentativeCalls, this.#tentativeMs]
+    if (this.#ended) this.#count(this.#ended, true)
+    const [runCount, ms] = [this.#tentativeRuns, this.#tentativeMs]
     const parts: [StatementCounter, StatementTotals, number][] = []
     for (let counter = this.#tentative; counter; counter = counter.leaveAttempt())
       parts.push([counter, { ...counter.tentative }, counter.tentativeRuns])
     this.#tentative = undefined
+    this.#tentativeRuns = this.#tentativeMs = 0
     this.endAttempt(true)
     return () => {
       for (const [counter, totals, runs] of parts) {
-        addTotals(this.#totalsOf(counter), totals)
+        addTotals(this.#tentativeOf(counter), totals)
         counter.tentativeRuns += runs
       }
-      this.#tentativeCalls += calls
+      this.#tentativeRuns += runCount
       this.#tentativeMs += ms
     }
   }

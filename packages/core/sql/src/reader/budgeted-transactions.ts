@@ -333,7 +333,13 @@ export class BudgetedTransactions {
     const outcome = this.#budget.attempt((): LocalOutcome | SlowPath => {
       if (!isRepeatable(connection, statement)) return 'unsuitable_sql'
       const inputs = new RecordedInputs(statement, firstRun)
-      const stepped = this.#step(connection, runner, statement, inputs)
+      const stepped = this.#step(
+        connection,
+        runner,
+        statement,
+        inputs,
+        connection.writable && !firstRun?.takeKey,
+      )
       if (connection.autocommit) return 'error'
       return inputs.usesTimeZone ? 'unsuitable_sql' : stepped
     })
@@ -348,17 +354,18 @@ export class BudgetedTransactions {
     runner: StatementRunner,
     statement: Statement,
     inputs: RecordedInputs,
+    isInGrant: boolean,
   ): LocalOutcome {
     const { engine, bytesMax } = this.#budget
     engine.setTimeLimit(connection.writable ? READ_BUDGET.runWithWriteLockMs : READ_BUDGET.runMs)
     const room = new ResultBudget(bytesMax, statement.rowsBytesMax)
-    engine.beginFootprint()
+    if (isInGrant) engine.beginFootprint()
     try {
       const result = inputs.apply(engine, connection, () => runner.step(statement, room, NO_TIMER))
       const encoded = encodeStepped(result, room)
       // The caller may change the array of names, and the compiled statement keeps its own.
       const copy = { ...result, columns: [...result.columns] }
-      const footprint = engine.endFootprint()
+      const footprint = isInGrant ? engine.endFootprint() : undefined
       return {
         statement: inputs.statement,
         generated: inputs.generated,
@@ -367,7 +374,7 @@ export class BudgetedTransactions {
         encoded,
       }
     } catch (error) {
-      const footprint = engine.closed ? undefined : engine.endFootprint()
+      const footprint = isInGrant && !engine.closed ? engine.endFootprint() : undefined
       if (!violatesConstraint(error)) throw error
       const failure = toStatementFailure(error, { sql: statement.sql })
       return { statement: inputs.statement, generated: inputs.generated, footprint, failure }
