@@ -14,6 +14,9 @@ static const struct {
   ql_sql_function *call;
 } functions[] = {
     {"regexp", 2, PURE, ql_sql_regexp},
+    {"casefold", 1, PURE, ql_sql_casefold},
+    {"unicode_lower", 1, PURE, ql_sql_unicode_lower},
+    {"unicode_upper", 1, PURE, ql_sql_unicode_upper},
     {"uuid4", 0, RANDOM, ql_sql_uuid4},
     {"uuid7", 0, RANDOM, ql_sql_uuid7},
     {"vector", 1, PURE, ql_sql_vector32},
@@ -40,6 +43,8 @@ static int register_functions(sqlite3 *db, char **error, const sqlite3_api_routi
                                           functions[i].call, 0, 0, 0);
     if (code != SQLITE_OK) return code;
   }
+  int code = sqlite3_create_collation_v2(db, "decimal", SQLITE_UTF8, 0, ql_compare_decimals, 0);
+  if (code != SQLITE_OK) return code;
   return sqlite3_create_module_v2(db, "vector_top_k", &ql_vector_top_k, 0, 0);
 }
 

@@ -23,8 +23,11 @@ void ql_fail_call(sqlite3_context *context, int code, char *message);
 typedef void ql_sql_function(sqlite3_context *context, int argc, sqlite3_value **argv);
 
 ql_sql_function ql_sql_regexp, ql_sql_uuid4, ql_sql_uuid7;
+ql_sql_function ql_sql_casefold, ql_sql_unicode_lower, ql_sql_unicode_upper;
 ql_sql_function ql_sql_vector32, ql_sql_vector_extract, ql_sql_vector_distance_cos, ql_sql_vector_distance_l2;
 ql_sql_function ql_sql_vector_index, ql_sql_other_vector_type;
 extern const sqlite3_module ql_vector_top_k;
+
+int ql_compare_decimals(void *unused, int a_bytes, const void *a_text, int b_bytes, const void *b_text);
 
 #endif

@@ -124,7 +124,7 @@ test('a crafted definition cannot make a search call itself', async () => {
 
 test('isAddedFunction() knows the functions that the module adds', () => {
   const names = rows(database.writer, 'SELECT name FROM pragma_function_list').flat().map(String)
-  const added = names.filter((name) => /vector|uuid|regexp/.test(name))
-  expect(added).toHaveLength(14)
+  const added = names.filter((name) => /vector|uuid|regexp|casefold|unicode_/.test(name))
+  expect(added).toHaveLength(17)
   expect(names.filter(isAddedFunction)).toEqual(added)
 })

@@ -7,4 +7,4 @@ export function isAddedFunction(name: string): boolean {
 }
 
 const ADDED_FUNCTION =
-  /^(regexp|uuid[47]|libsql_vector_idx|vector(32|64|16|b16|8|1bit|_extract|_distance_(cos|l2))?)$/
+  /^(regexp|casefold|unicode_(lower|upper)|uuid[47]|libsql_vector_idx|vector(32|64|16|b16|8|1bit|_extract|_distance_(cos|l2))?)$/

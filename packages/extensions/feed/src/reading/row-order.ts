@@ -5,8 +5,9 @@ import type { Row } from '@quorumlite/client'
 import type { SqlValue } from '@quorumlite/wire'
 import type { TableInfo } from '../change-types.ts'
 import { InvalidText } from '../invalid-text.ts'
+import { compareDecimals } from './compare-decimals.ts'
 
-export const COLLATIONS = ['BINARY', 'NOCASE', 'RTRIM'] as const
+export const COLLATIONS = ['BINARY', 'NOCASE', 'RTRIM', 'DECIMAL'] as const
 
 /** A column of the key of a table WITHOUT ROWID. */
 export interface OrderTerm {
@@ -61,6 +62,7 @@ function compareValues(a: KeyValue, b: KeyValue, collation: string | undefined):
   if (a.isText !== b.isText) return a.isText ? -1 : 1
   if (a.isText && collation === 'NOCASE') return compareWithoutCase(a.bytes, b.bytes)
   if (a.isText && collation === 'RTRIM') return trimEnd(a.bytes).compare(trimEnd(b.bytes))
+  if (a.isText && collation === 'DECIMAL') return compareDecimals(a.bytes, b.bytes)
   return a.bytes.compare(b.bytes)
 }
 
