@@ -171,9 +171,9 @@ export default defineConfig({
     },
     // Without the cache, every project of every run transforms the same sources again.
     experimental: { fsModuleCache: true },
-    // The generated codecs and the AWS SDK are large files of plain JavaScript, which Node can import
+    // The generated codecs and the vendor bundles are large files of plain JavaScript, which Node can import
     // as they are.
-    server: { deps: { external: [/wire\/generated\//, /archive\/bundle\//] } },
+    server: { deps: { external: [/wire\/generated\//, /(archive|load)\/bundle\//] } },
     pool: 'forks',
     maxWorkers: 2,
     // For tests that never end. A busy machine can be ten times as slow as an idle one.

@@ -77,13 +77,14 @@ APT=(env DEBIAN_FRONTEND=noninteractive apt-get -y -qq)
 [ "$(id -u)" -eq 0 ] || APT=(sudo "${APT[@]}")
 
 # Compilers for WebAssembly and the sanitizers, the sqlite3 shell for comparison, strace, which counts
-# syncs, Prometheus, whose promtool tests the alerts, Chromium for the console, and nginx as a proxy.
+# syncs, Prometheus, whose promtool tests the alerts, Chromium for the console, nginx as a proxy,
+# and PostgreSQL to import from.
 install_tools() {
   local packages=(clang-19 lld-19 libclang-rt-19-dev libclang-rt-19-dev-wasm32 wasi-libc patch sqlite3 strace)
-  dpkg -s "${packages[@]}" prometheus chromium nginx >/dev/null 2>&1 && return
+  dpkg -s "${packages[@]}" prometheus chromium nginx postgresql >/dev/null 2>&1 && return
   check "apt-get update" "${APT[@]}" update &&
     check "apt-get install" "${APT[@]}" install "${packages[@]}" &&
-    check "apt-get install prometheus chromium nginx" "${APT[@]}" install --no-install-recommends prometheus chromium nginx
+    check "apt-get install prometheus chromium nginx postgresql" "${APT[@]}" install --no-install-recommends prometheus chromium nginx postgresql
 }
 
 # install_from_debian PACKAGE...: does nothing if the packages are already installed.

@@ -5,6 +5,7 @@ import { FEED_FEATURES } from './feed-features.ts'
 import { CSV_FEATURES } from './csv-features.ts'
 import { FILE_FEATURES } from './file-features.ts'
 import { PERMISSION_FEATURES } from './permission-features.ts'
+import { POSTGRES_FEATURES } from './postgres-features.ts'
 import { REPLICA_FEATURES } from './replica-features.ts'
 import { SCHEMA_FEATURES } from './schema-features.ts'
 import { SQL_FEATURES } from './sql-features.ts'
@@ -19,6 +20,7 @@ export const FEATURES: readonly Feature[] = [
   ...CSV_FEATURES,
   ...SCHEMA_FEATURES,
   ...FEED_FEATURES,
+  ...POSTGRES_FEATURES,
   ...REPLICA_FEATURES,
   ...SYNC_FEATURES,
   ...TENANT_FEATURES,

@@ -1,10 +1,10 @@
 // A primary and two standbys, of which one has to sync each commit. All else has its default.
 // https://www.postgresql.org/docs/current/warm-standby.html#SYNCHRONOUS-REPLICATION
 
-import { execFileSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { chownSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { unprivilegedUser } from '@quorumlite/harness/postgres-server'
 import { freeAddresses } from 'quorumlite'
 import { childrenOf } from '../../cluster/process-usage.ts'
 import { PostgresClient } from '../clients/postgres-client.ts'
@@ -71,11 +71,4 @@ export async function startPostgres(
     pids: () => servers.flatMap(({ pid }) => [pid, ...childrenOf(pid)]),
     target: async () => ({ kind: 'PostgreSQL', url }),
   }
-}
-
-/** PostgreSQL refuses to run as root. */
-function unprivilegedUser(): { uid: number; gid: number } | undefined {
-  if (process.getuid?.() !== 0) return undefined
-  const id = (option: string): number => Number(execFileSync('id', [option, 'nobody']))
-  return { uid: id('-u'), gid: id('-g') }
 }

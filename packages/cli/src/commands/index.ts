@@ -28,7 +28,11 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly CommandEntry[]>> = {
     ['sql', 'run SQL or open an interactive shell', () => import('./data/sql.ts')],
     ['databases', 'list, create, copy and drop databases', () => import('./data/databases.ts')],
     ['migrate', 'apply pending schema migrations', () => import('./data/migrate.ts')],
-    ['load', 'import a database from an SQLite file or SQL script', () => import('./data/load.ts')],
+    [
+      'load',
+      'import a database from an SQLite file, an SQL script or PostgreSQL',
+      () => import('./data/load.ts'),
+    ],
     ['export', 'export a database to an SQLite file', () => import('./data/export.ts')],
     [
       'changes',

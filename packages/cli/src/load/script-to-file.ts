@@ -2,11 +2,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { ImportFile } from '@quorumlite/client'
 import { importFunctions, inspectFunctions } from '@quorumlite/node'
-import { type Connection, createEngine } from '@quorumlite/sqlite'
+import type { Connection } from '@quorumlite/sqlite'
 import {
   allowingQuotedStrings,
   libsqlHint,
-  PAGE_BYTES,
   parseOnOff,
   parsePragma,
   type Pragma,
@@ -14,7 +13,7 @@ import {
   shortenMessage,
   type SplitStatement,
 } from '@quorumlite/wire'
-import { TemporaryFile, toImportable } from '@quorumlite/sqlite-files'
+import { buildDatabaseFile } from '@quorumlite/sqlite-files'
 import { ScriptSplitter } from './script-splitter.ts'
 
 /**
@@ -38,36 +37,17 @@ type Parts = Iterable<string> | AsyncIterable<string>
  *   creates nothing
  */
 export async function scriptToFile(parts: string | Parts, functions?: string): Promise<ImportFile> {
-  using owner = await createEngine({ localReaders: true })
-  const blank = owner.createStore('script')
-  const restore = blank.restore()
-  restore.put(1, owner.blankPage1())
-  restore.finish(1)
-  const file = new TemporaryFile()
-  // The overlay keeps its pages in its first scratch file. That file is the result and has to
-  // outlive the overlay, so the overlay gets a `close` that does nothing.
-  const first = [{ read: file.read.bind(file), write: file.write.bind(file), close() {} }]
-  using engine = owner.createLocalReader(
-    owner.attachReader(),
-    () => first.pop() ?? new TemporaryFile(),
-  )
-  if (functions !== undefined)
-    engine.defineFunctions(await importFunctions(await inspectFunctions(functions)))
-  using overlay = engine.open(blank.address).beginOverlay({
-    pagesMax: Infinity,
-    hasJournal: true,
-    profile: 'unrestricted',
+  const definitions =
+    functions === undefined ? undefined : await importFunctions(await inspectFunctions(functions))
+  return buildDatabaseFile({ hasJournal: true, functions: definitions }, async (connection) => {
+    try {
+      await new LocalScript(connection).runAll(typeof parts === 'string' ? [parts] : parts)
+    } catch (cause) {
+      if (cause instanceof QuorumliteError) throw cause
+      const message = cause instanceof Error ? cause.message : String(cause)
+      throw new QuorumliteError('SQL_ERROR', `the script failed: ${message}`, { cause })
+    }
   })
-  try {
-    await new LocalScript(overlay.connection).runAll(typeof parts === 'string' ? [parts] : parts)
-  } catch (cause) {
-    const error = overlay.scratchFailure ?? cause
-    file.close()
-    if (error instanceof QuorumliteError) throw error
-    const message = error instanceof Error ? error.message : String(error)
-    throw new QuorumliteError('SQL_ERROR', `the script failed: ${message}`, { cause })
-  }
-  return toImportable(file.content(overlay.changes.pageCount * PAGE_BYTES))
 }
 
 /**

@@ -1,3 +1,4 @@
+export { buildDatabaseFile } from './build-database-file.ts'
 export type { FileContent } from './file-content.ts'
 export { readCommitted } from './read-committed-file.ts'
 export { readDatabaseFile, toImportable } from './read-database-file.ts'

@@ -1,7 +1,7 @@
 import { describeBytes } from '@quorumlite/wire'
 import { usage, type DefineCommand } from '../../command-types.ts'
 import { connectToAllBy, withConnection } from '../../connection-flags.ts'
-import { databaseName } from '../../option-parsers.ts'
+import { databaseName, repeatable } from '../../option-parsers.ts'
 import {
   addCsvFlags,
   csvOptionsOf,
@@ -9,6 +9,7 @@ import {
   ENCODING_HELP,
 } from '../../load/csv-flags.ts'
 import { fromCsv } from '../../load/from-csv.ts'
+import { addPostgresFlags, fromPostgres, isPostgresSource } from '../../load/from-postgres.ts'
 import { countTables, loadImage, readImage } from '../../load/database-image.ts'
 import { counted, toJson } from '../../output.ts'
 import { describeProgress } from '../../parse-size.ts'
@@ -27,7 +28,10 @@ The database is created if it does not exist. If it already contains tables, you
 With --table, FILE is a CSV file. In one transaction, the table is created, or the rows are appended
 to it, matching columns by name. The CSV flags are needed only if an error asks for one.
 
-FILE may be compressed with gzip. Use - for standard input.`)
+FILE may be compressed with gzip. Use - for standard input.
+
+FILE can also be a postgres:// URL. The schema is translated, and the rows of one snapshot are copied
+and verified. The password can be in the URL, in PGPASSWORD or in ~/.pgpass.`)
     .argument('<FILE>')
     .option('--db <NAME>', 'database name (required)', databaseName)
     .option('--replace', "overwrite the database's existing contents")
@@ -37,10 +41,24 @@ FILE may be compressed with gzip. Use - for standard input.`)
     )
     .option('--encoding <NAME>', ENCODING_HELP)
     .optionsGroup('CSV files:')
-    .option('--table <TABLE>', 'table to create or to append to')
+    .option('--table <TABLE>', 'table to create or to append to', repeatable)
   addCsvFlags(load)
-  load.action(async (file, { db: database, functions, encoding, table, ...options }) => {
+  addPostgresFlags(load)
+  load.action(async (file, flags) => {
+    const {
+      db: database,
+      functions,
+      encoding,
+      table: [table, ...otherTables] = [],
+      ...options
+    } = flags
+    if (isPostgresSource(file, flags)) {
+      if ((functions ?? encoding) !== undefined || Object.keys(csvOptionsOf(options)).length > 0)
+        throw usage('the flags for scripts and CSV files cannot be used with a postgres:// URL')
+      return fromPostgres(file, flags, (name) => connectToAllBy(options, { database: name }), io)
+    }
     if (database === undefined) throw usage('--db NAME is required')
+    if (otherTables.length > 0) throw usage('a CSV file is loaded into one --table')
     const source = file === '-' ? io.streams?.input : file
     if (!source) throw usage('pass the name of a file')
     const csv = csvOptionsOf(options)

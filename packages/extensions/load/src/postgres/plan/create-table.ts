@@ -1,0 +1,104 @@
+import { quoteName } from '@quorumlite/wire'
+import { assign } from '../sql/casts.ts'
+import { translate } from '../sql/expression.ts'
+import { attempt, bare, inOrder, parseExpression, Untranslatable } from '../sql/term.ts'
+import { planChecks } from './checks.ts'
+import {
+  columnLabel,
+  idOf,
+  lacks,
+  type Planning,
+  type Table,
+  tableScope,
+  type TargetColumn,
+} from './planning.ts'
+
+export interface CreatedTable {
+  readonly create: string
+  /** The columns that SQLite computes. */
+  readonly generated: ReadonlySet<TargetColumn>
+}
+
+export interface Keys {
+  /** The column that is the INTEGER PRIMARY KEY AUTOINCREMENT. It replaces `primaryKey`. */
+  readonly counter: TargetColumn | undefined
+  readonly primaryKey: readonly TargetColumn[]
+  readonly foreignKeys: readonly string[]
+}
+
+export async function planCreateTable(
+  planning: Planning,
+  table: Table,
+  keys: Keys,
+): Promise<CreatedTable> {
+  const { counter, primaryKey } = keys
+  const generated = new Set<TargetColumn>()
+  const columns = await inOrder(table.columns, async (column) => {
+    const { name, source, storage } = column
+    if (column === counter) return `${quoteName(name)} INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL`
+    const isKey = primaryKey.includes(column)
+    const value = await translateValue(planning, table, column, isKey)
+    if (source.isGenerated && value) generated.add(column)
+    return [
+      quoteName(name),
+      // An INTEGER PRIMARY KEY would get a generated value where PostgreSQL rejects NULL.
+      storage.declared === 'INTEGER' && isKey && primaryKey.length === 1 ? 'INT' : storage.declared,
+      storage.collation && `COLLATE ${storage.collation}`,
+      (source.isNotNull || source.type.domains.some((it) => it.isNotNull)) && 'NOT NULL',
+      value,
+    ]
+      .filter(Boolean)
+      .join(' ')
+  })
+  const key =
+    primaryKey.length > 0 && !counter
+      ? [`PRIMARY KEY (${primaryKey.map(({ name }) => quoteName(name)).join(', ')})`]
+      : []
+  const lines = [...columns, ...key, ...keys.foreignKeys, ...(await planChecks(planning, table))]
+  return {
+    create: `CREATE TABLE ${quoteName(table.name)} (\n  ${lines.join(',\n  ')}\n) STRICT`,
+    generated,
+  }
+}
+
+/** Returns the clause with the column's default or generation expression. */
+async function translateValue(
+  planning: Planning,
+  table: Table,
+  column: TargetColumn,
+  isKey: boolean,
+): Promise<string | undefined> {
+  const { name, source, storage } = column
+  const { report } = planning
+  const object = `${source.isGenerated ? 'expression' : 'default'} of ${columnLabel(table, source)}`
+  if (source.sequence !== null) {
+    report.add(
+      'not-translated',
+      object,
+      'SQLite generates values only for one increasing, unique integer column of a table. Take this value from its sequence when you insert.',
+    )
+    return undefined
+  }
+  const expression =
+    source.expression ?? source.type.domains.find((it) => it.default !== null)?.default ?? undefined
+  if (expression === undefined) return undefined
+  const scope = tableScope(planning, table, source.isGenerated ? 'stored' : 'default', object)
+  const term = await attempt(async () => {
+    if (source.isGenerated && isKey) throw new Untranslatable('a generated primary key')
+    return assign(await translate(parseExpression(expression), scope), storage, scope)
+  })
+  const problem =
+    term instanceof Untranslatable
+      ? lacks(term)
+      : planning.divergences.get(idOf(table.name, 'column', name))
+  if (term instanceof Untranslatable || problem !== undefined) {
+    const remedy = source.isGenerated
+      ? 'The values were copied, and your application must now write them.'
+      : 'Pass a value when you insert.'
+    report.add('not-translated', object, `${problem} ${remedy}`)
+    return undefined
+  }
+  if (source.isGenerated) return `GENERATED ALWAYS AS (${bare(term.sql)}) STORED`
+  if (term.sql === 'NULL') return undefined
+  return term.constant === undefined ? `DEFAULT (${bare(term.sql)})` : `DEFAULT ${term.sql}`
+}

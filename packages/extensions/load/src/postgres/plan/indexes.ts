@@ -1,0 +1,147 @@
+// Translates indexes, including those of primary keys and unique constraints.
+
+import { quoteName } from '@quorumlite/wire'
+import type { IndexElem, IndexStmt } from 'libpg-query'
+import type { Index } from '../source/catalog.ts'
+import { labelOf } from '../source/relations.ts'
+import { changeCase } from '../sql/casts.ts'
+import { collate, translate, truthOf } from '../sql/expression.ts'
+import {
+  attempt,
+  bare,
+  inOrder,
+  parseStatement,
+  type Scope,
+  stringsOf,
+  type Term,
+  unsupported,
+  Untranslatable,
+} from '../sql/term.ts'
+import {
+  claimName,
+  columnOf,
+  type Definition,
+  idOf,
+  lacks,
+  type Planning,
+  type Table,
+  tableScope,
+  type TargetColumn,
+  translateCondition,
+} from './planning.ts'
+
+export interface Indexes {
+  readonly definitions: readonly Definition[]
+  /** The source's names of the columns of each unique key, to which a foreign key can refer. */
+  readonly uniqueKeys: readonly (readonly string[])[]
+}
+
+interface Translated {
+  readonly keys: readonly (Term & { readonly order: string })[]
+  readonly where: string
+  readonly statement: IndexStmt
+}
+
+export function primaryKeyOf({ catalog }: Planning, table: Table): TargetColumn[] {
+  const index = catalog.indexes.get(table.source.oid)!.find((it) => isOwnPrimaryKey(it, table))
+  return index ? elementsOf(parseIndex(index)).map(({ name }) => columnOf(table, name!)) : []
+}
+
+/** @param isKeyDeclared whether CREATE TABLE declares the primary key of the source */
+export async function planIndexes(
+  planning: Planning,
+  table: Table,
+  isKeyDeclared: boolean,
+): Promise<Indexes> {
+  const { catalog, report } = planning
+  const definitions = new Map<string, Definition>()
+  const uniqueKeys: string[][] = []
+  for (const index of catalog.indexes.get(table.source.oid)!) {
+    const isConstraint = index.isUnique || index.isExclusion
+    const object = `${index.isPrimary ? 'primary key' : isConstraint ? 'constraint' : 'index'} ${index.name} on ${labelOf(table.source)}`
+    const id = idOf(table.name, 'index', `${index.relation} ${index.name}`)
+    const scope = tableScope(planning, table, 'stored', object)
+    const result = await attempt(() => translateIndex(index, scope, table))
+    const problem = result instanceof Untranslatable ? lacks(result) : planning.divergences.get(id)
+    if (result instanceof Untranslatable || problem !== undefined) {
+      report.add(isConstraint ? 'lost-constraint' : 'not-translated', object, problem!)
+      continue
+    }
+    const add = (keys: readonly string[], name: string): void => {
+      const unique = index.isUnique ? 'UNIQUE ' : ''
+      const rest = `ON ${quoteName(table.name)} (${keys.join(', ')})${result.where}`
+      // Partitions often have the same index.
+      if (definitions.has(unique + rest)) return
+      const claimed = claimName(planning, name, `${table.name}_${name}`)
+      definitions.set(unique + rest, {
+        id,
+        sql: `CREATE ${unique}INDEX ${quoteName(claimed)} ${rest}`,
+      })
+    }
+    const plain = result.keys.map((key) => withCollation(key) + key.order)
+    if (!isKeyDeclared || !isOwnPrimaryKey(index, table)) add(plain, index.name)
+    if (!index.isUnique) continue
+    const strict = stricterKeys(result, scope)
+    if (strict) add(strict, `${index.name}_strict`)
+    const loose = result.keys.find(({ storage }) => storage.compares === 'none')
+    if (loose) {
+      const message = `It now compares ${loose.storage.type.name} values as text, so it accepts equal values that are written differently.`
+      report.add('lost-constraint', object, message)
+    }
+    if (!index.isImmediate) scope.warn('The key is checked after each row, and cannot be deferred.')
+    const elements = elementsOf(result.statement)
+    if (!result.where && elements.every(({ name }) => name !== undefined))
+      uniqueKeys.push(elements.map(({ name }) => name!))
+  }
+  return { definitions: [...definitions.values()], uniqueKeys }
+}
+
+function isOwnPrimaryKey({ isPrimary, isExclusion, relation }: Index, { source }: Table): boolean {
+  return isPrimary && !isExclusion && relation === source.oid
+}
+
+function parseIndex({ definition }: Index): IndexStmt {
+  return (parseStatement(definition) as { IndexStmt: IndexStmt }).IndexStmt
+}
+
+function elementsOf({ indexParams = [] }: IndexStmt): IndexElem[] {
+  return indexParams.map((node) => (node as { IndexElem: IndexElem }).IndexElem)
+}
+
+async function translateIndex(index: Index, scope: Scope, table: Table): Promise<Translated> {
+  if (index.isExclusion) unsupported('exclusion constraints')
+  const statement = parseIndex(index)
+  const method = statement.accessMethod
+  if (method !== 'btree' && method !== 'hash') unsupported(`${method} indexes`)
+  const keys = await inOrder(elementsOf(statement), async ({ name, expr, collation, ordering }) => {
+    const term = name === undefined ? await translate(expr, scope) : scope.column([name])
+    const collated = collation ? collate(term, stringsOf(collation).at(-1)!, scope) : term
+    // In an index, SQLite takes a string for the name of a column.
+    const sql = term.constant === undefined ? term.sql : `coalesce(${term.sql}, NULL)`
+    return { ...collated, sql, order: ordering === 'SORTBY_DESC' ? ' DESC' : '' }
+  })
+  const conditions = statement.whereClause
+    ? [truthOf(await translate(statement.whereClause, scope))]
+    : []
+  // The unique index of a partition applies only to the rows of that partition.
+  const { bound } = scope.catalog.relations.get(index.relation)!
+  if (index.isUnique && index.relation !== table.source.oid && bound !== null)
+    conditions.push(await translateCondition(bound, scope))
+  const where = conditions.length === 1 ? bare(conditions[0]!) : conditions.join(' AND ')
+  return { keys, statement, where: where && ` WHERE ${where}` }
+}
+
+function withCollation({ sql, storage: { collation } }: Term): string {
+  return collation === undefined || sql.startsWith('"') ? sql : `${sql} COLLATE ${collation}`
+}
+
+/** Returns the keys of a second index, if the first one would accept duplicates. */
+function stricterKeys({ keys, statement }: Translated, scope: Scope): string[] | undefined {
+  const hasCitext = keys.some(({ storage }) => storage.format === 'citext')
+  if (!hasCitext && !statement.nulls_not_distinct) return undefined
+  return keys.flatMap(({ sql, storage }) => {
+    const value = storage.format === 'citext' ? changeCase('lower', sql, scope) : sql
+    if (!statement.nulls_not_distinct) return [withCollation({ sql: value, storage })]
+    return [`${sql} IS NULL`, withCollation({ sql: `coalesce(${value}, 0)`, storage })]
+  })
+}

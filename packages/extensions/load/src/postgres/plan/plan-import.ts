@@ -1,0 +1,166 @@
+import { QuorumliteError, quoteText } from '@quorumlite/wire'
+import type { Catalog } from '../source/catalog.ts'
+import { isTable, labelOf } from '../source/relations.ts'
+import type { Snapshot } from '../source/snapshot.ts'
+import { Names } from '../sql/names.ts'
+import { inOrder } from '../sql/term.ts'
+import type { PostgresCast } from '../storage/choose-storage.ts'
+import { columnsOf, planColumns, resolveCasts } from './columns.ts'
+import { type CreatedTable, planCreateTable } from './create-table.ts'
+import { planForeignKeys } from './foreign-keys.ts'
+import { planIndexes, primaryKeyOf } from './indexes.ts'
+import {
+  type Definition,
+  nameRelation,
+  type Planning,
+  type Table,
+  type TargetColumn,
+} from './planning.ts'
+import { type PostgresFinding, Report } from './report.ts'
+import { findCounter, planSequenceTable, readSequences } from './sequences.ts'
+import { planViews } from './views.ts'
+
+export interface Plan {
+  readonly tables: readonly TablePlan[]
+  /** The statements that restore the sequences, after the rows have been inserted. */
+  readonly sequences: readonly string[]
+  readonly views: readonly Definition[]
+  readonly findings: readonly PostgresFinding[]
+}
+
+export interface TablePlan extends Table, CreatedTable {
+  readonly primaryKey: readonly TargetColumn[]
+  readonly indexes: readonly Definition[]
+}
+
+/** Translates the schema. @throws OptionError; QuorumliteError INVALID_ARGUMENT, POSTGRES_FAILED */
+export async function planImport(
+  snapshot: Snapshot,
+  catalog: Catalog,
+  casts: Readonly<Record<string, PostgresCast>>,
+  divergences: ReadonlyMap<string, string>,
+): Promise<Plan> {
+  const planning = { snapshot, catalog, divergences, report: new Report(), names: new Names() }
+  const sources = catalog.selected.filter((it) => isTable(it) && columnsOf(planning, it).length > 0)
+  if (sources.length === 0) {
+    throw new QuorumliteError(
+      'INVALID_ARGUMENT',
+      'the PostgreSQL database has no tables to import',
+      {
+        hint: 'Check the database name in the URL, and the selected schemas and tables.',
+      },
+    )
+  }
+  const storages = await resolveCasts(planning, sources, casts)
+  const named = await inOrder(sources, async (source) => ({
+    name: nameRelation(planning, source),
+    source,
+    columns: await planColumns(planning, source, storages),
+  }))
+  const views = new Map(
+    catalog.selected
+      .filter(({ kind }) => kind === 'view')
+      .map((it) => [it, nameRelation(planning, it)]),
+  )
+  const sequences = await readSequences(planning, named)
+  const keyed = await inOrder(named, async (table) => {
+    const primaryKey = primaryKeyOf(planning, table)
+    const counter = await findCounter(planning, table, primaryKey, sequences)
+    const isKeyDeclared = !counter || (primaryKey.length === 1 && primaryKey[0] === counter.column)
+    const { definitions, uniqueKeys } = await planIndexes(planning, table, isKeyDeclared)
+    return { ...table, primaryKey, counter, indexes: definitions, uniqueKeys }
+  })
+  const byOid = new Map(keyed.map((table) => [table.source.oid, table]))
+  const tables = await inOrder(keyed, async (table) => {
+    const foreignKeys = await planForeignKeys(planning, table, byOid)
+    const keys = { counter: table.counter?.column, primaryKey: table.primaryKey, foreignKeys }
+    return { ...table, ...(await planCreateTable(planning, table, keys)) }
+  })
+  const counters = keyed.flatMap(({ name, counter }) =>
+    counter ? [{ ...counter, table: name }] : [],
+  )
+  const plan = {
+    tables,
+    sequences: [
+      // SQLite continues after the larger of this value and the largest key.
+      ...counters.flatMap(({ table, last }) => [
+        `DELETE FROM sqlite_sequence WHERE name = ${quoteText(table)}`,
+        `INSERT INTO sqlite_sequence VALUES (${quoteText(table)}, ${last})`,
+      ]),
+      ...planSequenceTable(planning, named, counters, sequences),
+    ],
+    views: await planViews(planning, named, views),
+  }
+  reportTheRest(planning)
+  return { ...plan, findings: planning.report.findings }
+}
+
+/** Returns the statements that create the planned schema. */
+export function schemaOf({ tables, sequences, views }: Plan): string {
+  const statements = [
+    ...tables.flatMap(({ create, indexes }) => [create, ...indexes.map(({ sql }) => sql)]),
+    ...views.map(({ sql }) => sql),
+    ...sequences,
+  ]
+  return statements.map((sql) => `${sql};\n`).join('')
+}
+
+const ATTACHMENTS = {
+  trigger: 'Rewrite triggers and rules as SQLite triggers, or in your application.',
+  rule: 'Rewrite triggers and rules as SQLite triggers, or in your application.',
+  'constraint trigger': 'Rewrite it as an SQLite trigger.',
+  policy:
+    'There is no row-level security. All rows are imported, and a client that can read the table sees them all.',
+}
+
+function reportTheRest(planning: Planning): void {
+  const { catalog, report } = planning
+  for (const relation of catalog.selected) {
+    const [label, { kind }] = [labelOf(relation), relation]
+    if (
+      kind === 'materialized view' ||
+      kind === 'foreign table' ||
+      (isTable(relation) && columnsOf(planning, relation).length === 0)
+    )
+      report.add(
+        'not-translated',
+        `${kind} ${label}`,
+        'Only the rows of ordinary and partitioned tables with columns are imported.',
+      )
+    if (kind === 'partitioned table')
+      report.add(
+        'difference',
+        label,
+        'The partitions are merged into one table, which accepts rows outside their bounds.',
+      )
+    if (relation.hasHeirs)
+      report.add(
+        'difference',
+        label,
+        'Tables that inherit from it are imported separately, and its queries no longer include their rows.',
+      )
+    for (const { kind: what, name } of catalog.attachments.get(relation.oid)!)
+      report.add(
+        what === 'constraint trigger' ? 'lost-constraint' : 'not-translated',
+        `${what} ${name} on ${label}`,
+        ATTACHMENTS[what],
+      )
+  }
+  for (const routine of catalog.routines)
+    report.add(
+      'not-translated',
+      `${routine.kind} ${labelOf(routine)}`,
+      'Functions, procedures, extensions and large objects are not imported.',
+    )
+  const everywhere = (message: string): void => report.add('difference', 'all tables', message)
+  if (!catalog.locale.hasBinaryOrder)
+    everywhere("Text sorts by code point instead of the database's collation, so Z comes before a.")
+  everywhere('NULL sorts before other values. Add NULLS LAST to keep the order of PostgreSQL.')
+  everywhere(
+    'LIKE ignores the case of ASCII letters, and lower() and upper() change no others. Replace ILIKE with casefold(a) LIKE casefold(b).',
+  )
+  everywhere(
+    'The range of a number and the format of a date or UUID are not checked in new values.',
+  )
+  everywhere('Roles, privileges and comments are not imported.')
+}
