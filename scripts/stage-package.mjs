@@ -124,11 +124,8 @@ export function joinManifests() {
 
   manifest.dependencies = librariesIn('dependencies')
   manifest.bundleDependencies = [BUNDLED_LIBRARY]
-  // npm fails on a peer dependency version mismatch, even if the peer is optional and the project
-  // uses it for something else. We therefore accept any version, and list the tested ones in the
-  // guides.
-  for (const peer of Object.keys(librariesIn('peerDependencies'))) {
-    manifest.peerDependencies[peer] = '*'
+  for (const [peer, range] of Object.entries(librariesIn('peerDependencies'))) {
+    manifest.peerDependencies[peer] = range
     manifest.peerDependenciesMeta[peer] = { optional: true }
   }
   return manifest

@@ -8,6 +8,7 @@
 //        typeorm, mikro-orm, usage, large-ids, docs. Default: all of them.
 //        node test/adapters/run.mjs --transactions [NAME...], for the project transactions/, which
 //        needs no addon: one-rule, deadlocks, random-programs. Default: all of them.
+//        node test/adapters/run.mjs --drizzle-1, for the project drizzle-1/, which needs no addon.
 
 import { execFileSync, spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
@@ -19,8 +20,13 @@ import { readProgram } from '../docs/join-blocks.mjs'
 import { installAddon } from '../support/install-addon.mjs'
 
 const root = join(import.meta.dirname, '../..')
-const TESTS_OF_PROJECT = { project: testAdapters, orms: testOrms, transactions: testTransactions }
-const flag = /^--(orms|transactions)$/.exec(process.argv[2] ?? '')?.[1]
+const TESTS_OF_PROJECT = {
+  project: testAdapters,
+  orms: testOrms,
+  transactions: testTransactions,
+  'drizzle-1': testDrizzle1,
+}
+const flag = /^--(orms|transactions|drizzle-1)$/.exec(process.argv[2] ?? '')?.[1]
 const projectName = flag ?? 'project'
 const given = process.argv.slice(flag ? 3 : 2)
 const source = join(import.meta.dirname, projectName)
@@ -54,6 +60,13 @@ try {
 } finally {
   // Deleting the installed packages takes a minute on some disks, so the run does not wait for it.
   spawn('rm', ['-rf', project], { stdio: 'ignore' }).unref()
+}
+
+function testDrizzle1() {
+  const flags =
+    '--strict --skipLibCheck --module nodenext --target es2023 --lib esnext --types node'
+  run(join(root, 'node_modules/.bin/tsc'), ...flags.split(' '), 'adapter.test.ts')
+  run(process.execPath, '--test-reporter=spec', 'adapter.test.js')
 }
 
 function testTransactions() {

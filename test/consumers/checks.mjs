@@ -27,7 +27,7 @@ const TOOLS = {
   svelteKit:
     '@sveltejs/kit@3.7.0 @sveltejs/adapter-node@6.0.6 @sveltejs/vite-plugin-svelte@7.4.0 svelte@5.64.0',
   tsx: 'tsx@4.23.16',
-  untestedPeers: 'kysely@0.27.6 drizzle-orm@0.30.10 @prisma/driver-adapter-utils@6.0.0',
+  latestPeers: 'drizzle-orm@1.0.0-rc.6 @prisma/driver-adapter-utils@7.10.1',
   valibot: 'valibot@1.6.0',
   vite: 'vite@8.3.8',
   vitePwa: 'vite-plugin-pwa@2.0.0',
@@ -115,9 +115,9 @@ export const CHECKS = {
     project.run(`node --eval "require('./service.cjs').count('data/cjs')"`)
   },
 
-  /** A project may use any version of an ORM for another database. */
+  /** The declared ranges include the newest supported versions. */
   peers(project) {
-    assert.doesNotMatch(project.install(TOOLS.untestedPeers), /warn/i)
+    assert.doesNotMatch(project.install(TOOLS.latestPeers), /warn/i)
     works(project, 'node server.js')
   },
 

@@ -17,7 +17,6 @@ interface Pod {
   readonly status: { readonly phase: string }
 }
 
-/** The time is in the past, so that the StatefulSet does not wait for `minReadySeconds`. */
 const READY_STATUS = JSON.stringify({
   status: {
     phase: 'Running',

@@ -209,3 +209,24 @@ test('a writer uploads a CSV file, with its options in the query', async () => {
   ])
   expect(await fixture.ql.db.query('select * from uploaded')).toEqual([{ day: '2027-05-01', n: 1 }])
 })
+
+test('rqlite accepts double-quoted strings only as the values of an INSERT', async () => {
+  const [, body] = await call('/db/execute', [
+    'create table quoted (v unique)',
+    'insert into "quoted" ("v") values ("Oslo"), (lower("BERN")) on conflict do nothing',
+    'insert into quoted values ((select "w" from quoted))',
+    'insert into quoted values ("Oslo") on conflict do update set v = "w"',
+    'update quoted set v = "w"',
+  ])
+  const refused = { error: expect.stringContaining('single-quotes') }
+  expect(body).toMatchObject({ results: [{}, { rows_affected: 2 }, refused, refused, refused] })
+})
+
+test('the error of a script names its line, and points to load for a D1 export', async () => {
+  const sql = `PRAGMA defer_foreign_keys=TRUE;
+    CREATE TABLE IF NOT EXISTS berth (port_id references port (id));\n
+    INSERT INTO berth VALUES (1);`
+  const requests = [{ type: 'sequence', sql }, { type: 'close' }]
+  for (const answer of [await call('/db/load', sql), await call('/v2/pipeline', { requests })])
+    expect(JSON.stringify(answer)).toMatch(/\(line 4\).*quorumlite load/)
+})

@@ -279,6 +279,24 @@ describe('access', () => {
     expect(await reader.run('create table no (n)')).toBe('PERMISSION_DENIED')
   })
 
+  test('a second hello changes the token, and an open transaction keeps its own', async () => {
+    const { access } = fixture.ql.cluster
+    await access.grant('rotating', 'write', 'main')
+    const first = await access.createToken('rotating')
+    const peer = await Peer.logIn(fixture.url, first.token)
+    await peer.run('create table rotated (n)')
+    await peer.run('begin immediate')
+    expect(await peer.hello(await fixture.tokenFor('read', 'main'))).toEqual({ type: 'hello_ok' })
+    expect(await peer.run('insert into rotated values (1)')).toBe('ok')
+    expect(await peer.run('commit')).toBe('ok')
+    for (const id of [1, 2])
+      expect(await peer.run('delete from rotated', id)).toBe('PERMISSION_DENIED')
+    await access.revokeToken(first.id)
+    expect(await peer.run('select count(*) from rotated')).toBe('1')
+    expect(await peer.hello(first.token)).toMatchObject({ type: 'hello_error' })
+    expect(await peer.closed).toBe(1008)
+  })
+
   test('only pages of the gateway and of the option cors may connect', async () => {
     const { url } = await serve({ cors: ['https://app.example.com'] })
     for (const origin of [url, 'https://app.example.com']) await Peer.open(url, { origin })

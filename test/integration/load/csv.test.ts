@@ -175,6 +175,20 @@ test('a violation in a late chunk names its line, and no row stays', async () =>
   expect(await all('select count(*) from big')).toEqual([[0]])
 })
 
+test.each([
+  ['7', '8', 7],
+  ['7', '01067', '7'],
+  ['7', '1 000,5', 7],
+  ['1.234', '1,5', 1234],
+  ['05.01.2027', '01.25.2027', '2027-05-01'],
+])('many rows of %j and a last one of %j give %j', async (early, late, expected) => {
+  const file = Buffer.from(`a;b\n${`${early};filler\n`.repeat(20_000)}${late};filler\n`)
+  expect(await on.run(loadCsv(on.db, file, { table: 't' }))).toMatchObject({ rows: 20_001 })
+  expect(await all('select a, count(*) from t where rowid <= 20000 group by a')).toEqual([
+    [expected, 20_000],
+  ])
+})
+
 const TRICKY = `7|01067|1.234|1,5|1,234.50|05/01/2027|2027-01-05|Jan 5, 2027|1e5|NULL|N/A|true|x'00'|=1+1|'=1+1|'=a,b|a;'=b|-5 °C|+4930123| a |a\r\nb|"|\ufeffa|a\0b|\x1a|`
 const text = fc.oneof(fc.constantFrom(...TRICKY.split('|'), 'a|b'), fc.string({ unit: 'binary' }))
 const VALUES = [

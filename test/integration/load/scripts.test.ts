@@ -91,6 +91,11 @@ test('strings in double quotes are accepted by load, and stay errors afterward',
   await expect(shell('select "stat" from job;')).rejects.toThrow('single quotes')
 })
 
+test('a schema whose only double quotes are strings is converted too', async () => {
+  await load('create view greeting as select "hello" as word')
+  expect(await all('select word from greeting')).toEqual([['hello']])
+})
+
 test("libSQL's RANDOM ROWID is named, in a script and in a file", async () => {
   const hint = expect.stringContaining('RANDOM ROWID')
   await expect(load('create table t (v) RANDOM ROWID')).rejects.toMatchObject({ hint })

@@ -1,6 +1,5 @@
 // Whoever writes to a database controls the text of its schema. No sink or tool runs that as a script.
 
-import { Budget } from '@quorumlite/runtime'
 import type { Transaction } from 'quorumlite'
 import {
   applyChangeset,
@@ -11,10 +10,7 @@ import {
   toChangeset,
 } from 'quorumlite/changes'
 import { expect, test } from 'vitest'
-import { toClientAddress } from '../../../packages/extensions/http/src/exchange/client-address.ts'
-import { Exchange } from '../../../packages/extensions/http/src/exchange/exchange.ts'
-import { limitsOf } from '../../../packages/extensions/http/src/options.ts'
-import { alterColumn } from '../../../packages/extensions/http/src/sql/alter-column.ts'
+import { alterColumn } from '@quorumlite/client/internal'
 import { scriptToFile } from '../../../packages/cli/src/load/script-to-file.ts'
 import { SEED } from '../../support/seed.ts'
 import { StockSqlite } from '../../support/stock-sqlite.ts'
@@ -123,10 +119,7 @@ test('ALTER COLUMN rebuilds a table, and runs nothing else', async () => {
       transaction: (work: (tx: Transaction) => Promise<void>) =>
         tx.transaction((inner) => work(asOnOlderNode(inner))),
     }) as unknown as Transaction
-  const budget = new Budget(limitsOf({}))
-  const carrier = { signal: new AbortController().signal, hasUnread: false, abort: () => undefined }
-  const exchange = new Exchange(budget, carrier, toClientAddress(undefined), 0)
-  await run(scene.db.transaction((tx) => alterColumn(asOnOlderNode(tx), sql, true, exchange)))
+  await run(scene.db.transaction((tx) => alterColumn(asOnOlderNode(tx), sql, true)))
   expect((await rows(NAMES)).flat()).toEqual(OBJECTS)
   expect(await rows('select * from t')).toEqual([['1', 2]])
 })

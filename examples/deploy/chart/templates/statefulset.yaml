@@ -17,8 +17,6 @@ spec:
   replicas: {{ .Values.replicas }}
   # Start pods in parallel, because the first cannot become ready until the others are running.
   podManagementPolicy: Parallel
-  # Give Services time to start routing to a new pod before the next pod is stopped.
-  minReadySeconds: 5
   selector:
     matchLabels:
       {{- include "quorumlite.selectorLabels" . | nindent 6 }}
@@ -155,7 +153,9 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
           {{- if or $embedded.enabled .Values.gateway.enabled }}
-          # A Service briefly keeps sending new connections to a pod after it is deleted.
+          # A Service briefly keeps sending new connections to a pod after it is deleted. During a
+          # rollout, this also gives Services time to add the previous pod. Many Kubernetes versions
+          # ignore minReadySeconds with podManagementPolicy: Parallel.
           lifecycle:
             preStop: { sleep: { seconds: 5 } }
           {{- end }}

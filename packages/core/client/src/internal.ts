@@ -49,6 +49,7 @@ export {
 } from './remote-client.ts'
 export type { ClientContext, DatabaseRouter, RoutedOptions } from './client-context.ts'
 export { RemoteDatabase, sendCaptureRequest } from './remote-database.ts'
+export { alterColumn } from './sql-text/alter-column.ts'
 export { Deadline } from './timing/deadline.ts'
 export { Semaphore } from './timing/semaphore.ts'
 export { trackAsyncContext } from '@quorumlite/runtime'

@@ -1,6 +1,7 @@
 import type { Database, OperationOptions, StatementInput } from '@quorumlite/client'
 import { mayBeCommitted, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
-import { QuorumliteError } from '@quorumlite/wire'
+import { isDoubleQuotedString, QuorumliteError, shortenMessage } from '@quorumlite/wire'
+import { expandAlterColumn } from './expand-alter-column.ts'
 import { type MigrationScript, parseMigration, type ScriptPart } from './migration-script.ts'
 
 export interface Migration {
@@ -16,6 +17,7 @@ export interface PendingMigration extends Migration {
    * the migration is recorded already.
    */
   readonly inserts: readonly StatementInput[]
+  readonly doubleQuotedStrings?: boolean
 }
 
 const SQLITE_CONSTRAINT = 19
@@ -63,7 +65,7 @@ export async function applyMigration(
   // to that of the last one.
   for (let count = 1; ; count *= 2) {
     const group = pending.slice(0, count)
-    const scripts = group.map((migration) => parseMigration(migration.sql, group.length))
+    const scripts = group.map((migration) => parseMigration(migration, group.length))
     try {
       await runGroup(db, createTable, group, scripts, call)
     } catch (error) {
@@ -109,7 +111,7 @@ export async function applyTogether(
   try {
     const [size] = await db.query('PRAGMA page_count', [], call)
     if (Number(size!['page_count']) > SMALL_DATABASE_PAGES) return 0
-    const scripts = group.map(({ sql }) => parseMigration(sql, group.length))
+    const scripts = group.map((migration) => parseMigration(migration, group.length))
     await runGroup(db, createTable, group, scripts, call)
     return group.length
   } catch (error) {
@@ -131,7 +133,7 @@ async function runGroup(
     ...scripts[i]!.parts.map((part) => part.sql),
   ])
   const options = { ...call, foreignKeysOff: true, migration: true }
-  await db.batch([...statements, LAST_STATEMENT], options)
+  await db.batch([...(await expandAlterColumn(db, statements, call)), LAST_STATEMENT], options)
 }
 
 async function vacuum(db: Database, { name }: Migration, options: OperationOptions): Promise<void> {
@@ -144,7 +146,11 @@ async function vacuum(db: Database, { name }: Migration, options: OperationOptio
 }
 
 function explained(what: string, cause: QuorumliteError): QuorumliteError {
-  const { code, message, hint, retryable } = cause
+  const { code, retryable } = cause
+  const message = shortenMessage(cause.message)
+  const hint = isDoubleQuotedString(message)
+    ? 'Write strings in single quotes. If the migration cannot be changed, set `doubleQuotedStrings` (--double-quoted-strings).'
+    : cause.hint
   const { statementIndex: _index, ...details } = cause.details
   return new QuorumliteError(code, `${what}: ${message}`, { cause, hint, retryable, details })
 }

@@ -27,6 +27,8 @@ export interface MigrateAllOptions extends OperationOptions {
   readonly baseline?: string
   /** Same as the `migrationsTable` option of `migrate`. */
   readonly migrationsTable?: string
+  /** Same as the `doubleQuotedStrings` option of `migrate`. */
+  readonly doubleQuotedStrings?: boolean
   /** Migrates a copy of each database and then drops the copy, like `dryRunMigrations`. */
   readonly dryRun?: boolean
   /** Called each time a database finishes, fails, or is found to have been dropped. */
@@ -79,6 +81,7 @@ const OPTIONS_RULE = rule.object<MigrateAllOptions>({
   stopAfterFailures: rule.integer(1),
   baseline: rule.text,
   migrationsTable: rule.text,
+  doubleQuotedStrings: rule.boolean,
   dryRun: rule.boolean,
   onProgress: rule.callback,
   timeoutMs: rule.number(0),
@@ -219,7 +222,7 @@ async function migrateOne(
   migrations: readonly LoadedMigration[],
   all: MigrateAllOptions,
 ): Promise<MigratedDatabase | FailedDatabase | undefined> {
-  const { databases, baseline, migrationsTable, dryRun } = all
+  const { databases, baseline, migrationsTable, doubleQuotedStrings, dryRun } = all
   const { timeoutMs = MIGRATION_TIMEOUT_MS, signal } = all
   const db = client.database(database)
   const call = { timeoutMs, ...(signal && { signal }) }
@@ -230,6 +233,7 @@ async function migrateOne(
       ...call,
       ...(hasBaseline && { baseline }),
       ...(migrationsTable && { migrationsTable }),
+      ...(doubleQuotedStrings && { doubleQuotedStrings }),
       onApplied: (name: string) => void applied.push(name),
     }
     const result = dryRun

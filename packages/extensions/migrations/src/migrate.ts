@@ -26,6 +26,11 @@ export interface MigrateOptions extends OperationOptions {
   readonly baseline?: string
   /** The table in which Drizzle records its migrations. Default: `__drizzle_migrations`. */
   readonly migrationsTable?: string
+  /**
+   * Accepts strings in double quotes, as most builds of SQLite do. A misspelled column name in
+   * double quotes then silently becomes text. Default: false.
+   */
+  readonly doubleQuotedStrings?: boolean
 }
 
 export interface MigrateResult {
@@ -63,7 +68,13 @@ export async function migrate(
 export async function applyMissing(
   db: Database,
   migrations: readonly LoadedMigration[],
-  { onApplied, baseline, migrationsTable = DRIZZLE_TABLE, ...given }: MigrateOptions,
+  {
+    onApplied,
+    baseline,
+    migrationsTable = DRIZZLE_TABLE,
+    doubleQuotedStrings = false,
+    ...given
+  }: MigrateOptions,
 ): Promise<MigrateResult> {
   const options = { ...given, timeoutMs: given.timeoutMs ?? MIGRATION_TIMEOUT_MS }
   const applied: string[] = []
@@ -98,7 +109,8 @@ export async function applyMissing(
     const insert = sql`insert into quorumlite_migrations (version, name, hash) values (${records.length + 1 + i}, ${name}, ${hash})`
     if (done.has(migration)) return { name, sql: '', inserts: [insert] }
     const ofOrm = orm?.insert([migration], hasBaseline ? 'ignore' : 'abort')
-    return { name, sql: upSection(migration), inserts: ofOrm ? [insert, ofOrm] : [insert] }
+    const inserts = ofOrm ? [insert, ofOrm] : [insert]
+    return { name, sql: upSection(migration), inserts, doubleQuotedStrings }
   }
   let batches = pending.map(toBatch)
   let successes = 0

@@ -2,6 +2,7 @@
 // batch.
 import { type ParsedSql, parseScript } from '@quorumlite/client/internal'
 import {
+  allowingQuotedStrings,
   BATCH_STATEMENTS_MAX,
   firstTokens,
   parsePragma,
@@ -46,7 +47,13 @@ const SEPARATOR = '\n;'
  * Splits a migration into the parts of a batch. `migrations` is the number of migrations that share
  * the batch.
  */
-export function parseMigration(script: string, migrations: number): MigrationScript {
+export function parseMigration(
+  {
+    sql: script,
+    doubleQuotedStrings,
+  }: { readonly sql: string; readonly doubleQuotedStrings?: boolean },
+  migrations: number,
+): MigrationScript {
   const statements: ScriptStatement[] = []
   let hasVacuum = false
   let end = 0
@@ -59,7 +66,14 @@ export function parseMigration(script: string, migrations: number): MigrationScr
     // `PRAGMA foreign_key_check` is dropped, because the node does its own check. The pragma would
     // fail for a foreign key mismatch that existed before the migration.
     else if (verb !== 'pragma' || parsePragma(sql)?.name !== 'foreign_key_check') {
-      statements.push({ ...parsed, first, last: first })
+      const isMarked =
+        doubleQuotedStrings && verb !== 'pragma' && /^(read|write)$/.test(parsed.kind)
+      statements.push({
+        ...parsed,
+        sql: isMarked ? allowingQuotedStrings(sql) : sql,
+        first,
+        last: first,
+      })
     }
   }
   return {

@@ -41,6 +41,7 @@ To resume after a failure or interruption, rerun the same command.`)
       '--migrations-table <NAME>',
       "Drizzle's migration history table (default: __drizzle_migrations)",
     )
+    .option('--double-quoted-strings', 'accept strings in double quotes, as most SQLite builds do')
     .optionsGroup('Multiple databases:')
     .addOption(
       new Option(
@@ -85,6 +86,7 @@ To resume after a failure or interruption, rerun the same command.`)
         signal: io.signal,
         ...(baseline !== undefined && { baseline }),
         ...(migrationsTable && { migrationsTable }),
+        ...(flags.doubleQuotedStrings && { doubleQuotedStrings: true }),
       }
       if (!all) return await migrateOne(client, directory, call, { dryRun, json }, io)
 

@@ -25,7 +25,7 @@ export interface SettingChange {
 
 /**
  * An SQL text and its kind. A `script` has several statements. `alterColumn` is libSQL's
- * `ALTER TABLE ... ALTER COLUMN`, which only the HTTP gateway can run. Names are in lower case,
+ * `ALTER TABLE ... ALTER COLUMN`, which only the gateway and `migrate` can run. Names are in lower case,
  * without quotes. A statement with a syntax error is never taken for the control of a transaction:
  * it is a `read` or a `write`, whose error the node reports.
  */

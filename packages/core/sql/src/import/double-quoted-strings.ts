@@ -27,7 +27,7 @@ export function requoteStrings(file: Connection): void {
     run(`CREATE TABLE ${TABLE} (a)`)
     run(`ALTER TABLE ${TABLE} RENAME COLUMN a TO b`)
     run(`DROP TABLE ${TABLE}`)
-    if (read().some((sql, i) => sql !== before[i])) file.commit()
+    if (read().join() !== before.join()) file.commit()
   } catch (error) {
     if (!isOrdinarySqlError(error)) throw error
   }

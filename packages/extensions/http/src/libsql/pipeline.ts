@@ -3,6 +3,7 @@ import { firstWord } from '@quorumlite/wire'
 import { gone, type Steps } from '../exchange/exchange.ts'
 import { badRequest, endsClient, HttpError, type SqlError } from '../exchange/http-error.ts'
 import type { Pieces } from '../json/encode-rows.ts'
+import { locateError } from '../sql/locate-error.ts'
 import type { RequestScope, SqlResult } from '../sql/request-scope.ts'
 import { type Outcome, type Step, StepRunner, toSqlError } from '../sql/step-runner.ts'
 import { encodeColumns, encodeError, encodeResult } from './encode.ts'
@@ -161,7 +162,8 @@ export class Pipeline {
     await runner.run()
     const { outcomes } = runner
     if (request.type === 'batch') return outcomes
-    for (const outcome of outcomes) if (outcome?.error) throw outcome.error
+    if (outcomes.some((outcome) => outcome?.error))
+      throw (await scope.exchange.run(locateError(request.steps, outcomes)))!
     return request.type === 'execute' ? outcomes[0]!.result! : ''
   }
 

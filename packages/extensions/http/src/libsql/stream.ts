@@ -45,7 +45,8 @@ export class StoredSql {
  * throw HttpError.
  */
 export class Stream {
-  readonly session: GatewaySession
+  /** A WebSocket replaces it when its client changes tokens. */
+  session: GatewaySession
   readonly stored: StoredSql = new StoredSql()
   /** The texts to which statements refer: those of this stream, or those of its WebSocket. */
   readonly #texts: StoredSql

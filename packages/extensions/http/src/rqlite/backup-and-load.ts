@@ -11,6 +11,7 @@ import { badRequest } from '../exchange/http-error.ts'
 import { isSet } from '../routing/check-query.ts'
 import { respondJson, toBodyStream } from '../routing/respond.ts'
 import { GatewaySession } from '../sql/gateway-session.ts'
+import { locateError } from '../sql/locate-error.ts'
 import { RequestScope } from '../sql/request-scope.ts'
 import { toScriptSteps } from '../sql/step-runner.ts'
 import { runSteps, throwIfNothingRan } from './execute-and-query.ts'
@@ -81,7 +82,7 @@ export async function answerLoad(c: RequestContext, context: GatewayContext): Pr
   if (steps.length === 0)
     throw badRequest('the request body must be an SQLite file or an SQL script')
   const ran = await runSteps(steps, new GatewaySession(client, database), scope)
-  const error = ran.error ?? ran.outcomes.find((outcome) => outcome?.error)?.error
+  const error = ran.error ?? (await exchange.run(locateError(steps, ran.outcomes)))
   throwIfNothingRan(error, scope)
   if (error && mayBeCommitted(error)) throw error
   return respondJson(c, JSON.stringify({ results: [error ? { error: errorText(error) } : {}] }))

@@ -27,6 +27,7 @@ import { type Outcome, type Step, StepRunner, toSqlError } from '../sql/step-run
 import { encodeChanges, encodeResult, errorText, type ResultFormat } from './encode.ts'
 import { parseStatements } from './parse-statements.ts'
 import { isSet } from '../routing/check-query.ts'
+import { allowQuotedValues, mayHaveQuotedValues } from './quoted-values.ts'
 import { limitMs } from './query-parameters.ts'
 
 export type Endpoint = 'execute' | 'query' | 'request'
@@ -101,8 +102,9 @@ function* toSteps(
   scope: RequestScope,
 ): Steps<Step[]> {
   const steps: Step[] = []
-  for (const { parsed, params } of statements) {
-    if (parsed.kind === 'empty') continue
+  for (const { parsed: given, params } of statements) {
+    if (given.kind === 'empty') continue
+    const parsed = mayHaveQuotedValues(given) ? yield* allowQuotedValues(given) : given
     const problem = endpoint === 'query' ? refusalOfQuery(parsed) : undefined
     // As in rqlite, `/db/execute` sends the rows of RETURNING, but not the rows of a query.
     const wantsRows = endpoint !== 'execute' || parsed.kind !== 'read'

@@ -1,5 +1,6 @@
 import type { Client } from '@quorumlite/client'
 import {
+  alterColumn,
   NO_RESULT,
   type SessionMemory,
   type SessionStatement,
@@ -7,7 +8,6 @@ import {
   SqlSession,
 } from '@quorumlite/client/internal'
 import type { SqlValue } from '@quorumlite/wire'
-import { alterColumn } from './alter-column.ts'
 import type { RequestScope, SqlResult } from './request-scope.ts'
 import { reportPragmas } from './foreign-key-reports.ts'
 
@@ -54,7 +54,9 @@ export class GatewaySession extends SqlSession<SqlValue[]> {
     try {
       if (isAlone) await this.begin('long', scope)
       await this.useTransaction(scope, (tx) =>
-        alterColumn(tx, parsed.sql, this.hasForeignKeys, scope.exchange),
+        alterColumn(tx, parsed.sql, this.hasForeignKeys, () =>
+          scope.exchange.isDue ? scope.exchange.nextQuantum() : undefined,
+        ),
       )
       if (isAlone) await this.commit(scope)
       return NO_RESULT

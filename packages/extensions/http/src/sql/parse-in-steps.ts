@@ -115,7 +115,7 @@ function tooLong(sql: string): ParsedSql {
  * Yields the statements that end in each piece of the text. Together they are those of
  * `splitStatements`.
  */
-function* splitInPieces(sql: string): Generator<SplitStatement[], void> {
+export function* splitInPieces(sql: string): Generator<SplitStatement[], void> {
   const splitter = new StatementSplitter()
   let from = 0
   // The splitter treats each piece as complete lines, so pieces are cut only between tokens.

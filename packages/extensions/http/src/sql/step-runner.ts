@@ -28,6 +28,8 @@ export interface Step extends SessionStatement {
   readonly wantsRows: boolean
   /** If set, the step fails with this error instead of running. */
   refusal?: SqlError | undefined
+  /** The script that the step is a part of. */
+  readonly script?: string
 }
 
 /** The result or the error of a step. Undefined for a step that was skipped. */
@@ -44,6 +46,7 @@ export function* toScriptSteps(sql: string, scope: RequestScope): Steps<Step[]> 
     parsed,
     condition: i > 0 ? { type: 'ok', step: i - 1 } : undefined,
     wantsRows: false,
+    script: sql,
   }))
 }
 

@@ -18,13 +18,15 @@ const NUMERIC = /^(\d{1,4})([-/.]) ?(\d\d?)\2 ?(\d{1,4})\.?$/
 const DAY_FIRST = /^(\d\d?)(?:st|nd|rd|th|\.)?[-/ ]?(\p{L}{3,})\.?,?[-/ ]?(\d\d|\d{4})$/u
 const MONTH_FIRST = /^(\p{L}{3,})\.?[- ](\d\d?)(?:st|nd|rd|th)?,?[- ](\d\d|\d{4})$/u
 const WEEKDAY = /^(?:mon|tues?|wed(?:nes)?|thu(?:rs)?|fri|sat(?:ur)?|sun)(?:day)?,? /i
+const BEGINS_LIKE_DATE =
+  /^(?:\p{L}+\.?,?[- ]){0,2}\d{1,4}(?:(?:st|nd|rd|th)?[-/. ,]|\p{L}{3,}\d\d)/u
 const DATE_CHARS_MAX = 64
 /** As in POSIX, a year of two digits is in 1969 to 2068. */
 const FIRST_SHORT_YEAR = 69
 
 export function dateForm(text: string): DateForm | undefined {
   if (ISO.test(text) && text.slice(8, 10) <= '28') return 'iso'
-  if (text.length > DATE_CHARS_MAX || !/\d[-/. ,]|[-/. ]\d/.test(text)) return undefined
+  if (text.length > DATE_CHARS_MAX || !BEGINS_LIKE_DATE.test(text)) return undefined
   const [dmy, mdy] = [read(text, 'dmy'), read(text, 'mdy')]
   const date = dmy ?? mdy ?? read(text, 'ymd')
   if (!date) return undefined

@@ -39,7 +39,7 @@ export interface CsvFormatOptions {
 export interface LoadCsvOptions extends CsvFormatOptions, OperationOptions {
   /** The table to append to. It is created if it does not exist. */
   readonly table: string
-  /** Called as the file is read: once to check it, and once to insert its rows. */
+  /** Called as the file is read, which may happen more than once. */
   readonly onProgress?: (progress: CsvProgress) => void
   /** @internal Called after the check of the file, if the database does not exist. */
   readonly createDatabase?: () => Promise<unknown>

@@ -20,6 +20,8 @@ export interface ColumnPlan {
   readonly index: number
   readonly name: string
   readonly type: string
+  /** Names the conversion, so that two plans can be compared as JSON. */
+  readonly conversion: string
   readonly convert: Converter
 }
 
@@ -81,16 +83,18 @@ export function planColumns(
       isAllQuoted,
       isNotNull: target?.isNotNull === true && kindOf(type) === 'text',
     }
-    const convert = {
-      text: () => textConverter(rules),
-      exact: () => exactConverter(rules),
-      date: () => dateConverter(dateOrderOf(name, forms, context)),
-      number: () => {
-        const isWhole = target !== undefined && kindOf(type) === 'integer'
-        return numberConverter(forms, decimalMarkOf(name, forms, context), isWhole)
-      },
-    }[reading]()
-    return { index, name, type, convert }
+    const planned = (convert: Converter, how: unknown): ColumnPlan => {
+      return { index, name, type, conversion: `${reading} ${JSON.stringify(how)}`, convert }
+    }
+    if (reading === 'text') return planned(textConverter(rules), rules)
+    if (reading === 'exact') return planned(exactConverter(rules), rules)
+    if (reading === 'date') {
+      const order = dateOrderOf(name, forms, context)
+      return planned(dateConverter(order), order)
+    }
+    const mark = decimalMarkOf(name, forms, context)
+    const isWhole = target !== undefined && kindOf(type) === 'integer'
+    return planned(numberConverter(forms, mark, isWhole), mark)
   })
   // With one column, an empty line is the only way to write NULL.
   const isNullable = survey.mayBeExact && layout.names.length === 1

@@ -19,8 +19,10 @@ export interface ColumnSurvey {
   readonly enclosed: Forms
   readonly quoted: Forms
   readonly currencies: Set<string>
-  /** The last line in which the field is ordinary text, or 0. */
+  /** A line in which the field is ordinary text, or 0. It is the first only if it is the only one. */
   lastTextLine: number
+  /** Whether several fields are ordinary text. */
+  isProse: boolean
 }
 
 /** The forms that `CsvWriter` leaves without quotes in its exact format. */
@@ -63,6 +65,7 @@ export class Survey {
       quoted: new Map(),
       currencies: new Set(),
       lastTextLine: 0,
+      isProse: false,
     }))
   }
 
@@ -89,6 +92,11 @@ export class Survey {
       const column = columns[i]!
       const text = cells[i] ?? ''
       const isQuoted = quoted?.[i] === true
+      // Further words change nothing about a column that is known to have text.
+      if (column.isProse && !this.#mayBeExact && startsWithWord(text) && !text.includes("'")) {
+        const forms = isQuoted ? column.quoted : column.bare
+        if (forms.has('text') || (isQuoted && column.enclosed.has('text'))) continue
+      }
       let form = !isQuoted && text === this.#options.null ? 'empty' : cellForm(text)
       if (form === 'text' && text.includes("'")) this.#checkApostrophes(text, isQuoted, line)
       if (this.#mayBeExact)
@@ -98,7 +106,10 @@ export class Survey {
       const { bare, enclosed, currencies } = column
       const forms = !isQuoted ? bare : text.includes(separator) ? enclosed : column.quoted
       if (!forms.has(form)) forms.set(form, toExample(text, line))
-      if (form === 'text') column.lastTextLine = line
+      if (form === 'text') {
+        column.isProse = column.lastTextLine > 0
+        column.lastTextLine = line
+      }
       if (form === 'integer' || form === 'text' || form === 'real' || form === 'iso') continue
       const currency = CURRENCY.exec(text)?.[0]
       if (currency) currencies.add(currency)
@@ -138,6 +149,11 @@ export class Survey {
       `the header is repeated: pass --skip-line ${line}, or --exact to keep it`,
     )
   }
+}
+
+/** True only for text that cannot be a number. */
+function startsWithWord(text: string): boolean {
+  return text.charCodeAt(0) >= 0x41 && text.charCodeAt(0) < 0x80
 }
 
 function toExample(text: string, line: number): Example {

@@ -16,7 +16,8 @@ export interface Input extends Disposable {
   readonly content: FileContent
 }
 
-const CHUNK_BYTES = 128 * 1024
+/** The text of a chunk stays below the size for which V8 allocates outside its young generation. */
+const CHUNK_BYTES = 48 * 1024
 const GZIP_SIGNATURE = Buffer.from([0x1f, 0x8b, 0x08])
 
 /**

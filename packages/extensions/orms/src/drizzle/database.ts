@@ -1,18 +1,23 @@
 import type { Database } from '@quorumlite/client'
-import { checkDatabase } from '@quorumlite/client/internal'
+import { checkDatabase, RemoteDatabase } from '@quorumlite/client/internal'
 import {
-  createTableRelationsHelpers,
   DefaultLogger,
   type DrizzleConfig,
-  extractTablesRelationalConfig,
   type ExtractTablesWithRelations,
   NoopLogger,
   type RelationalSchemaConfig,
 } from 'drizzle-orm'
 import type { BatchItem, BatchResponse } from 'drizzle-orm/batch'
-import { NoopCache } from 'drizzle-orm/cache/core'
-import { BaseSQLiteDatabase, SQLiteAsyncDialect } from 'drizzle-orm/sqlite-core'
+import type { BaseSQLiteDatabase } from 'drizzle-orm/sqlite-core'
 import { type AdapterOptions, checkAdapterOptions, toCallOptions } from '../shared/run-statement.ts'
+import type {
+  AnyRelations,
+  Drizzle1Config,
+  EmptyRelations,
+  QuorumliteRelationalDatabase,
+  WithDrizzle1,
+} from './drizzle-1-types.ts'
+import { createDialect1, drizzle1, installed } from './drizzle-1.ts'
 import {
   type QuorumliteRunResult,
   QuorumliteSession,
@@ -35,15 +40,24 @@ export interface QuorumliteDrizzleConfig<S extends Schema = Record<string, never
  * @param database the `db` from `open()`, a client from `connect()`, or any of their databases
  * @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database
  * @example
- * const db = drizzle(node.db, { schema, consistency: 'session' })
+ * const db = drizzle(node.db, { relations, consistency: 'session' })
  */
+export function drizzle<R extends AnyRelations = EmptyRelations>(
+  database: WithDrizzle1<Database>,
+  config?: Drizzle1Config<R>,
+): QuorumliteRelationalDatabase<R>
+/** With Drizzle 0.45, the tables and their relations are passed as `schema`. */
 export function drizzle<S extends Schema = Record<string, never>>(
   database: Database,
-  config: QuorumliteDrizzleConfig<S> = {},
-): QuorumliteDatabase<S> {
+  config?: QuorumliteDrizzleConfig<S>,
+): QuorumliteDatabase<S>
+export function drizzle(database: Database, config: QuorumliteDrizzleConfig<Schema> = {}): unknown {
   checkDatabase(database)
   return new QuorumliteDatabase(database, config)
 }
+
+const BaseDatabase: typeof BaseSQLiteDatabase =
+  drizzle1?.SQLiteAsyncDatabase ?? installed.BaseSQLiteDatabase
 
 /**
  * The Drizzle database returned by `drizzle()`. `$client` is the underlying quorumlite database.
@@ -52,29 +66,29 @@ export function drizzle<S extends Schema = Record<string, never>>(
  * const db: QuorumliteDatabase<typeof schema> = drizzle(node.db, { schema })
  * const rows = await db.select().from(schema.users)
  */
-export class QuorumliteDatabase<
-  S extends Schema = Record<string, never>,
-> extends BaseSQLiteDatabase<'async', QuorumliteRunResult, S> {
+export class QuorumliteDatabase<S extends Schema = Record<string, never>> extends BaseDatabase<
+  'async',
+  QuorumliteRunResult,
+  S
+> {
   readonly $client: Database
   readonly #session: QuorumliteSession<S>
 
   constructor(database: Database, config: QuorumliteDrizzleConfig<S>) {
-    const { schema: tables, casing, logger, cache = new NoopCache(), ...options } = config
-    checkAdapterOptions(options)
-    const dialect = new SQLiteAsyncDialect(casing && { casing })
-    const schema = tables && toRelationalSchema(tables)
+    const { dialect, schema, logger, cache, paramsInErrors, options } = readConfig(database, config)
     const session = new QuorumliteSession<S>(database, {
       database,
       dialect,
       schema,
       cache,
+      paramsInErrors,
       logger: logger === true ? new DefaultLogger() : logger || new NoopLogger(),
       options: toCallOptions(database, options),
     })
     super('async', dialect, session, schema)
     this.#session = session
     this.$client = database
-    this.$cache = Object.assign(cache, { invalidate: cache.onMutate.bind(cache) })
+    if (cache) this.$cache = Object.assign(cache, { invalidate: cache.onMutate.bind(cache) })
   }
 
   /**
@@ -111,12 +125,45 @@ export class QuorumliteDatabase<
   }
 }
 
+interface Drizzle1Options {
+  readonly relations?: object
+  readonly jit?: boolean
+  readonly codecs?: object
+  readonly paramsInErrors?: boolean
+}
+
+/** Separates the options of the installed version of Drizzle from ours. @throws OptionError */
+function readConfig<S extends Schema>(
+  database: Database,
+  { logger, ...config }: QuorumliteDrizzleConfig<S>,
+) {
+  if (!drizzle1) {
+    const { schema: tables, casing, cache, ...options } = config
+    checkAdapterOptions(options)
+    const dialect = new installed.SQLiteAsyncDialect(casing && { casing })
+    const schema = tables && toRelationalSchema(tables)
+    return { dialect, schema, logger, cache, paramsInErrors: undefined, options }
+  }
+  const {
+    relations = {},
+    jit,
+    codecs,
+    paramsInErrors,
+    ...options
+  } = config as AdapterOptions & Drizzle1Options
+  checkAdapterOptions(options)
+  const integers = options.integers ?? RemoteDatabase.integersOf(database)
+  const dialect = createDialect1(drizzle1, { jit, codecs }, integers)
+  // The relations take the place of the schema in every constructor.
+  const schema = relations as RelationalSchemaConfig<ExtractTablesWithRelations<S>>
+  return { dialect, schema, logger, cache: undefined, paramsInErrors, options }
+}
+
 function toRelationalSchema<S extends Schema>(
   fullSchema: S,
 ): RelationalSchemaConfig<ExtractTablesWithRelations<S>> {
-  const { tables, tableNamesMap } = extractTablesRelationalConfig<ExtractTablesWithRelations<S>>(
-    fullSchema,
-    createTableRelationsHelpers,
-  )
+  const { tables, tableNamesMap } = installed.extractTablesRelationalConfig<
+    ExtractTablesWithRelations<S>
+  >(fullSchema, installed.createTableRelationsHelpers)
   return { fullSchema, schema: tables, tableNamesMap }
 }

@@ -5,4 +5,5 @@
  */
 
 export { drizzle, type QuorumliteDrizzleConfig, QuorumliteDatabase } from './database.ts'
+export type { QuorumliteRelationalDatabase } from './drizzle-1-types.ts'
 export type { QuorumliteRunResult, QuorumliteTransactionConfig } from './session.ts'

@@ -16,15 +16,16 @@ import {
 } from 'drizzle-orm'
 import type { BatchItem } from 'drizzle-orm/batch'
 import type { Cache } from 'drizzle-orm/cache/core'
-import {
-  type SQLiteAsyncDialect,
+import type {
+  SQLiteAsyncDialect,
   SQLiteSession,
   SQLiteTransaction,
-  type SQLiteTransactionConfig,
+  SQLiteTransactionConfig,
 } from 'drizzle-orm/sqlite-core'
-import { type RemoteCallback, RemotePreparedQuery } from 'drizzle-orm/sqlite-proxy'
+import * as proxy from 'drizzle-orm/sqlite-proxy'
 import { fromDriverRows, toDriverParameters } from '../shared/adapter-values.ts'
 import { type AdapterOptions, runStatement } from '../shared/run-statement.ts'
+import { drizzle1, installed, type Mapper, type PreparedQuery1, type RowMode } from './drizzle-1.ts'
 import { withExactIntegers } from './nested-rows.ts'
 
 /** The result of a query without `returning()`: `changes` and `lastInsertRowid`. */
@@ -52,10 +53,20 @@ export interface SessionContext<S extends Schema> {
   readonly dialect: SQLiteAsyncDialect
   readonly schema: RelationalSchemaConfig<ExtractTablesWithRelations<S>> | undefined
   readonly logger: Logger
-  readonly cache: Cache
+  readonly cache: Cache | undefined
+  readonly paramsInErrors: boolean | undefined
 }
 
+// Drizzle 1.0 has renamed these classes, but their constructors take the same arguments.
+const Session: typeof SQLiteSession = drizzle1?.SQLiteAsyncSession ?? installed.SQLiteSession
+const BaseTransaction: typeof SQLiteTransaction =
+  drizzle1?.SQLiteAsyncTransaction ?? installed.SQLiteTransaction
+/** Drizzle 1.0 does not have this class. */
+const { RemotePreparedQuery = Object as never } = { ...proxy } as Partial<typeof proxy>
+
 type PrepareParameters = Parameters<SQLiteSession<'async', unknown, Schema, never>['prepareQuery']>
+
+type PrepareParameters1 = [Query, RowMode, boolean, PreparedQuery1['executeMethod'], Mapper?]
 
 /** The internal method of a `BatchItem` that Drizzle's type declarations leave out. */
 interface Preparable {
@@ -63,7 +74,7 @@ interface Preparable {
 }
 
 /** Runs queries on a database, or in one transaction. */
-export class QuorumliteSession<S extends Schema> extends SQLiteSession<
+export class QuorumliteSession<S extends Schema> extends Session<
   'async',
   QuorumliteRunResult,
   S,
@@ -73,16 +84,19 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
   readonly #context: SessionContext<S>
 
   constructor(target: Database | Transaction, context: SessionContext<S>) {
-    super(context.dialect)
+    // Only Drizzle 1.0 takes the second argument.
+    super(...([context.dialect, 'async'] as unknown as [SQLiteAsyncDialect]))
     this.#target = target
     this.#context = context
   }
 
-  prepareQuery(...parameters: PrepareParameters): RemotePreparedQuery {
+  prepareQuery(...parameters: PrepareParameters): proxy.RemotePreparedQuery {
+    if (drizzle1)
+      return this.#prepareQuery1(...(parameters as unknown as PrepareParameters1)) as never
     const [query, fields, method, isArrayMode, mapper, metadata, cacheConfig] = parameters
     const { database, logger, cache, options } = this.#context
     const isRaw = !fields && !mapper
-    const run: RemoteCallback = (sql, params, called) => {
+    const run: proxy.RemoteCallback = (sql, params, called) => {
       const values = !isRaw || called === 'values' || called === 'run'
       return runStatement(this.#target, sql, params, { ...options, values })
     }
@@ -90,7 +104,8 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
       run,
       query,
       logger,
-      cache,
+      // Without a cache, Drizzle runs each query.
+      cache!,
       metadata,
       cacheConfig,
       fields,
@@ -98,6 +113,19 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
       isArrayMode,
       mapper && withExactIntegers(mapper, options.integers ?? RemoteDatabase.integersOf(database)),
     )
+  }
+
+  #prepareQuery1(...[query, mode, , method, mapper]: PrepareParameters1): PreparedQuery1 {
+    const { logger, options, paramsInErrors } = this.#context
+    const run = (params: unknown[]): Promise<RunResult<object>> =>
+      runStatement(this.#target, query.sql, params, { ...options, values: mode !== 'objects' })
+    const executors = {
+      run,
+      all: async (params: unknown[]) => [...(await run(params)).rows],
+      get: async (params: unknown[]) => (await run(params)).rows[0],
+    }
+    const Prepared = drizzle1!.SQLiteAsyncPreparedQuery
+    return new Prepared('async', method, executors, query, mapper, mode, logger, paramsInErrors)
   }
 
   /** Runs `work` in a transaction. Inside another transaction it uses a savepoint. */
@@ -137,9 +165,13 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
       params: toDriverParameters(params),
     }))
     const results = await database.batch(statements, { ...options, values: true })
-    return results.map((result, i) =>
-      prepared[i]!.mapResult({ ...result, rows: fromDriverRows(result.rows) }, true),
-    )
+    return results.map((given, i) => {
+      const result = { ...given, rows: fromDriverRows(given.rows) }
+      const query = prepared[i]!
+      return drizzle1
+        ? mapResult1(query as unknown as PreparedQuery1, result)
+        : query.mapResult(result, true)
+    })
   }
 
   // Drizzle calls these three methods for `db.all()`, `db.get()` and `db.values()` in a batch.
@@ -158,6 +190,17 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
   extractRawValuesValueFromBatchResult({ rows }: QuorumliteRunResult): SqlValue[][] {
     return rows
   }
+}
+
+function mapResult1(
+  { executeMethod, mode, mapper }: PreparedQuery1,
+  result: QuorumliteRunResult,
+): unknown {
+  if (executeMethod === 'run') return result
+  const rows =
+    mode === 'objects' ? result.rows.map((row) => toRow(result.columns, row)) : [...result.rows]
+  const mapped = mapper ? mapper(rows) : rows
+  return executeMethod === 'get' ? (mapped as unknown[])[0] : mapped
 }
 
 async function guarded<T>(tx: Transaction, run: (tx: Transaction) => Promise<T>): Promise<T> {
@@ -180,7 +223,7 @@ function unwrapLoss(error: unknown): never {
   throw code === 'TRANSACTION_LOST' || code === 'TRANSACTION_TIMEOUT' ? cause : error
 }
 
-class QuorumliteTransaction<S extends Schema> extends SQLiteTransaction<
+class QuorumliteTransaction<S extends Schema> extends BaseTransaction<
   'async',
   QuorumliteRunResult,
   S,

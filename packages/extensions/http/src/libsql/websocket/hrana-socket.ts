@@ -7,7 +7,7 @@ import type { QuorumliteError } from '@quorumlite/wire'
 import type { TokenClient } from '../../auth/token-client.ts'
 import { BODY_COPIES, parseBody } from '../../routing/body-reader.ts'
 import { type Carrier, Exchange, gone } from '../../exchange/exchange.ts'
-import { badRequest, describeError, endsClient, HttpError } from '../../exchange/http-error.ts'
+import { badRequest, describeError, endsClient } from '../../exchange/http-error.ts'
 import type { Pieces } from '../../json/encode-rows.ts'
 import type { GatewayContext } from '../../routing/route-context.ts'
 import { GatewaySession } from '../../sql/gateway-session.ts'
@@ -26,6 +26,8 @@ import { SocketStream } from './socket-stream.ts'
  */
 const PENDING_MAX = 1024
 const PENDING_MEMORY_PART = 1 / 4
+/** Each change of the token leaves clean-ups for the end of the connection. */
+const LOGIN_BYTES = 256
 
 /** What is left to do for a request after it is planned. Without a stream, it need not wait. */
 interface Task {
@@ -123,16 +125,13 @@ export class HranaSocket {
 
   async #greet(token: string, exchange: Exchange): Promise<void> {
     try {
-      if (this.#login && this.#login.token !== token)
-        throw new HttpError(
-          401,
-          'AUTHENTICATION_FAILED',
-          'cannot change tokens on an open connection',
-        )
-      if (!this.#login) {
+      if (this.#login?.token !== token) {
+        this.#connection.hold(LOGIN_BYTES)
         const caller = await this.#context.logIn(token, this.#connection)
         await caller.authorize(this.#connection, { role: 'read', database: this.#database })
         this.#connection.onEnd(() => caller.removeUser(this.#connection))
+        for (const stream of this.#streams.values()) stream.changeCaller(caller)
+        if (this.#login?.caller !== caller) this.#login?.caller.removeUser(this.#connection)
         this.#login = { token, caller }
       }
       await this.#socket.send(['{"type":"hello_ok"}'].values(), exchange)
@@ -161,7 +160,7 @@ export class HranaSocket {
         const stream = new Stream(session, undefined, this.#stored)
         this.#streams.set(
           request.stream_id,
-          new SocketStream(stream, this.#connection, this.#context.limits),
+          new SocketStream(stream, caller, this.#connection, this.#context.limits),
         )
         return {}
       }
@@ -235,7 +234,7 @@ export class HranaSocket {
         }
         await this.#socket.send(encodeAnswer(requestId, outcome), exchange)
         if ('error' in outcome && endsClient(outcome.error))
-          this.#login!.caller.end(outcome.error as QuorumliteError)
+          (task.stream ?? this.#login!).caller.end(outcome.error as QuorumliteError)
       } catch (error) {
         this.#fail(error)
       }

@@ -1,7 +1,10 @@
 import { systemClock, type Timer } from '@quorumlite/runtime'
+import type { QuorumliteError } from '@quorumlite/wire'
+import type { TokenClient } from '../../auth/token-client.ts'
 import type { Exchange } from '../../exchange/exchange.ts'
 import { HttpError } from '../../exchange/http-error.ts'
 import type { GatewayLimits } from '../../options.ts'
+import { GatewaySession } from '../../sql/gateway-session.ts'
 import type { RequestScope } from '../../sql/request-scope.ts'
 import type { Step } from '../../sql/step-runner.ts'
 import { tooIdle } from '../batons.ts'
@@ -30,6 +33,9 @@ interface OpenCursor {
  */
 export class SocketStream {
   readonly stream: Stream
+  /** The token with which its statements run. */
+  caller: TokenClient
+  #nextCaller: TokenClient | undefined
   /** The number of the cursor that the client has opened and not closed, as of its last message. */
   cursorId: number | undefined
   /** The exchange of the WebSocket, which holds the memory of its streams. */
@@ -41,9 +47,10 @@ export class SocketStream {
   #cursor: OpenCursor | undefined
 
   /** @throws the errors of `Exchange.hold` */
-  constructor(stream: Stream, connection: Exchange, limits: GatewayLimits) {
+  constructor(stream: Stream, caller: TokenClient, connection: Exchange, limits: GatewayLimits) {
     connection.hold(IDLE_STREAM_BYTES)
     this.stream = stream
+    this.caller = caller
     this.#connection = connection
     this.#limits = limits
   }
@@ -53,9 +60,26 @@ export class SocketStream {
     this.#last = this.#last.then(work)
   }
 
+  /** Uses another token after the queued requests. An open transaction keeps its token to its end. */
+  changeCaller(next: TokenClient): void {
+    this.caller.addUser(this, { role: 'read', database: this.stream.session.database })
+    this.enqueue(() => {
+      this.#nextCaller = next
+      this.#useNextCaller()
+    })
+  }
+
+  /** Called if the previous token loses its permissions while this stream still uses it. */
+  revoke(cause: QuorumliteError): void {
+    const { session } = this.stream
+    if (!session.isAutocommit && !session.failure) session.fail(cause)
+    this.enqueue(() => this.closeCursor())
+  }
+
   /** Calls `work`, which runs `steps`. Afterwards, the time limits of an idle stream begin again. */
   async use<T>(steps: readonly Step[], work: () => Promise<T>): Promise<T> {
     this.#idleTimer?.cancel()
+    this.#useNextCaller()
     const bytes = IDLE_STREAM_BYTES + this.stream.prepare(steps)
     this.#connection.count(bytes - this.#heldBytes)
     this.#heldBytes = bytes
@@ -111,6 +135,24 @@ export class SocketStream {
     this.stream.session.close()
     this.#connection.release(this.#heldBytes)
     this.#heldBytes = 0
+    this.caller.removeUser(this)
+  }
+
+  #useNextCaller(): void {
+    const { session } = this.stream
+    const next = this.#nextCaller
+    if (!next || !session.isAutocommit || this.#cursor) return
+    const client = next.clientFor(this.#connection.address)
+    this.stream.session = new GatewaySession(
+      client,
+      session.database,
+      session.settings,
+      session.memory,
+    )
+    session.close()
+    this.caller.removeUser(this)
+    this.caller = next
+    this.#nextCaller = undefined
   }
 
   #watchIdleTime(): void {

@@ -2,24 +2,25 @@
 // changes the text of the schema. SQLite has no such statement, so the table is rebuilt:
 // https://sqlite.org/lang_altertable.html#otheralter
 
-import type { Transaction } from '@quorumlite/client'
 import {
   firstTokens,
   foldName,
   QuorumliteError,
   quoteName,
+  quoteText,
   type SqlToken,
   storedDefinition,
   unquoteName,
   unsafeSchemaText,
 } from '@quorumlite/wire'
-import type { Exchange, Steps } from '../exchange/exchange.ts'
+import type { Transaction } from '../api/transaction.ts'
 
 /**
  * This table holds the rows while their table is rebuilt. Renaming the old table instead would also
  * change the schema texts that refer to it.
  */
 const SCRATCH = 'temp.quorumlite_altered_rows'
+const COUNTER = 'temp.quorumlite_altered_counter'
 /**
  * The length of the statement, and of each definition that belongs to its table, is limited, because
  * each of them is tokenized in one step.
@@ -27,16 +28,21 @@ const SCRATCH = 'temp.quorumlite_altered_rows'
 const STATEMENT_CHARS_MAX = 64 * 1024
 const TABLE_CONSTRAINT = /^(constraint|primary|unique|check|foreign)$/i
 
+type Pause = () => Promise<void> | undefined
+
 /**
  * Replaces the definition of a column. Keeps rows, rowids, indexes, triggers, the counter of
  * AUTOINCREMENT, and the rows of child tables. If a row does not fit, nothing is changed.
+ *
+ * @param pause called between steps that take time, so that the caller can yield
+ * @returns the statements that it has run, which depend on the schema but not on the rows
  */
 export async function alterColumn(
   tx: Transaction,
   sql: string,
   hasForeignKeys: boolean,
-  exchange: Exchange,
-): Promise<void> {
+  pause?: Pause,
+): Promise<string[]> {
   if (sql.length > STATEMENT_CHARS_MAX)
     throw refused(`the ALTER COLUMN statement exceeds ${STATEMENT_CHARS_MAX} characters`)
   const tokens = firstTokens(sql, Infinity).slice(2)
@@ -48,13 +54,17 @@ export async function alterColumn(
     throw refused('ALTER COLUMN requires exactly one column definition after TO')
   if (!isSameName(unquoteName(definition[0]!.text), column))
     throw refused('ALTER COLUMN cannot rename a column: use RENAME COLUMN')
-  await tx.execute('PRAGMA foreign_keys = OFF')
+  const [before, after] = ['OFF', hasForeignKeys ? 'ON' : 'OFF'].map(
+    (value) => `PRAGMA foreign_keys = ${value}`,
+  ) as [string, string]
+  await tx.execute(before)
   try {
-    await tx.transaction((tx) =>
-      rebuild(tx, table, column, definition, textOf(sql, definition), exchange),
+    const steps = await tx.transaction((tx) =>
+      rebuild(tx, table, column, definition, textOf(sql, definition), pause),
     )
+    return [before, ...steps, after]
   } finally {
-    if (hasForeignKeys) await tx.execute('PRAGMA foreign_keys = ON')
+    if (hasForeignKeys) await tx.execute(after)
   }
 }
 
@@ -64,8 +74,8 @@ async function rebuild(
   name: string,
   definition: readonly SqlToken[],
   definitionText: string,
-  exchange: Exchange,
-): Promise<void> {
+  pause: Pause | undefined,
+): Promise<string[]> {
   const target = `main.${quoteName(table)}`
   const [info] = await tx.query<{ name: string; type: string; wr: number }>(
     "SELECT name, type, wr FROM temp.pragma_table_list(?) WHERE schema = 'main'",
@@ -81,7 +91,7 @@ async function rebuild(
      WHERE tbl_name = ? COLLATE NOCASE AND sql <> '' ORDER BY lower(type) <> 'table', rowid`,
     [info.name],
   )
-  const [create, ...dependents] = await exchange.run(readDefinitions(texts, table))
+  const [create, ...dependents] = await readDefinitions(texts, table, pause)
   const changed = replaceColumn(create!, name, definition, definitionText)
   const columnsOf = (): Promise<{ name: string; hidden: number }[]> =>
     tx.query("SELECT name, hidden FROM temp.pragma_table_xinfo(?, 'main')", [table])
@@ -91,34 +101,47 @@ async function rebuild(
   )
   // The rowid comes first, so that the value of an INTEGER PRIMARY KEY column overrides it.
   const copied = [...(rowid && !info.wr ? [rowid] : []), ...names]
-  const counter = await readCounter(tx, info.name)
+  const [hasCounters] = await tx.query(
+    "SELECT 1 FROM main.sqlite_schema WHERE name = 'sqlite_sequence'",
+  )
+  const ownCounter = `FROM main.sqlite_sequence WHERE name = ${quoteText(info.name)}`
+  const steps: string[] = []
+  const run = async (sql: string): Promise<void> => {
+    await pause?.()
+    await tx.execute(sql)
+    steps.push(sql)
+  }
 
-  await tx.execute(`CREATE TABLE ${SCRATCH} (${copied.map((_, i) => `c${i}`).join()})`)
-  await tx.execute(`INSERT INTO ${SCRATCH} SELECT ${copied.map(quoteName).join()} FROM ${target}`)
-  await tx.execute(`DROP TABLE ${target}`)
-  await tx.execute(changed)
+  if (hasCounters) await run(`CREATE TABLE ${COUNTER} AS SELECT name, seq ${ownCounter}`)
+  await run(`CREATE TABLE ${SCRATCH} (${copied.map((_, i) => `c${i}`).join()})`)
+  await run(`INSERT INTO ${SCRATCH} SELECT ${copied.map(quoteName).join()} FROM ${target}`)
+  await run(`DROP TABLE ${target}`)
+  await run(changed)
   const generated = (await columnsOf()).filter(({ hidden }) => hidden).map((column) => column.name)
   const stored = [...copied.entries()].filter(([, n]) => !generated.some((g) => isSameName(g, n)))
   // OR ABORT overrides an ON CONFLICT clause of the table, which would drop rows.
-  await tx.execute(
+  await run(
     `INSERT OR ABORT INTO ${target} (${stored.map(([, n]) => quoteName(n)).join()})
      SELECT ${stored.map(([i]) => `c${i}`).join()} FROM ${SCRATCH}`,
   )
-  await tx.execute(`DROP TABLE ${SCRATCH}`)
-  for (const sql of dependents) {
-    if (exchange.isDue) await exchange.nextQuantum()
-    await tx.execute(sql)
-  }
-  if (counter === undefined) return
-  await tx.execute('DELETE FROM main.sqlite_sequence WHERE name = ?', [info.name])
-  await tx.execute('INSERT INTO main.sqlite_sequence VALUES (?, ?)', [info.name, counter])
+  await run(`DROP TABLE ${SCRATCH}`)
+  for (const sql of dependents) await run(sql)
+  if (!hasCounters) return steps
+  await run(`DELETE ${ownCounter} AND name IN (SELECT name FROM ${COUNTER})`)
+  await run(`INSERT INTO main.sqlite_sequence SELECT name, seq FROM ${COUNTER}`)
+  await run(`DROP TABLE ${COUNTER}`)
+  return steps
 }
 
 /**
  * Returns the single definition in each text from the schema, or throws. A text must not run
  * unchecked: `execute` would run all statements in it, with the permissions of this client.
  */
-function* readDefinitions(texts: readonly { sql: string }[], table: string): Steps<string[]> {
+async function readDefinitions(
+  texts: readonly { sql: string }[],
+  table: string,
+  pause: Pause | undefined,
+): Promise<string[]> {
   const subject = `a schema definition for table ${quoteName(table)}`
   const definitions: string[] = []
   for (const { sql } of texts) {
@@ -129,16 +152,9 @@ function* readDefinitions(texts: readonly { sql: string }[], table: string): Ste
     const definition = storedDefinition(sql)
     if (definition === undefined) throw unsafeSchemaText(subject)
     definitions.push(definition)
-    yield
+    await pause?.()
   }
   return definitions
-}
-
-async function readCounter(tx: Transaction, table: string): Promise<number | bigint | undefined> {
-  const [exists] = await tx.query("SELECT 1 FROM main.sqlite_schema WHERE name = 'sqlite_sequence'")
-  if (!exists) return undefined
-  const sql = 'SELECT seq FROM main.sqlite_sequence WHERE name = ?'
-  return (await tx.query<{ seq: number | bigint }>(sql, [table]))[0]?.seq
 }
 
 function replaceColumn(
