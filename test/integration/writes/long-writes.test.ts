@@ -72,6 +72,16 @@ describe('in real threads', () => {
     expect(readdirSync(dataDir).filter((name) => name.startsWith('scratch'))).toEqual([])
   })
 
+  test('a failure undoes all of a write, and a ROLLBACK its block', async () => {
+    const db = await createDatabase()
+    await db.execute('create unique index v on t (v)')
+    const rows = (last: string) => `insert into t ${series(100_000)} select ${last} from n`
+    const failed = db.execute(rows('i % 99999'), [], PATIENT)
+    await expect(failed).rejects.toMatchObject({ code: 'CONSTRAINT_UNIQUE' })
+    await db.execute(`${rows('i')}; begin; delete from t where v % 2; rollback`, [], PATIENT)
+    expect(await db.query('select count(*) as n from t')).toEqual([{ n: 100_000 }])
+  })
+
   test('a migration stops only the writes of its database, until its signal', async () => {
     const db = await createDatabase()
     const abort = new AbortController()

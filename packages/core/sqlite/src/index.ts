@@ -10,7 +10,7 @@ export { createProvidedEngine, createReaderEngine } from './engine/reader-engine
 export type { ReaderEngine, ReaderEngineOptions, ReaderStore } from './engine/reader-engine.ts'
 export type { EngineSharing, StoreAddress } from './module/page-reader.ts'
 export type { ScratchFile } from './module/scratch-handles.ts'
-export type { Overlay, OverlayChanges, OverlayFile } from './page-store/overlay.ts'
+export type { Overlay, OverlayChanges, OverlayFile, OverlayOptions } from './page-store/overlay.ts'
 export { JoinedCommits } from './page-store/joined-commits.ts'
 export { attachStores } from './page-store/attach-stores.ts'
 export { shareVersion, type SharedVersion, useVersion } from './page-store/share-version.ts'

@@ -34,6 +34,7 @@ import { needsRunner, StatementRunner } from '../execution/statement-runner.ts'
 import { checkMigration } from './migration-foreign-keys.ts'
 
 const SQLITE_NOMEM = 7
+const ROW_VERBS: ReadonlySet<string> = new Set(['insert', 'replace', 'update', 'delete', 'with'])
 /**
  * The error codes for which a write is refused instead of recorded as failed. It may succeed later,
  * or on another node that has the page which is damaged here.
@@ -107,6 +108,18 @@ export function isMaintenance({ migration, statements }: StatementBatch): boolea
  */
 export function isVacuum({ statements }: StatementBatch): boolean {
   return firstWord(statements[0]?.sql ?? '') === 'vacuum'
+}
+
+/**
+ * Whether the request may undo some of its changes and still succeed. Otherwise a write thread needs
+ * no journal, which would be as large as the changed pages, because it discards a failed write.
+ */
+export function needsJournal(batch: StatementBatch): boolean {
+  if (isVacuum(batch)) return false
+  const [only, second] = batch.statements
+  if (!only || second || !ROW_VERBS.has(firstWord(only.sql))) return true
+  // The text may be a script.
+  return /rollback/i.test(only.sql)
 }
 
 export interface WriteRules {

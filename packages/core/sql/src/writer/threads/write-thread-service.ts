@@ -5,6 +5,7 @@ import {
   ScratchError,
   type Overlay,
   type OverlayFile,
+  type OverlayOptions,
   type ReaderEngine,
   type ReaderStore,
 } from '@quorumlite/sqlite'
@@ -32,7 +33,13 @@ import { requoteStrings } from '../../import/double-quoted-strings.ts'
 import { convertLibsqlIndexes } from '../../import/libsql-vector-indexes.ts'
 import { checkSize, countPages } from '../../import/sqlite-file.ts'
 import type { UploadedFile } from '../../protocol/request-messages.ts'
-import { executeBatch, failedOutcome, isVacuum, type WriteOutcome } from '../batch-execution.ts'
+import {
+  executeBatch,
+  failedOutcome,
+  isVacuum,
+  needsJournal,
+  type WriteOutcome,
+} from '../batch-execution.ts'
 import { TransactionStatements } from '../transactions/transaction-statements.ts'
 import { openChangedFile } from './changed-file.ts'
 import { scratchError } from './scratch-disk-types.ts'
@@ -149,9 +156,10 @@ export class WriteThreadService implements CapacityErrors {
     switch (command.kind) {
       case 'execute': {
         const { batch } = command
-        // VACUUM runs without a journal. It is never rolled back in parts, and its journal would be
-        // as large as the database.
-        const failure = this.#attempt(() => this.#open(command.setup, !isVacuum(batch)))
+        // VACUUM reads and writes each page once, and so gains nothing from a larger cache.
+        const cacheBytes = isVacuum(batch) ? undefined : this.#cacheBytes
+        const options = { hasJournal: needsJournal(batch), cacheBytes }
+        const failure = this.#attempt(() => this.#open(command.setup, options))
         if (failure) return { outcome: failedOutcome(failure) }
         const outcome = executeBatch(this.#overlay!.connection, batch, {
           budget: budgetFor(batch.statements[0]),
@@ -175,7 +183,10 @@ export class WriteThreadService implements CapacityErrors {
       }
       case 'begin': {
         const failure = this.#attempt(() => {
-          const { connection } = this.#open(command.setup, true)
+          const { connection } = this.#open(command.setup, {
+            hasJournal: true,
+            cacheBytes: this.#cacheBytes,
+          })
           const rules = { temporaryBytesMax: TEMPORARY_BYTES_MAX, capacity: this }
           this.#transaction = new TransactionStatements(connection, this.#running, rules)
         })
@@ -200,16 +211,13 @@ export class WriteThreadService implements CapacityErrors {
     }
   }
 
-  #open(setup: LongWriteSetup, hasJournal: boolean, file?: OverlayFile): Overlay {
+  #open(setup: LongWriteSetup, options: Omit<OverlayOptions, 'pagesMax'>): Overlay {
     const { store, pagesMax, timeLimit } = setup
     const { engine } = this.#options
     engine.setTimeLimit(timeLimit.ms, timeLimit.name)
     this.#store ??= engine.open(store)
-    const profile = file?.use === 'query' ? 'reader' : 'writer'
-    // VACUUM, the only write without a journal, reads and writes each page once.
-    const cacheBytes = hasJournal ? this.#cacheBytes : undefined
-    const options = { pagesMax, hasJournal, cacheBytes, file, profile } as const
-    this.#overlay = this.#store.beginOverlay(options)
+    const profile = options.file?.use === 'query' ? 'reader' : 'writer'
+    this.#overlay = this.#store.beginOverlay({ ...options, pagesMax, profile })
     this.#overlay.connection.keySource = skippingTo(setup.freeKeys)
     return this.#overlay
   }
@@ -229,7 +237,7 @@ export class WriteThreadService implements CapacityErrors {
     const pageCount = countPages(first, file.bytes)
     checkSize(pageCount, setup.pagesMax)
     const content = openChangedFile(read, () => scratch.create())
-    return this.#open(setup, true, { content, pageCount, use })
+    return this.#open(setup, { hasJournal: true, file: { content, pageCount, use } })
   }
 
   #import(setup: LongWriteSetup, file: UploadedFile): void {
