@@ -30,8 +30,8 @@ const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y
  */
 const STRING_PART = /(?:[^"\\]+|\\[^]){1,1024}/y
 
-/** A string of up to 256 characters or escapes. `JSON.parse` validates it. */
-const SHORT_STRING = /"(?:[^"\\]|\\[^]){0,256}"/
+/** A string of limited length. `JSON.parse` validates it. */
+const SHORT_STRING = /"[^"\\]{0,256}(?:\\[^][^"\\]{0,32}){0,32}"/
 /** A number that is neither rounded nor turned into an integer by `JSON.parse`. */
 const PLAIN_NUMBER = /-?\d{1,14}|-?\d{1,9}\.(?!0{5}|9{5}|0+\D)\d{1,20}/
 /**

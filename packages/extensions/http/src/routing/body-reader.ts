@@ -213,14 +213,18 @@ function* parseInSteps<Schema extends v.GenericSchema>(
   return yield* validateInSteps(schema, yield* parseJson(yield* toText(bytes), exchange))
 }
 
+/** Most parts of this size are ASCII, which is decoded many times faster. */
+const DECODED_PART_BYTES = 1024
+
 function* toText(bytes: Buffer): Steps<string> {
   if (isAscii(bytes)) return bytes.toString('latin1')
   checkUtf8(bytes)
   const decoder = new StringDecoder()
   const parts: string[] = []
-  for (let at = 0; at < bytes.length; at += DECODED_BYTES_PER_STEP) {
-    parts.push(decoder.write(bytes.subarray(at, at + DECODED_BYTES_PER_STEP)))
-    yield
+  for (let at = 0; at < bytes.length; at += DECODED_PART_BYTES) {
+    const part = bytes.subarray(at, at + DECODED_PART_BYTES)
+    parts.push(isAscii(part) ? part.toString('latin1') : decoder.write(part))
+    if (at % DECODED_BYTES_PER_STEP === 0) yield
   }
   return parts.join('')
 }
