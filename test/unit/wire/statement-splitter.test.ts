@@ -140,3 +140,36 @@ test('a statement has the line of its first token, however the text is cut into 
     { seed: SEED },
   )
 })
+
+test('a line of a dump is split as it is after a blank', () => {
+  const parts = [
+    "'",
+    '"',
+    '`',
+    '[',
+    ']',
+    ';',
+    '-',
+    '/',
+    '*',
+    '\n',
+    '\r',
+    ' ',
+    'x',
+    '1e',
+    'changes()',
+  ]
+  const line = fc.string({ unit: fc.constantFrom(...parts), maxLength: 6 })
+  const split = (lines: string[], indent: string) => {
+    const splitter = new StatementSplitter()
+    const found = lines.flatMap((it) => splitter.push(`${indent}insert ${it};\n`))
+    return [...found, ...splitter.finish()].map((it) => ({
+      ...it,
+      text: it.text.replaceAll('\t', ''),
+    }))
+  }
+  const check = (lines: string[]) => {
+    expect(split(lines, '')).toEqual(split(lines, '\t'))
+  }
+  fc.assert(fc.property(fc.array(line, { maxLength: 3 }), check), { seed: SEED, numRuns: 2_000 })
+})

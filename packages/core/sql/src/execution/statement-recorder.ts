@@ -5,7 +5,7 @@
 // - A concurrent transaction counts where it runs first. Its replay adds only write lock time.
 
 import type { EngineBase, ObservedStatement, RunObserver } from '@quorumlite/sqlite'
-import { addTotals, type NodeLimits, type StatementTotals } from '@quorumlite/wire'
+import { addTotals, firstWord, type NodeLimits, type StatementTotals } from '@quorumlite/wire'
 import type { SlowRun, StatementCountsReport } from '../protocol/statistics-messages.ts'
 import { StatementCounter } from './statement-counter.ts'
 
@@ -140,6 +140,8 @@ export class StatementRecorder implements RunObserver {
   find(database: number, sql: string): StatementCounter | undefined {
     if (!this.#countsAll) return undefined
     const memo = isTextOf(this.#last, sql) ? (this.#last?.memo as StatementCounter) : undefined
+    // A block has no plan, and normalizing its whole script would be slow.
+    if (!memo && firstWord(sql) === 'begin') return undefined
     const counter = memo?.database === database ? memo : StatementCounter.ofText(database, sql)
     return counter.hasPlan ? counter : undefined
   }

@@ -78,6 +78,10 @@ export class StatementSplitter {
    * discarded.
    */
   push(lines: string, limit: number = Infinity): SplitStatement[] {
+    if (!this.isPending && isPlainInsert(lines)) {
+      this.#line = this.#nextLine++
+      return [{ text: lines.slice(0, -2).trim(), verb: 'insert', line: this.#line }]
+    }
     const statements: SplitStatement[] = []
     const text = this.#unclosed + lines
     let from = this.#unclosed.length
@@ -179,6 +183,17 @@ export class StatementSplitter {
     this.#counters = undefined
     return isEmpty ? undefined : statement
   }
+}
+
+/** One line with one INSERT, without comments, backticks or brackets. */
+const INSERT_LINE = /^insert (?:[^'"`[;\n/-]|'[^'\n]*'|"[^"\n]*"|-(?!-)|\/(?!\*))*;\n$/i
+/** The stack of the expression grows with the line. */
+const INSERT_LINE_CHARS_MAX = 4096
+
+/** Recognizes most lines of a dump, several times faster than reading their tokens. */
+function isPlainInsert(line: string): boolean {
+  if (line.length > INSERT_LINE_CHARS_MAX) return false
+  return INSERT_LINE.test(line) && !/changes|last_insert_rowid/i.test(line)
 }
 
 /**
