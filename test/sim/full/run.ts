@@ -199,7 +199,10 @@ class FullRun {
       awakeNodes: () =>
         cluster.running().flatMap((i) => (this.#machines.isAwake(i) ? [cluster.node(i)] : [])),
       services: () => this.#services.awake(),
-      isExpected: (code) => EXPECTED_CODES.has(code),
+      // Services start transactions at a fixed rate, which overloads a cluster that faults slow down.
+      isExpected: (code, operation) =>
+        EXPECTED_CODES.has(code) ||
+        (code === 'TOO_MANY_REQUESTS' && operation.startsWith('local ')),
     })
   }
 

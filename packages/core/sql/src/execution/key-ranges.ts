@@ -53,9 +53,11 @@ export class KeyQueue {
   }
 
   ranges(): KeyRange[] {
-    return [...this.#byTable].flatMap(([table, ranges]) =>
-      ranges.map(({ next, end }) => ({ table, first: String(next), count: Number(end - next) })),
-    )
+    const all: KeyRange[] = []
+    for (const [table, ranges] of this.#byTable)
+      for (const { next, end } of ranges)
+        all.push({ table, first: String(next), count: Number(end - next) })
+    return all
   }
 }
 
