@@ -155,7 +155,6 @@ test('it fails if it has lost the write lock before it has got its snapshot', as
       await fixture.ql.cluster.cancel(
         activities.find(({ kind }) => kind.includes('transaction'))!.id,
       )
-      await db.execute('update account set n = 5')
       return this.readOnly(...args)
     })
   await pause()

@@ -108,6 +108,7 @@ describe.each([
           'insert into plain select amount from payment where id = 1; select v from plain where rowid = 1',
           [[77], 0, undefined],
         ],
+        ['delete from plain', 'select count(*) from plain', [[0], 0, undefined]],
         // Only the run on committed data inserts the row.
         [
           'update payment set amount = 0 where id = 1',

@@ -11,12 +11,12 @@ const SCHEMA = 'create table item (id integer primary key, v)'
 const INSERT = 'insert into item (v) values (?) returning id'
 const COUNT = 'select count(*), max(id) from item'
 
-/** Four transactions of 50 inserts. `first` precedes those of the second one. */
-function saveAll(db: Client, first = 'select 1'): Promise<PromiseSettledResult<void>[]> {
+/** Four transactions of 50 inserts. `last` follows those of the second one. */
+function saveAll(db: Client, last = 'select 1'): Promise<PromiseSettledResult<void>[]> {
   const save = (n: number): Promise<void> =>
     db.transaction(async (tx) => {
-      await tx.query(n === 1 ? first : 'select 1')
       for (let i = 0; i < 50; i++) await tx.execute(INSERT, [n])
+      await tx.query(n === 1 ? last : 'select 1')
     })
   return Promise.allSettled([0, 1, 2, 3].map(save))
 }

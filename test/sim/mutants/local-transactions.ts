@@ -88,7 +88,7 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
         'isHidden',
       ],
       '9: the writes of earlier transactions are not noted': [VIEW, 'this.#note(write, false)', ''],
-      '9: a virtual table is taken to write nothing': [
+      '9: a statement with unknown writes is taken to write nothing': [
         VIEW,
         'return (this.#differing = undefined)',
         'return',
