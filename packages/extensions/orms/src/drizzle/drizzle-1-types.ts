@@ -1,4 +1,6 @@
 // The types that an application with Drizzle 1.0 sees. The compiler resolves them in its project.
+// With 0.45, which this package is compiled with, they are `any`.
+/* oxlint-disable typescript/no-redundant-type-constituents */
 
 import type { Database } from '@quorumlite/client'
 // @ts-expect-error 0.45 does not have these types.
