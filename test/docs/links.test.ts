@@ -46,5 +46,6 @@ test('docs/README.md lists every page of its directory', () => {
 // test/consumers runs the commands of the README.
 test('docs/guides/install.md has the same commands as the README', () => {
   const blocks = (page: string): string[] => fencesOf(page).map(({ code }) => code)
-  expect(blocks('README.md')).toContain(blocks('docs/guides/install.md')[0])
+  const packing = blocks('docs/guides/install.md').find((code) => code.includes('npm run pack'))
+  expect(blocks('README.md')).toContain(packing)
 })

@@ -10,7 +10,7 @@ import { makeDirectory, removeDirectory } from './temporary-directory.ts'
 
 const DEBIAN = '/usr/lib/postgresql'
 
-export function postgresProgram(name: string): string {
+function postgresProgram(name: string): string {
   const versions = existsSync(DEBIAN)
     ? readdirSync(DEBIAN).toSorted((a, b) => Number(b) - Number(a))
     : []

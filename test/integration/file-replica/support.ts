@@ -13,7 +13,7 @@ import { sqliteContents } from '../../support/sink-contents.ts'
 const INSTALL = join(import.meta.dirname, '../run/supervisors/support/install-driver.mjs')
 
 /** The tests use what a replica would: `node:sqlite`, or better-sqlite3 on Node 20. */
-export const betterSqlite3 = process.getBuiltinModule('node:sqlite')
+const betterSqlite3 = process.getBuiltinModule('node:sqlite')
   ? undefined
   : execFileSync(process.execPath, [INSTALL], { encoding: 'utf8' }).trim().split('\n').at(-1)
 

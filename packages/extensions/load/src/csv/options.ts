@@ -41,7 +41,11 @@ export interface LoadCsvOptions extends CsvFormatOptions, OperationOptions {
   readonly table: string
   /** Called as the file is read, which may happen more than once. */
   readonly onProgress?: (progress: CsvProgress) => void
-  /** @internal Called after the check of the file, if the database does not exist. */
+  /**
+   * Called after the check of the file, if the database does not exist.
+   *
+   * @internal
+   */
   readonly createDatabase?: () => Promise<unknown>
 }
 

@@ -40,7 +40,7 @@ export interface QuorumliteDrizzleConfig<S extends Schema = Record<string, never
  * @param database the `db` from `open()`, a client from `connect()`, or any of their databases
  * @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database
  * @example
- * const db = drizzle(node.db, { relations, consistency: 'session' })
+ * const db = drizzle(node.db, { consistency: 'session' })
  */
 export function drizzle<R extends AnyRelations = EmptyRelations>(
   database: WithDrizzle1<Database>,
