@@ -144,6 +144,11 @@ function bodiesOf(route: string, file: Buffer): unknown[] {
     ]
   const others: Record<string, unknown[]> = {
     'PUT /api/principals/:principal/grants/:database': [{ role: 'admin' }],
+    'POST /api/principals/:principal/grant-table': [
+      { role: 'write', database: 'shop', table: 'customer' },
+    ],
+    'POST /api/principals/:principal/revoke-table': [{ database: 'shop', table: 'customer' }],
+    'PUT /api/principals/:principal/audit': [{ audit: true }],
     'POST /api/tokens': [{ principal: 'victim' }],
     'POST /api/archive/restores': [{ id: 'any', as: 'stolen' }],
     'PUT /api/cluster/leader': [{ nodeId: fixture.ql.node.nodeId }],
