@@ -28,7 +28,7 @@ test('CSV for a spreadsheet keeps text as text, and exact CSV changes nothing', 
     "\ufeff'=1,'+4915112345678,'00123,'1234567890123456789,-5,2.0\r\n",
   )
   expect(createCsvWriter(false).line(values)).toBe(
-    '=1,+4915112345678,00123,1234567890123456789,-5,2.0\r\n',
+    '=1,"+4915112345678","00123",1234567890123456789,-5,2.0\r\n',
   )
   expect(values.map((value) => needsEscaping([['name'], [value]]))).toEqual([
     true,

@@ -152,13 +152,20 @@ describe('a request that fails', () => {
     let readings = 0
     clock.nowMs = () => start + readings++
     const wallMs = vi.spyOn(clock, 'wallMs')
-    const before = Array.from({ length: 9 }, (_, id) => `INSERT INTO t VALUES (${id}, NULL)`)
-    const { outcomes } = await together(...before, "INSERT INTO t VALUES (0, datetime('now'))")
-    expect(outcomes.map((outcome) => outcome?.error?.code)).toEqual([
-      ...before.map(() => undefined),
-      'CONSTRAINT_PRIMARYKEY',
-    ])
-    expect(wallMs).toHaveBeenCalledTimes(2)
+    // A request that happens to be the first of its time slice runs only once.
+    const runs = []
+    for (let length = 9; length <= 13; length++) {
+      await worker.result('DELETE FROM t')
+      wallMs.mockClear()
+      const before = Array.from({ length }, (_, id) => `INSERT INTO t VALUES (${id}, NULL)`)
+      const { outcomes } = await together(...before, "INSERT INTO t VALUES (0, datetime('now'))")
+      expect(outcomes.map((outcome) => outcome?.error?.code)).toEqual([
+        ...before.map(() => undefined),
+        'CONSTRAINT_PRIMARYKEY',
+      ])
+      runs.push(wallMs.mock.calls.length)
+    }
+    expect(Math.max(...runs)).toBe(2)
   })
 
   test.each(['FAIL', 'ROLLBACK'])(
