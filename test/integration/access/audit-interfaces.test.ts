@@ -92,6 +92,35 @@ test('statements through the gateway and the shell are logged, and can be undone
       details: { sql: 'drop table customer' },
     })
 
+  // The gateway adds statements of its own to these.
+  await ql.cluster.access.grant('clerk', 'write', 'main', { table: 'customer' })
+  await ql.cluster.access.setAudit('clerk', true)
+  const clerk = { authorization: `Bearer ${(await ql.cluster.access.createToken('clerk')).token}` }
+  const asClerk = async (path: string, body: unknown) => {
+    const init = { method: 'POST', headers: clerk, body: JSON.stringify(body) }
+    return (await fetch(new URL(path, ql.http!.url), init)).text()
+  }
+  const inStream = (...texts: string[]) =>
+    asClerk('/v2/pipeline', {
+      requests: [...texts.map((sql) => ({ type: 'execute', stmt: { sql } })), { type: 'close' }],
+    })
+  const ofClerk = () =>
+    events
+      .filter(({ principal, action }) => principal === 'clerk' && action === 'statement')
+      .map(({ details, outcome }) => `${details['sql']}: ${outcome}`)
+      .filter((line) => !/^(begin|rollback)/i.test(line))
+  const DROP = 'drop table customer'
+  for (const answer of [
+    await asClerk('/db/request', [DROP]),
+    await asClerk('/db/execute?transaction', [DROP]),
+    await inStream('begin', DROP),
+  ])
+    expect(answer).toContain('permission denied to run drop')
+  await expect.poll(ofClerk).toEqual(Array(3).fill(`${DROP}: denied`))
+  const ALTER = 'alter table customer alter column plan to plan text'
+  expect(await inStream(ALTER)).toContain('permission denied to run alter')
+  await expect.poll(ofClerk).toContain(`${ALTER}: denied`)
+
   await expect
     .poll(async () => (await archived())?.to?.index, { timeout: 20_000 })
     .toBeGreaterThanOrEqual(Number(commit.details['position']))

@@ -79,6 +79,30 @@ test('grants add up, are listed, and are revoked from open connections', async (
   expect(await codeOf(bi.query('select 1'))).toBe(DENIED)
 })
 
+test('the hint of a denial fits the statement, and a view can allow only updates', async () => {
+  const { run, access, codeOf, bi, shop } = await start()
+  await run(access.grant('bi', 'write', 'shop', { table: 'users', columns: ['name'] }))
+  const hintOf = (sql: string) => run(bi.execute(sql).catch((error: QuorumliteError) => error.hint))
+  for (const sql of ['select * from users', "update users set name = '' returning *"])
+    expect(await hintOf(sql)).toContain('instead of using *')
+  for (const sql of ['select count(*), password from users', 'select * from secrets'])
+    expect(await hintOf(sql)).toContain('. Ask an administrator')
+  expect(await hintOf('delete from users')).toContain('on the whole table')
+  expect(await hintOf('drop view names')).toContain('on the whole database')
+  expect(await codeOf(bi.execute("replace into users (name) values ('new')"))).toBe('ok')
+
+  await run(
+    shop.execute(`create view labels as select id, name from secrets;
+      create trigger relabel instead of update of name on labels
+      begin update secrets set name = new.name where id = old.id; end`),
+  )
+  await run(access.grant('bi', 'write', 'shop', { table: 'labels' }))
+  await run(bi.execute("update labels set name = 'new' where id = 1"))
+  for (const sql of ["insert into labels values (2, 'x')", 'delete from labels'])
+    expect(await codeOf(bi.execute(sql))).toBe('SQL_ERROR')
+  expect(await run(shop.query('select id, name from secrets'))).toEqual([{ id: 1, name: 'new' }])
+})
+
 test('a mistake in a grant grants nothing', async () => {
   const { run, access, codeOf, shop } = await start()
   await run(shop.execute('create virtual table search using fts5 (a, b)'))

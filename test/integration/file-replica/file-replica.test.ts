@@ -323,12 +323,31 @@ test('the file has exactly the granted columns, through a rebuild and changes of
     await replica.catchUp()
     expect(reader.all('select * from users')).toEqual([{ id: 1, name: 'Ada', hint: 'SE' }])
     expect(isOnDisk(path, 'ada@example.com')).toBe(false)
+    expect(replica.warned('reload').at(-1)).toContain('that the token may read have changed')
+    expect(replica.warned('reload').join()).not.toMatch(/invalid|cursor/)
 
     await disableChanges(db)
     await access.revokeGrant('analyst', db.name, { table: 'users', columns: ['name'] })
     await expect(replica.catchUp()).rejects.toMatchObject({ code: 'CHANGES_NOT_ENABLED' })
     expect(isOnDisk(path, 'Ada')).toBe(false)
   }))
+
+test.each([undefined, { table: 'note' }])('following the feed adds no statistics: %o', (scope) =>
+  run(async ({ cluster, client, db }) => {
+    const admin = clusterOf(client)
+    await db.execute(NOTES)
+    await enableChanges(db)
+    await admin.access.grant(db.name, 'read', db.name, scope)
+    const { token } = await admin.access.createToken(db.name)
+    await using bi = await cluster.connecting({ secret: undefined, token, database: db.name })
+    await using replica = await replicate(bi, path)
+    await admin.resetStatements({ database: db.name })
+    await db.execute('delete from note')
+    await replica.catchUp()
+    const { statements } = await admin.statements({ database: db.name })
+    expect(statements.map(({ sql }) => sql)).toEqual(['delete from note'])
+  }),
+)
 
 test('with table grants, the file equals the readable columns after random SQL', () =>
   run(async ({ cluster, client, db }) => {
@@ -368,6 +387,8 @@ test('with table grants, the file equals the readable columns after random SQL',
       }
     }
     expect(
-      replica.warned('reload').filter((it) => !it.includes('invalid change feed cursor')),
+      replica
+        .warned('reload')
+        .filter((it) => !/may read have changed|redefined a granted|grants or the/.test(it)),
     ).toEqual([])
   }))

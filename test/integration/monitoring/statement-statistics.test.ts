@@ -1,4 +1,5 @@
 import type { Client } from '@quorumlite/client'
+import { SqlSession } from '@quorumlite/client/internal'
 import { clusterOf } from '@quorumlite/cluster'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
@@ -58,6 +59,12 @@ afterAll(async () => {
   expect(cluster.failures).toEqual([])
 })
 
+test('the statements that a session adds to a series do not count', async () => {
+  const session = new SqlSession({ database: () => root })
+  const texts = ['insert into t (a) values (1)', 'insert into t (a) values (2)']
+  expect(await countsOf(() => session.runSeries(texts))).toEqual({ [INSERT]: [2, 2, 0] })
+})
+
 describe.each(['a remote client', 'a token', 'a page cache', 'the leader', 'a follower'])(
   'each statement of %s counts once',
   (name) => {
@@ -71,6 +78,15 @@ describe.each(['a remote client', 'a token', 'a page cache', 'the leader', 'a fo
         await db.transaction(both, { readOnly: true })
       })
       expect(counts).toEqual({ [SELECT]: [7, 3_515, 0], 'select id from fixed': [1, 3_000, 0] })
+    })
+
+    test('a query that notices a schema change', async () => {
+      const db = clients[name]!
+      for (const change of ['create index by_a on fixed (a)', 'drop index by_a']) {
+        await cluster.run(db.query(SELECT, [1]))
+        await cluster.run(root.execute(change).then(() => pause(100)))
+        expect(await countsOf(() => db.query(SELECT, [1]))).toEqual({ [SELECT]: [1, 1, 0] })
+      }
     })
 
     test('writes, of which one fails in a group commit', async () => {

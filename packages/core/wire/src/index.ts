@@ -110,6 +110,7 @@ export { SequentialIdMap } from './collections/sequential-id-map.ts'
 export * from './sql/change-format.ts'
 export * from './sql/feed-queries.ts'
 export * from './sql/foreign-key-check.ts'
+export * from './sql/internal-statements.ts'
 export * from './sql/schema-text.ts'
 export {
   type IntegerMode,

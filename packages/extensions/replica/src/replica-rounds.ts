@@ -29,6 +29,18 @@ const TRANSACTION_MS = 1000
 /** The feed does not report new objects that it does not capture, so they are listed this often. */
 const OMISSIONS_MS = 10_000
 const RELOADS_MAX = 3
+/** The feed's errors speak of cursors, which the user of a replica never sees. */
+const RELOAD_REASONS: readonly (readonly [RegExp, string])[] = [
+  [
+    /grants, the granted columns/,
+    "the tables or columns that the token may read have changed, or the database's history has",
+  ],
+  [/granted table was redefined/, 'a schema change has redefined a granted table'],
+  [/next change is too large/, 'the next change is too large to send'],
+  [/refers to a different history/, 'the database was replaced, or its change feed was restarted'],
+  [/refers to a commit/, "the token's grants or the database's history have changed"],
+  [/no longer retains/, 'the change feed no longer retains the changes that the file lacks'],
+]
 
 /** The file could not take a change, although nothing is wrong with its disk. */
 class MismatchError extends Error {}
@@ -230,7 +242,8 @@ export class ReplicaRounds {
   }
 
   #warnOfReload(reason: string): void {
-    this.warn({ kind: 'reload', message: `reloading the file: ${reason}` })
+    const plain = RELOAD_REASONS.find(([pattern]) => pattern.test(reason))?.[1] ?? reason
+    this.warn({ kind: 'reload', message: `reloading the file: ${plain}` })
   }
 }
 

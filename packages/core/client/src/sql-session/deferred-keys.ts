@@ -1,12 +1,6 @@
+import { DEFERRING_OBJECTS_SQL } from '@quorumlite/wire'
 import type { Database } from '../api/database.ts'
 
-/**
- * Finds the tables with deferred foreign keys, and what can make an INSERT change other rows: a
- * trigger, or a constraint that replaces rows.
- */
-const FIND_OBJECTS = `SELECT lower(name), type = 'table' AND sql LIKE '%initially%deferred%' AS defers,
-    type = 'trigger' OR sql LIKE '%conflict%replace%' AS spreads
-  FROM sqlite_schema WHERE defers OR spreads`
 const PLAIN_INSERT = /^\s*insert\s+(or\s+ignore\s+)?into\b/
 
 /** Whether one of these writes may violate a deferred foreign key. True if that is unknown. */
@@ -17,7 +11,7 @@ export async function mayDeferViolation(
 ): Promise<boolean> {
   const options = { values: true, integers: 'number', ...(signal && { signal }) } as const
   const objects = await database
-    .query<[string, number, number]>(FIND_OBJECTS, [], options)
+    .query<[string, number, number]>(DEFERRING_OBJECTS_SQL, [], options)
     .catch(() => undefined)
   if (!objects) return true
   const children = objects.filter(([, defers]) => defers).map(([name]) => name)

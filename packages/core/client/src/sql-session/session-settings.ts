@@ -9,9 +9,6 @@ import {
 import { type ParsedSql, parseScript, type SettingChange } from '../sql-text/parse-sql.ts'
 import type { SessionCall, SqlSessionOptions } from './session-options.ts'
 
-/** After this script, a node lets DROP TABLE change no child rows until the transaction ends. */
-export const KEEP_CHILD_ROWS = 'PRAGMA foreign_keys = OFF; PRAGMA foreign_keys = ON'
-
 /**
  * The PRAGMA settings of an SQL session, and its rules for foreign keys, which
  * docs/reference/pragmas.md#foreign-keys describes.

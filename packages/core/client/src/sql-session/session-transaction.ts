@@ -1,6 +1,7 @@
 // The states of the transaction of an SQL session, and how a BEGIN becomes a transaction of the driver.
 
 import { onAbort } from '@quorumlite/runtime'
+import { KEEP_CHILD_ROWS } from '@quorumlite/wire'
 import type { BeginOptions } from '../api/options.ts'
 import type { OpenTransaction } from '../api/transaction.ts'
 import type { BeginMode } from '../sql-text/parse-sql.ts'
@@ -8,7 +9,7 @@ import { ExplicitTransaction } from '../transactions/explicit-transaction.ts'
 import { DEFERRED, type InternalBeginOptions } from '../transactions/transaction-plan.ts'
 import { type CodedError, isDenied } from './session-errors.ts'
 import type { SessionCall, SqlSessionOptions } from './session-options.ts'
-import { KEEP_CHILD_ROWS, type SessionSettings } from './session-settings.ts'
+import type { SessionSettings } from './session-settings.ts'
 
 /** A transaction of the driver. */
 export interface Open {

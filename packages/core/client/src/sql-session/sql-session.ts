@@ -2,7 +2,13 @@
 // COMMIT, savepoints and pragmas as text. SqlSession is the one place that turns such text into
 // calls of the driver. docs/reference/pragmas.md#sql-sessions lists how the result differs from SQLite.
 
-import { parsePragma, QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import {
+  KEEP_CHILD_ROWS,
+  parsePragma,
+  QuorumliteError,
+  READ_COUNTERS,
+  type SqlParameters,
+} from '@quorumlite/wire'
 import assert from 'node:assert'
 import type { BeginOptions, StreamOptions } from '../api/options.ts'
 import type { Row, StatementDescription } from '../api/result.ts'
@@ -36,12 +42,10 @@ import {
   type SessionStatement,
   type SqlSessionOptions,
 } from './session-options.ts'
-import { KEEP_CHILD_ROWS, SessionSettings } from './session-settings.ts'
+import { SessionSettings } from './session-settings.ts'
 import { abortingWith, type Failed, type Open, openTransaction } from './session-transaction.ts'
 
 const BLOCK_SAVEPOINT = 'quorumlite_block'
-/** The driver does not check a call by a quoted name. */
-const READ_COUNTERS = 'SELECT "last_insert_rowid"(), "changes"()'
 
 /**
  * Emulates an SQLite connection on top of the driver, with settings and at most one transaction.
@@ -178,7 +182,7 @@ export class SqlSession<T = Row> {
       })
       return substituted.map(({ restore }, i) => restore(all[first.length + i] as RunResult<T>))
     }
-    if (end === 'rollback') return run([[...before, 'BEGIN'].join(';')], ['ROLLBACK'])
+    if (end === 'rollback') return run([...before, 'BEGIN'], ['ROLLBACK'])
     const results = await reportingWrite(run(before, []), call).catch((error: unknown) => {
       if (statements[0])
         this.#counters = countersAfterError(this.#counters, statements[0].parsed, error)

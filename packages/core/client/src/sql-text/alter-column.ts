@@ -57,7 +57,12 @@ export async function alterColumn(
   const [before, after] = ['OFF', hasForeignKeys ? 'ON' : 'OFF'].map(
     (value) => `PRAGMA foreign_keys = ${value}`,
   ) as [string, string]
-  await tx.execute(before)
+  await tx.execute(before).catch(async (error: unknown) => {
+    // Table grants allow no ALTER either, and the error has to name the caller's statement.
+    if (error instanceof Error && error.message.includes('permission denied to run'))
+      await tx.execute(sql)
+    throw error
+  })
   try {
     const steps = await tx.transaction((tx) =>
       rebuild(tx, table, column, definition, textOf(sql, definition), pause),

@@ -8,6 +8,7 @@ import {
   decodeStatement,
   decodeWrites,
   type EncodedWrites,
+  isSessionPreamble,
   isValidDatabaseName,
   QuorumliteError,
   toBuffer,
@@ -180,6 +181,7 @@ export class StatementAudit implements ResponseObserver {
     }
     const outcomes = outcomesOf(response, texts.length, parts)
     for (const [i, sql] of texts.entries()) {
+      if (isSessionPreamble(sql)) continue
       const { rows, position, ...outcome } = outcomes[i]!
       const commit = position && {
         position: position.index,

@@ -15,7 +15,7 @@ import {
   sizeOf,
   withoutRestriction,
 } from '@quorumlite/wire'
-import { READ_ONLY_HINT, refusalHint } from './refusal-hints.ts'
+import { denialHint, READ_ONLY_HINT, refusalHint } from './refusal-hints.ts'
 
 /** What is known about a statement that failed. */
 export interface FailureSource {
@@ -73,8 +73,6 @@ const REFUSED_ACTION_HINT =
   'Send the pragma and the statements that depend on it on the same connection or in the same request, for example with client.migrate(), or db.Conn() in Go. To run the statement with foreign keys enabled, send PRAGMA foreign_keys = ON first.'
 /** QL_DENIED in wasm/src/sql/grants.h. */
 const DENIED = 'permission denied '
-const DENIED_HINT =
-  'This principal can use only the tables and columns that were granted to it. Name the columns instead of using *, or ask an administrator for a grant. See docs/guides/table-permissions.md.'
 const QUERY_MEMORY_HINT = `Sort or group fewer rows, add an index, run fewer large queries at a time, or give queries more memory (${describeLimit('readerMemoryBytesMax')}).`
 const ROW_SIZE_HINT = `The maximum row size is ${ROW_BYTES_MAX} bytes (${describeLimit('rowBytesMax')}).`
 export const UNSAFE_FUNCTION: RegExp = /unsafe use of \S+\(\)/
@@ -265,7 +263,10 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
 
   if (error.interruptedBy === 'flag') return cancelled()
   if (error.primaryCode !== SQLITE_CONSTRAINT && error.message.startsWith(DENIED))
-    return refuse('PERMISSION_DENIED', DENIED_HINT)
+    return refuse(
+      'PERMISSION_DENIED',
+      denialHint(error.message, withoutRestriction(source.sql ?? '')),
+    )
   if (error.deniedReason !== undefined) {
     return refuse('STATEMENT_REFUSED', refusalHint(error.deniedReason))
   }

@@ -60,3 +60,20 @@ const PRAGMA_HINTS: readonly (readonly [names: readonly string[], hint: string])
     "This pragma is deprecated in SQLite. Use AS to name columns, and read the result's `changes` and `columns` fields.",
   ],
 ]
+
+const ALL_COLUMNS = /(?:\b(?:select|distinct|all|returning)|[,.])\s*\*/i
+
+/** Returns the hint for a statement that table grants do not allow. */
+export function denialHint(message: string, sql: string): string {
+  return `${remedyFor(message, sql)} See docs/guides/table-permissions.md.`
+}
+
+function remedyFor(message: string, sql: string): string {
+  if (message.startsWith('permission denied to run '))
+    return 'Table grants never allow this statement. It requires a role on the whole database.'
+  if (message.startsWith('permission denied to delete from '))
+    return "Deleting or replacing rows requires the role 'write' on the whole table, granted without --columns."
+  const hasStar = message.startsWith('permission denied to read column ') && ALL_COLUMNS.test(sql)
+  const remedy = hasStar ? 'Name the columns instead of using *, or ask' : 'Ask'
+  return `This principal can use only the tables and columns that were granted to it. ${remedy} an administrator for a grant.`
+}

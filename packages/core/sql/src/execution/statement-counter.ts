@@ -1,5 +1,11 @@
 import type { ObservedStatement } from '@quorumlite/sqlite'
-import { normalizeSql, noTotals, type StatementTotals, withoutRestriction } from '@quorumlite/wire'
+import {
+  isInternalSql,
+  normalizeSql,
+  noTotals,
+  type StatementTotals,
+  withoutRestriction,
+} from '@quorumlite/wire'
 import type { StatementCounts, StatementSample } from '../protocol/statistics-messages.ts'
 
 /** The queries of an ORM can differ only after thousands of characters. */
@@ -33,11 +39,14 @@ export class StatementCounter {
   isTentative = false
   nextTentative: StatementCounter | undefined = undefined
 
-  /** Returns undefined for a store that is not a database, such as a file that is being checked. */
+  /**
+   * Returns undefined for internal SQL, and for a store that is not a database, such as a file that is
+   * being checked.
+   */
   static ofCompiled(statement: ObservedStatement): StatementCounter | undefined {
     const { store, sql, parameterCount } = statement
     const database = Number.parseInt(store)
-    if (Number.isNaN(database)) return undefined
+    if (Number.isNaN(database) || isInternalSql(sql)) return undefined
     const counter = new StatementCounter({
       database,
       sql: normalizeByShape(sql),

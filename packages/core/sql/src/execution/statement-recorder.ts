@@ -5,7 +5,14 @@
 // - A concurrent transaction counts where it runs first. Its replay adds only write lock time.
 
 import type { EngineBase, ObservedStatement, RunObserver } from '@quorumlite/sqlite'
-import { addTotals, firstWord, type NodeLimits, type StatementTotals } from '@quorumlite/wire'
+import {
+  addTotals,
+  firstWord,
+  isInternalSql,
+  type NodeLimits,
+  type StatementTotals,
+  withoutRestriction,
+} from '@quorumlite/wire'
 import type { SlowRun, StatementCountsReport } from '../protocol/statistics-messages.ts'
 import { StatementCounter } from './statement-counter.ts'
 
@@ -70,6 +77,11 @@ export class StatementRecorder implements RunObserver {
     this.#attempt = kind
   }
 
+  /** Discards the runs of the present attempt, if there is one, because they will be repeated. */
+  restartAttempt(): void {
+    if (this.#attempt !== 'none') this.beginAttempt(this.#attempt)
+  }
+
   /** @param lockedMs how long the attempt has held the write lock, which its statements share */
   endAttempt(isKept: boolean, lockedMs: number = 0): void {
     if (isKept && this.#ended) this.#count(this.#ended, lockedMs > 0)
@@ -121,6 +133,7 @@ export class StatementRecorder implements RunObserver {
     const last = this.#last
     this.#last = undefined
     if (!this.#countsAll || this.isReplay || last?.hasFailed) return
+    if (isInternalSql(withoutRestriction(sql))) return
     const counter = this.#list(StatementCounter.ofText(this.#database, sql, message))
     const totals = this.#attempt === 'none' ? counter.totals : this.#tentativeOf(counter)
     totals.errors++

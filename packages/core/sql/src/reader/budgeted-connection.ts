@@ -170,7 +170,9 @@ export class BudgetedConnection {
     if (result !== 'schema_unread') return result
     // The statement has noticed a new schema. One step reads all of a small one.
     this.#hasSchema = false
-    return hadSchema ? this.#withinBudget(sql, use) : result
+    if (!hadSchema) return result
+    this.#budget.statements?.restartAttempt()
+    return this.#withinBudget(sql, use)
   }
 
   /** Opens the connection on first use, and reopens it if the watchdog closed it. */

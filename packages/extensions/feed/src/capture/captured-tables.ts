@@ -5,23 +5,12 @@ import {
   type FilteredFeed,
   QuorumliteError,
   type SqlValue,
+  TABLE_SHAPES_SQL,
   toStoredTable,
 } from '@quorumlite/wire'
 import type { TableInfo } from '../change-types.ts'
 import { toTableInfo } from './decode-changes.ts'
 import { readSettings } from './stored-cursors.ts'
-
-/**
- * Describes all ordinary tables, with the pragma columns that `toStoredTable` expects. A user's
- * table could have the name of a pragma function and hide it. So the functions are called through
- * the schema `temp`, where SQLite finds them as well.
- */
-const TABLES = `select t.name, t.wr,
-    (select json_group_array(json_array(cid, name, type, 0, null, pk, hidden) order by cid)
-      from temp.pragma_table_xinfo(t.name, 'main')) as columns,
-    (select json_group_array(json_array(seq, name, "unique", origin))
-      from temp.pragma_index_list(t.name, 'main')) as indexes
-  from temp.pragma_table_list t where t.schema = 'main' and t.type = 'table' order by t.name`
 
 /**
  * Returns the tables that the feed captures, as a transaction sees them. For a principal with table
@@ -46,7 +35,7 @@ export async function readCapturedTables(
   const captures = capturedBy(settings)
   const parse = (json: string): SqlValue[][] => JSON.parse(json) as SqlValue[][]
   const rows = await tx.query<{ name: string; wr: number; columns: string; indexes: string }>(
-    TABLES,
+    TABLE_SHAPES_SQL,
   )
   const tables = rows
     .filter(({ name }) => captures(name))

@@ -1,28 +1,20 @@
 import type { Database, OperationOptions, Transaction } from '@quorumlite/client'
-import { notCaptured, type Omission, storedDefinition } from '@quorumlite/wire'
+import {
+  KEY_ORDER_SQL,
+  notCaptured,
+  type Omission,
+  RELATION_NAMES_SQL,
+  SCHEMA_OBJECTS_SQL,
+  storedDefinition,
+} from '@quorumlite/wire'
 import { readCapturedTables } from '../capture/captured-tables.ts'
 import { readSettings } from '../capture/stored-cursors.ts'
 import type { ResetChange, SchemaObject, TableInfo } from '../change-types.ts'
 import type { OrderTerm, RowOrder } from './row-order.ts'
 
-/**
- * Lists the schema in an order in which it can be created. Triggers come last, because one may
- * belong to a view. Views need no order, since SQLite does not check what they refer to.
- */
-const SCHEMA_SQL = `select lower(type) as type, cast(name as text) as name,
-    cast(tbl_name as text) as "table", cast(sql as text) as sql
-  from sqlite_schema where sql <> ''
-  order by case lower(type) when 'table' then 0 when 'index' then 1 when 'view' then 2 else 3 end, rowid`
-
-const RELATIONS_SQL = `select iif(type = 'virtual', 'virtual table', type) as type, name
-  from temp.pragma_table_list where schema = 'main' and type <> 'shadow'
-    and name not like 'sqlite\\_%' escape '\\' order by name`
-
-const ORDER_SQL = `select name, upper(coll) as collation, "desc" from temp.pragma_index_xinfo(?) where key order by seqno`
-
 /** Returns all objects of the schema. The `sql` of one that is not safe to run is empty. */
 export async function readSchemaObjects(db: Database): Promise<SchemaObject[]> {
-  const objects = await db.query<SchemaObject>(SCHEMA_SQL)
+  const objects = await db.query<SchemaObject>(SCHEMA_OBJECTS_SQL)
   return objects.map(withSafeSql)
 }
 
@@ -39,7 +31,7 @@ async function toReset(
   { tables, filter }: Awaited<ReturnType<typeof readCapturedTables>>,
 ): Promise<ResetChange> {
   if (filter) return { op: 'reset', tables, schema: filter.schema.map(withSafeSql) }
-  const objects = await tx.query<SchemaObject>(SCHEMA_SQL)
+  const objects = await tx.query<SchemaObject>(SCHEMA_OBJECTS_SQL)
   // Views and virtual tables are included only if all tables are captured. A feed of selected
   // tables does not report their later changes.
   const hasAll = (await readSettings(tx))?.tables.length === 0
@@ -66,7 +58,7 @@ export function readFeedContents(
     const reset = await toReset(tx, captured)
     if (captured.filter) return { reset, omitted: [...captured.filter.omitted] }
     const names = new Set(reset.tables.map(({ name }) => name))
-    const omitted = (await tx.query<Omit<Omission, 'reason'>>(RELATIONS_SQL))
+    const omitted = (await tx.query<Omit<Omission, 'reason'>>(RELATION_NAMES_SQL))
       .filter(({ name }) => !names.has(name))
       .map(({ type, name }) => notCaptured(type, name))
     return { reset, omitted }
@@ -77,7 +69,7 @@ export function readFeedContents(
 export async function readRowOrder(tx: Transaction, table: TableInfo): Promise<RowOrder> {
   if (!table.withoutRowid) return []
   type Term = { name: string; collation: OrderTerm['collation']; desc: number }
-  const terms = await tx.query<Term>(ORDER_SQL, [table.name], { integers: 'number' })
+  const terms = await tx.query<Term>(KEY_ORDER_SQL, [table.name], { integers: 'number' })
   return terms.map(({ name, collation, desc }) => ({
     column: table.primaryKey.indexOf(name),
     collation,

@@ -11,6 +11,7 @@ import {
   encodeStatement,
   encodeWrite,
   formatRestriction,
+  KEEP_CHILD_ROWS,
   type QueryRequest,
   QuorumliteError,
   type Statement,
@@ -82,5 +83,7 @@ export function restrictWrites(principal: Principal, writes: EncodedWrites): Enc
 }
 
 function restricted(restriction: string, statement: Statement): Statement {
-  return { ...statement, sql: restriction + statement.sql }
+  // This precedes a DROP, which will be denied. The error has to name that statement.
+  const sql = statement.sql === KEEP_CHILD_ROWS ? 'PRAGMA foreign_keys = ON' : statement.sql
+  return { ...statement, sql: restriction + sql }
 }

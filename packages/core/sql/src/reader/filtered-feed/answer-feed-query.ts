@@ -15,6 +15,8 @@ import {
   FEED_HEAD_SQL,
   FEED_PAGE_SQL,
   FEED_STATE_SQL,
+  FILTER_ANSWER_SQL,
+  FILTERED_ROWS_SQL,
   QuorumliteError,
   type SqlParameter,
   type Statement as StatementText,
@@ -36,11 +38,6 @@ type StoredRow = [
 
 const FEED_QUERIES = [FEED_STATE_SQL, FEED_HEAD_SQL, FEED_PAGE_SQL, FEED_FILTER_SQL]
 const LAST_SQL = `SELECT last FROM main.${CHANGES_TABLE} WHERE number = ?`
-/** Returns rows from a JSON array of their fields, and from one blob with all of their records. */
-const ROWS_SQL = `SELECT value->>0 AS history, value->>1 AS number, value->>2 AS tag,
-    value->>3 AS previous_tag, value->>4 AS time, value->>5 AS last,
-    ifnull(substr(?2, value->>6, value->>7), x'') AS rows
-  FROM temp.json_each(?1)`
 
 export function isFilteredFeedQuery({ sql, describe }: StatementText): boolean {
   const query = withoutRestriction(sql)
@@ -69,7 +66,7 @@ export function answerFeedQuery(connection: Connection, text: StatementText): St
     return first === `${CAPTURE_SETTINGS_NAME}*` ? answer(query, CAPTURE_SETTINGS_NAME) : text
   if (query === FEED_FILTER_SQL) {
     const { description } = grantedFeedOf(connection, restriction)
-    return answer('SELECT ? AS feed_filter', JSON.stringify(description))
+    return answer(FILTER_ANSWER_SQL, JSON.stringify(description))
   }
   const next =
     query === FEED_PAGE_SQL && Number.isSafeInteger(first) ? (first as number) : undefined
@@ -82,7 +79,7 @@ export function answerFeedQuery(connection: Connection, text: StatementText): St
     const [wasLast = 0] = connection.cached(LAST_SQL).get([next - 1]) ?? []
     result.continueFrom(next - 1, second, page, wasLast === 0)
   }
-  return answer(ROWS_SQL, JSON.stringify(result.fields), Buffer.concat(result.pieces))
+  return answer(FILTERED_ROWS_SQL, JSON.stringify(result.fields), Buffer.concat(result.pieces))
 }
 
 class FilteredPage {
