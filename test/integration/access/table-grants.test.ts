@@ -1,4 +1,5 @@
 import { disableChanges, enableChanges, liveQuery } from '@quorumlite/feed'
+import { loadCsv } from '@quorumlite/load/csv'
 import { READABLE_COLUMNS_SQL, type QuorumliteError } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { startTenants } from './tenants.ts'
@@ -101,6 +102,19 @@ test('the hint of a denial fits the statement, and a view can allow only updates
   for (const sql of ["insert into labels values (2, 'x')", 'delete from labels'])
     expect(await codeOf(bi.execute(sql))).toBe('SQL_ERROR')
   expect(await run(shop.query('select id, name from secrets'))).toEqual([{ id: 1, name: 'new' }])
+})
+
+test('a CSV file loads only into granted columns, also if the table refers to itself', async () => {
+  const { run, access, codeOf, bi, shop } = await start()
+  await run(shop.execute('create table staff (id integer primary key, boss references staff, pay)'))
+  await run(access.grant('bi', 'write', 'shop', { table: 'staff', columns: ['id', 'boss'] }))
+  const load = (text: string, table = 'staff') => codeOf(loadCsv(bi, Buffer.from(text), { table }))
+  expect(await load('id,boss\n1,\n2,1\n')).toBe('ok')
+  expect(await load('id,boss\n3,9\n')).toBe('CONSTRAINT_FOREIGNKEY')
+  expect(await load('id,pay\n3,9\n')).toBe(DENIED)
+  for (const table of ['secrets', 'absent'])
+    expect(await load('id,name\n3,x\n', table)).toBe(DENIED)
+  expect(await run(shop.query('select id from staff'))).toEqual([{ id: 1 }, { id: 2 }])
 })
 
 test('a mistake in a grant grants nothing', async () => {

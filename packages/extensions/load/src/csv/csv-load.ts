@@ -169,8 +169,11 @@ async function prepareTable(
   }
   // A row may refer to a later row of the file.
   const ownKeys = `SELECT 1 FROM temp.pragma_foreign_key_list(?1, 'main') WHERE "table" = ?1 COLLATE NOCASE`
-  if ((await tx.query(ownKeys, [table])).length > 0)
-    await tx.execute('PRAGMA defer_foreign_keys = ON')
+  if ((await tx.query(ownKeys, [table])).length === 0) return
+  await tx.execute('PRAGMA defer_foreign_keys = ON').catch((error: unknown) => {
+    // Table grants do not allow deferring, so each row is then checked when it is inserted.
+    if (!(error instanceof QuorumliteError) || error.code !== 'PERMISSION_DENIED') throw error
+  })
 }
 
 function toValues(
