@@ -1,6 +1,6 @@
 import { looksLikeNull } from '@quorumlite/wire'
 import { type DateForm, dateForm } from './date-text.ts'
-import { type NumberForm, numberForm } from './number-text.ts'
+import { type NumberForm, numberForm, smallInteger } from './number-text.ts'
 
 /** What the text of a field looks like. `missing` is a word such as `N/A`. */
 export type CellForm =
@@ -36,12 +36,16 @@ export const DATE_FORMS: readonly CellForm[] = [
 /** These are NULL in a column of numbers or dates. */
 export const NULL_FORMS: readonly CellForm[] = ['empty', 'blank', 'missing']
 
+/** No number or date begins with a bracket, or with three words. */
+const PLAIN_TEXT = /^(?:[[{<]|[A-Za-z]+ [A-Za-z]+ [A-Za-z])/
 const FULL_WIDTH_DIGIT = /[\uff10-\uff19]/
 
 export function cellForm(cell: string): CellForm {
+  if (smallInteger(cell) >= 0) return 'integer'
   const text = cell.trim()
   if (text === '') return cell === '' ? 'empty' : 'blank'
   if (isBlob(cell)) return 'blob'
+  if (PLAIN_TEXT.test(text)) return 'text'
   if (/\d/.test(text)) return numberForm(text) ?? dateForm(text) ?? 'text'
   if (FULL_WIDTH_DIGIT.test(text)) {
     const form = numberForm(text.normalize('NFKC')) ?? 'text'

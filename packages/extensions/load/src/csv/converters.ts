@@ -4,7 +4,7 @@ import { looksLikeNull, real, removeApostrophes, type SqlParameter } from '@quor
 import { cellForm, isBlob } from './cell-form.ts'
 import { EXACT_NUMBERS } from './column-reading.ts'
 import { toIsoDate } from './date-text.ts'
-import { type DecimalMark, toPlain } from './number-text.ts'
+import { type DecimalMark, smallInteger, toPlain } from './number-text.ts'
 import type { DateOrder } from './options.ts'
 import type { Forms } from './survey.ts'
 
@@ -44,6 +44,8 @@ export function numberConverter(forms: Forms, mark: DecimalMark, isWhole: boolea
     /^(?:integer|negative|big|empty|blank)$/.test(form) || (mark === 'point' && form === 'real')
   const needsRewriting = [...forms.keys()].some((form) => !isPlain(form))
   return (cell) => {
+    const small = smallInteger(cell)
+    if (small >= 0) return small
     const text = cell.trim()
     if (text === '') return null
     let plain = text

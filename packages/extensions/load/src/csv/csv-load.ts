@@ -104,7 +104,7 @@ export class CsvLoad {
       batch = { values: [], lines: [], chunks: 0 }
       await sending
       if (values.length === 0) return
-      sending = tx.executeMany(sql, values, { chunkRows: values.length }).then(
+      sending = tx.executeMany(sql, drain(values), { chunkRows: values.length }).then(
         ({ changes }) => void (count += changes),
         (error: unknown) => Promise.reject(withLine(error, lines, this.#file.name)),
       )
@@ -124,6 +124,11 @@ export class CsvLoad {
     await sending
     return count
   }
+}
+
+/** Empties the array, so that the garbage collector does not copy rows that have been sent. */
+function drain<T>(rows: T[]): Iterable<T> {
+  return { [Symbol.iterator]: () => rows.splice(0).values() }
 }
 
 /** Yields the rows after the header, in groups. */

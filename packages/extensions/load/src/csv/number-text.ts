@@ -41,7 +41,26 @@ const SYNTAX: Readonly<Record<DecimalMark, RegExp>> = {
 /** How `CsvWriter` and SQLite write infinity. */
 const INFINITY = /^-?9(?:e|\.0e\+)999$/
 
+/** The value of up to nine digits without a leading zero, or -1. It is faster than `Number`. */
+export function smallInteger(text: string): number {
+  const { length } = text
+  if (length === 0 || length > 9 || (length > 1 && text[0] === '0')) return -1
+  let value = 0
+  for (let i = 0; i < length; i++) {
+    const digit = text.charCodeAt(i) - 0x30
+    if (digit < 0 || digit > 9) return -1
+    value = value * 10 + digit
+  }
+  return value
+}
+
+/** True only for text that cannot be a number. */
+export function startsWithWord(text: string): boolean {
+  return text.charCodeAt(0) >= 0x41 && text.charCodeAt(0) < 0x80
+}
+
 export function numberForm(text: string): NumberForm | undefined {
+  if (startsWithWord(text)) return undefined
   if (SHORT_INTEGER.test(text)) return text[0] === '-' ? 'negative' : 'integer'
   if (SHORT_REAL.test(text)) return EITHER.test(text) ? 'eitherPoint' : 'real'
   if (text.length > NUMBER_CHARS_MAX) return /^[-+]?\d+(?:\.\d+)?$/.test(text) ? 'code' : undefined

@@ -1,6 +1,8 @@
 import { ROW_BYTES_MAX } from '@quorumlite/wire'
 import Papa from 'papaparse'
 
+const QUOTE = 0x22
+
 export interface CsvRow {
   readonly cells: string[]
   /** True at the index of each cell that was in quotes. Undefined if none was. */
@@ -65,7 +67,12 @@ export class RowReader {
     const end = this.#pending.lastIndexOf(newline) + 1
     // The empty first row keeps Papa Parse from removing a field's leading U+FEFF.
     const text = newline + this.#pending.slice(0, end)
-    const { data, errors } = Papa.parse<string[]>(text, { delimiter: separator, newline })
+    let completed: string[][] = []
+    const { data, errors } = Papa.parse<string[]>(text, {
+      delimiter: separator,
+      newline,
+      complete: (results) => void (completed = results.data),
+    })
     const invalidRow = errors.find(({ code }) => code === 'InvalidQuotes')?.row
     const hasQuotes = text.includes('"')
     const rows: CsvRow[] = []
@@ -80,6 +87,8 @@ export class RowReader {
       if (isPadded) removePadding(row)
       rows.push(row)
     }
+    // Papa Parse's objects last until a full garbage collection, and would keep all rows until then.
+    data.length = completed.length = 0
     if (invalidRow !== undefined)
       this.#fail('a quoted field is followed by more text. Write a quote within quotes as ""')
     this.#pending = this.#pending.slice(offset - 1)
@@ -89,6 +98,7 @@ export class RowReader {
   /** Follows the fields of a row through the text. Returns the offset of the next row. */
   #findQuotes(row: CsvRow, text: string, start: number): number {
     const { separator, newline } = this.#dialect
+    const newlineCode = newline.charCodeAt(0)
     const { cells } = row
     let offset = start
     for (let i = 0; i < cells.length; i++) {
@@ -96,19 +106,21 @@ export class RowReader {
       const ending = i < cells.length - 1 ? separator : newline
       if (text[offset] === '"') {
         ;(row.quoted ??= [])[i] = true
-        this.#line += count(cell, newline)
-        offset = text.indexOf(ending, offset + 2 + cell.length + count(cell, '"'))
+        // A quote within the field is doubled in the text.
+        let end = offset + 2 + cell.length
+        for (let at = offset + 1; at < end - 1; at++) {
+          const code = text.charCodeAt(at)
+          if (code === newlineCode) this.#line++
+          if (code !== QUOTE) continue
+          at++
+          end++
+        }
+        offset = text.indexOf(ending, end)
       } else offset += cell.length
       offset += ending.length
     }
     return offset
   }
-}
-
-function count(text: string, character: string): number {
-  let found = 0
-  for (let at = -1; (at = text.indexOf(character, at + 1)) >= 0;) found++
-  return found
 }
 
 function removePadding(row: CsvRow): void {

@@ -1,7 +1,7 @@
 import { isQuotedWhenExact, removeApostrophes } from '@quorumlite/wire'
 import { type CellForm, cellForm } from './cell-form.ts'
 import type { Layout } from './find-layout.ts'
-import { CURRENCY } from './number-text.ts'
+import { CURRENCY, startsWithWord } from './number-text.ts'
 import { type CsvFormatOptions, type Refuse, shown } from './options.ts'
 import { type CsvRow, isEmptyRow } from './row-reader.ts'
 
@@ -149,11 +149,6 @@ export class Survey {
       `the header is repeated: pass --skip-line ${line}, or --exact to keep it`,
     )
   }
-}
-
-/** True only for text that cannot be a number. */
-function startsWithWord(text: string): boolean {
-  return text.charCodeAt(0) >= 0x41 && text.charCodeAt(0) < 0x80
 }
 
 function toExample(text: string, line: number): Example {
