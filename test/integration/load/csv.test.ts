@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream'
 import { gzipSync } from 'node:zlib'
 import { loadCsv } from '@quorumlite/load/csv'
+import { migrate } from '@quorumlite/migrations'
 import { CsvWriter } from '@quorumlite/wire'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -79,6 +80,9 @@ test.each([
   [['192.168.100.200', '10.100.200.250']],
   [['555 123 456']],
   [['2E10', '1E5']],
+  [['12E3', '4711']],
+  [['2E3', '4711']],
+  [['12E-3', '2.5']],
   [['1.2.10', '2.0.11']],
   [['12%', '5%']],
   [['$5', '€6']],
@@ -93,6 +97,11 @@ test.each([
   [['9007199254740993', '0.5'], {}, [9007199254740993n, 0.5]],
   [['1.234', '2,5'], {}, [1234, 2.5]],
   [['1.234', '2.5'], {}, [1.234, 2.5]],
+  [['12.50', '3.5', '7', '7.00', '12.50'], {}, [12.5, 3.5, 7, 7, 12.5]],
+  [['1.5E+10', '1E+3', '1e-05', '1.0E10', '2e3', '4'], {}, [1.5e10, 1e3, 1e-5, 1e10, 2e3, 4]],
+  [['1.10', '1.1'], { decimal: 'point' }, [1.1, 1.1]],
+  [['151.2090', '151.2093'], {}, [151.209, 151.2093]],
+  [['12E3'], { into: 'id, v real' }, [12_000]],
   [['1.234'], { decimal: 'comma' }, [1234]],
   [['1.234'], { text: ['V'] }, ['1.234']],
   [["1'234.5", '1 234', '−2', '3-', '+4', '1,23,456.7'], {}, [1234.5, 1234, -2, -3, 4, 123456.7]],
@@ -130,6 +139,11 @@ test.each([
   ["a,b\nx,'=1+1", {}, /^line 2 .*--apostrophes/],
   ['a,b\nx,1\ny,2\nTotal,3', {}, /^line 4 .*--skip-line 4/],
   ['a,b\n,kg\nx,1\ny,2', {}, /^line 2 .*--skip-line 2/],
+  ['Report,Q1\nitem,qty\nx,1\ny,2', {}, /^line 2 .*--header-line 2/],
+  ['a\n1.10\n1.2\n1.1', {}, /^line 4 .*same number.*--text "a".*--decimal point/],
+  ['a\n555.1234\n555.1230', {}, /^line 3 .*phone number.*--text "a"/],
+  ['Betrag\n1,5\n2,75', {}, /^line 2 .*--decimal comma/],
+  ['a\n12E3', { into: 'a integer' }, /^line 2 .*another value/],
   ['a\n46047', { into: 'a date' }, /^line 2 .*day number/],
   ['', {}, /no header/],
   [gzipSync(CLEAN).subarray(0, -9), {}, /incomplete gzip/],
@@ -142,6 +156,10 @@ test.each([
   await expect(load(file, options)).rejects.toThrow(message)
 })
 
+test('tabs before numbers with decimal commas separate fields', async () => {
+  expect((await load('a\tb\n1\t234,5')).values).toEqual([[1, 234.5]])
+})
+
 test('options settle what the file does not', async () => {
   const ansi = Buffer.from('5 \x80 \x93net\x94,1\nb', 'latin1')
   const options = { encoding: 'windows-1252', columns: ['a', 'b'], shortRows: true }
@@ -149,6 +167,34 @@ test('options settle what the file does not', async () => {
     ['5 € “net”', 1],
     ['b', null],
   ])
+})
+
+test('versions and phone numbers keep their zeros', async () => {
+  const { values } = await load('appVersion,Phone No.,phone_bill\n1.10,555.1230,1.10\n1.2,,2')
+  expect(values).toEqual([
+    ['1.10', '555.1230', 1.1],
+    ['1.2', null, 2],
+  ])
+})
+
+test.each([
+  ['Betrag\r\n1,5\r\n2,75\r\n', {}, [1.5, 2.75]],
+  ['Betrag\n1.234,5\n2\n3', {}, [1234.5, 2, 3]],
+  ['1,5\n2,75', { columns: ['a'] }, [1.5, 2.75]],
+])('%j is one column with decimal commas', async (file, options, expected) => {
+  expect((await load(file, { decimal: 'comma', ...options })).values.flat()).toEqual(expected)
+})
+
+test.each([
+  ['5.5', [90210, 5.5]],
+  ['02134', ['90210', '02134']],
+])('the error for %s in an INTEGER column has the statement that helps', async (cell, expected) => {
+  const { table } = await load('zip\n90210')
+  const append = () => on.run(loadCsv(on.db, Buffer.from(`zip\n${cell}`), { table }))
+  const { message } = await append().catch((error) => error)
+  await on.run(migrate(on.db, [{ name: '1', sql: /ALTER TABLE[^,]+/.exec(message)[0] }]))
+  await append()
+  expect((await all(`select zip from ${table}`)).flat()).toEqual(expected)
 })
 
 test('rows and columns can be skipped', async () => {

@@ -4,7 +4,7 @@ import { type CellForm, DATE_FORMS, NULL_FORMS, NUMBER_FORMS } from './cell-form
 import { firstOf } from './conventions.ts'
 import { type Refuse, shown } from './options.ts'
 import type { ColumnSurvey, Forms } from './survey.ts'
-import { kindOf, type TableColumn } from './target-table.ts'
+import { howToRetype, kindOf, type TableColumn } from './target-table.ts'
 
 /** With `exact`, a field is text if it has quotes, and otherwise the value that it spells. */
 export type Reading = 'number' | 'date' | 'text' | 'exact'
@@ -50,9 +50,11 @@ export function chooseReading(
   }
   if (kind !== 'text' && kind !== 'any') {
     const changed: CellForm[] = kind === 'real' ? ['code'] : ['code', 'precise']
-    refuseForms(changed, 'would become another value in $: use a TEXT column')
+    if (kind !== 'real' && kind !== 'decimal') changed.push('power', 'oddPower')
+    const toText = howToRetype(target!, 'TEXT')
+    refuseForms(changed, `would become another value in $, even with --text: ${toText}`)
     const isRounded = kind === 'real' && !Number.isSafeInteger(Number(forms.get('big')?.text ?? 0))
-    if (isRounded) refuseForms(['big'], 'would be rounded in $: use an INTEGER or TEXT column')
+    if (isRounded) refuseForms(['big'], `would be rounded in $: ${toText}`)
   }
   const isTyped = kind !== 'text' && kind !== 'any' && kind !== 'numeric'
   if (traits.exactness === 'given' || (traits.exactness && !isTyped))
@@ -74,7 +76,9 @@ export function chooseReading(
     return 'number'
   }
   const fitting: readonly CellForm[] =
-    kind === 'date' ? DATE_FORMS : [...NUMBER_FORMS, 'doubtful', 'signed', 'precise', 'boolean']
+    kind === 'date'
+      ? DATE_FORMS
+      : [...NUMBER_FORMS, 'doubtful', 'power', 'oddPower', 'signed', 'precise', 'boolean']
   refuseForms(
     [...forms.keys()].filter((form) => !fitting.includes(form) && !NULL_FORMS.includes(form)),
     `is not a ${kind === 'date' ? 'date' : 'number'}, as $ requires: correct it, declare it as NULL with --null, or store it with --text`,
@@ -106,6 +110,7 @@ export function typeFor(reading: Reading, survey: ColumnSurvey): string {
 function isNumbers({ currencies }: ColumnSurvey, forms: Forms): boolean {
   const hasSigns = firstOf(forms, ['negative', 'formatted', ...FRACTIONS]) !== undefined
   const tolerated: CellForm[] = hasSigns ? ['doubtful', 'signed'] : ['doubtful']
+  if (firstOf(forms, FRACTIONS)) tolerated.push('power')
   return currencies.size <= 1 && hasOnly(forms, NUMBER_FORMS, tolerated)
 }
 

@@ -187,15 +187,12 @@ function toValues(
   nullText: string | undefined,
   refuse: Refuse,
 ): SqlParameter[] {
-  return columns.map(({ index, name, type, convert }) => {
+  return columns.map(({ index, name, type, convert, remedy }) => {
     const text = cells[index] ?? ''
     const isQuoted = quoted?.[index] === true
     const value = !isQuoted && text === nullText ? null : convert(text, isQuoted)
     if (value !== undefined) return value
-    throw refuse(
-      line,
-      `${shown(text)} does not fit the ${type} column ${shown(name)}: check --decimal and --date-order, or store it with --text`,
-    )
+    throw refuse(line, `${shown(text)} does not fit the ${type} column ${shown(name)}: ${remedy}`)
   })
 }
 

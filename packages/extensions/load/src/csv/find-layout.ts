@@ -1,7 +1,7 @@
 // Finds the separator and the header from the beginning of a file.
 
 import { COLUMNS_MAX, CsvWriter } from '@quorumlite/wire'
-import { isNumberOrDate } from './cell-form.ts'
+import { cellForm, isNumberOrDate, NULL_FORMS, NUMBER_FORMS } from './cell-form.ts'
 import { type CsvFormatOptions, type Refuse, shown } from './options.ts'
 import { type CsvRow, type Dialect, isEmptyRow, RowReader } from './row-reader.ts'
 import { findColumn, type TableColumn } from './target-table.ts'
@@ -52,7 +52,8 @@ export function findLayout(
   const candidates = (given ? [given] : SEPARATORS).map((separator) =>
     parseSample(sample, { separator, newline, firstLine, isPadded: false }),
   )
-  const { separator, rows, width, failure } = chooseSeparator(candidates, refuse)
+  const { separator, rows, width, failure } =
+    findDecimalColumn(candidates, options, refuse) ?? chooseSeparator(candidates, refuse)
   if (rows.length === 0) throw refuse(failure?.line ?? firstLine, failure?.problem ?? 'no header')
   const isGiven = options.headerLine !== undefined || options.exact
   const header =
@@ -83,6 +84,28 @@ function parseSample({ text, isWholeFile }: Sample, dialect: Dialect): Candidate
     if (cells.length > 1) counts.set(cells.length, (counts.get(cells.length) ?? 0) + 1)
   const [width = 1, score = 0] = [...counts].sort((a, b) => b[1] - a[1] || b[0] - a[0])[0] ?? []
   return { separator: dialect.separator, rows, failure: reader.failure, width, score }
+}
+
+/** A spreadsheet with decimal commas writes a single column without a separator or quotes. */
+function findDecimalColumn(
+  candidates: readonly Candidate[],
+  { columns, decimal }: CsvFormatOptions,
+  refuse: Refuse,
+): Candidate | undefined {
+  const single = candidates.find(({ separator, width }) => separator === ';' && width === 1)
+  const [first, ...later] = single?.rows ?? []
+  if (!first || candidates.length === 1 || /[\t|]/.test(first.cells[0]!)) return undefined
+  const hasComma = ({ cells, quoted }: CsvRow): boolean => !quoted && cells[0]!.includes(',')
+  if (columns ? columns.length > 1 : hasComma(first)) return undefined
+  const forms = [...NUMBER_FORMS, ...NULL_FORMS, 'doubtful', 'signed']
+  if (!later.every(({ cells }) => forms.includes(cellForm(cells[0]!)))) return undefined
+  if (decimal === 'comma') return single
+  const example = later.find(hasComma)
+  if (!example) return undefined
+  throw refuse(
+    example.line,
+    `${shown(example.cells[0]!)} is either one number or several fields: pass --decimal comma, or --separator with --header-line or --columns`,
+  )
 }
 
 function chooseSeparator(candidates: readonly Candidate[], refuse: Refuse): Candidate {

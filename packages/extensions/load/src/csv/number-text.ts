@@ -6,7 +6,9 @@ export type DecimalMark = 'point' | 'comma'
  * - `integer` and `real` are written as a program would write them. A `big` integer needs a bigint.
  * - `point` and `comma` are formatted, and show their decimal mark. `formatted` shows none.
  * - `1.234` is `eitherPoint`, and `1,234` is `eitherComma`.
- * - `doubtful` is a number only among other numbers: `555 123`, `(5)`, `2E10`, `10.100.200.250`.
+ * - `doubtful` is a number only among other numbers: `555 123`, `(5)`, `10.100.200.250`.
+ * - `power` is `2E10`, which is a number only among fractional numbers.
+ * - `oddPower` is `12E3`, which no program writes. It is a number only in a column for fractions.
  * - `signed` is `+49`, which is a number only among negative or fractional numbers.
  * - As a number, a `code` would change: `01067`, `+4930123456`, 20 digits.
  * - A `precise` fraction has more digits than a REAL.
@@ -22,6 +24,8 @@ export type NumberForm =
   | 'eitherPoint'
   | 'eitherComma'
   | 'doubtful'
+  | 'power'
+  | 'oddPower'
   | 'signed'
   | 'code'
   | 'precise'
@@ -79,7 +83,12 @@ export function numberForm(text: string): NumberForm | undefined {
   const hasCurrency = Boolean(before ?? after)
   if (/[.e]/i.test(plain)) {
     if (!fitsReal(plain)) return 'precise'
-    if (/^\d+$/.test(body) && /^e\d/i.test(exponent!)) return 'doubtful'
+    if (exponent) {
+      // Programs write at least two of these: one digit before the mark, a mark, and a sign.
+      const isNormal = /^\d(?!\d)/.test(body)
+      const traits = [isNormal, /[.,]/.test(body), /[-+]/.test(exponent)].filter(Boolean).length
+      if (traits < 2) return isNormal && body !== '0' ? 'power' : 'oddPower'
+    }
     if (plain === text) return 'real'
     return /[.,]/.test(body) ? mark : 'formatted'
   }

@@ -9,11 +9,12 @@ import {
   numberConverter,
   textConverter,
 } from './converters.ts'
+import { hasDottedCodes } from './dotted-codes.ts'
 import type { Layout } from './find-layout.ts'
 import { type CsvFormatOptions, type Refuse, shown } from './options.ts'
 import { refuseStrayRows } from './stray-rows.ts'
 import type { ColumnSurvey, Survey } from './survey.ts'
-import { findColumn, kindOf, type TableColumn } from './target-table.ts'
+import { findColumn, howToRetype, kindOf, type TableColumn } from './target-table.ts'
 
 export interface ColumnPlan {
   /** The index of the column's field in a row of the file. */
@@ -23,6 +24,8 @@ export interface ColumnPlan {
   /** Names the conversion, so that two plans can be compared as JSON. */
   readonly conversion: string
   readonly convert: Converter
+  /** What to do about a field that `convert` refuses. */
+  readonly remedy: string
 }
 
 export interface Plan {
@@ -62,9 +65,16 @@ export function planColumns(
   if (!traits.exactness)
     refuseStrayRows(survey, new Map(open.map(({ index, name }) => [index, name])), refuse)
   const readings = fields.map((field) => {
-    if (!asText.includes(field)) return chooseReading(field.survey, field.target, traits, refuse)
+    const { name, survey, target } = field
+    if (!asText.includes(field)) {
+      const reading = chooseReading(survey, target, traits, refuse)
+      const isInferred = reading === 'number' && kindOf(target?.type ?? '') === 'any'
+      const hasCodes =
+        isInferred && hasDottedCodes(name, allForms(survey), survey.decimals, options, refuse)
+      return hasCodes ? 'text' : reading
+    }
     // SQLite itself would still convert some text in a numeric column.
-    chooseReading(field.survey, field.target, { ...traits, exactness: 'given' }, refuse)
+    chooseReading(survey, target, { ...traits, exactness: 'given' }, refuse)
     return 'text'
   })
   const valueFields = fields.filter((_, i) => readings[i] === 'number' || readings[i] === 'date')
@@ -83,8 +93,13 @@ export function planColumns(
       isAllQuoted,
       isNotNull: target?.isNotNull === true && kindOf(type) === 'text',
     }
+    const isWhole = target !== undefined && kindOf(type) === 'integer'
+    const fix = firstOf(forms, ['eitherPoint', 'eitherComma']) ? 'check --decimal' : 'correct it'
+    const remedy = isWhole
+      ? `it takes only whole numbers, so ${fix}, or ${howToRetype(target, 'REAL')}`
+      : `check ${reading === 'date' ? '--date-order' : '--decimal'}, or store it with --text`
     const planned = (convert: Converter, how: unknown): ColumnPlan => {
-      return { index, name, type, conversion: `${reading} ${JSON.stringify(how)}`, convert }
+      return { index, name, type, conversion: `${reading} ${JSON.stringify(how)}`, convert, remedy }
     }
     if (reading === 'text') return planned(textConverter(rules), rules)
     if (reading === 'exact') return planned(exactConverter(rules), rules)
@@ -93,7 +108,6 @@ export function planColumns(
       return planned(dateConverter(order), order)
     }
     const mark = decimalMarkOf(name, forms, context)
-    const isWhole = target !== undefined && kindOf(type) === 'integer'
     return planned(numberConverter(forms, mark, isWhole), mark)
   })
   // With one column, an empty line is the only way to write NULL.

@@ -32,6 +32,10 @@ export function refuseStrayRows(
   )
   if (withUnit.length === 0 || withUnit.some(([i]) => !names.has(i))) return
   const [index] = withUnit[0]!
-  const problem = `${shown(firstRow.cells[index]!)} is above numbers, like a unit or a second header`
-  throw refuse(firstRow.line, `${problem}: ${remedy(firstRow.line, names.get(index)!)}`)
+  const problem = `${shown(firstRow.cells[index]!)} is above numbers, like a column name or a unit`
+  const { line } = firstRow
+  throw refuse(
+    line,
+    `${problem}: if this line has the column names, pass --header-line ${line}. Otherwise ${remedy(line, names.get(index)!)}`,
+  )
 }

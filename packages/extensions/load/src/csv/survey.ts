@@ -1,5 +1,6 @@
 import { isQuotedWhenExact, removeApostrophes } from '@quorumlite/wire'
 import { type CellForm, cellForm } from './cell-form.ts'
+import { DecimalSpellings } from './dotted-codes.ts'
 import type { Layout } from './find-layout.ts'
 import { CURRENCY, startsWithWord } from './number-text.ts'
 import { type CsvFormatOptions, type Refuse, shown } from './options.ts'
@@ -19,6 +20,7 @@ export interface ColumnSurvey {
   readonly enclosed: Forms
   readonly quoted: Forms
   readonly currencies: Set<string>
+  readonly decimals: DecimalSpellings
   /** A line in which the field is ordinary text, or 0. It is the first only if it is the only one. */
   lastTextLine: number
   /** Whether several fields are ordinary text. */
@@ -64,6 +66,7 @@ export class Survey {
       enclosed: new Map(),
       quoted: new Map(),
       currencies: new Set(),
+      decimals: new DecimalSpellings(layout.names.length),
       lastTextLine: 0,
       isProse: false,
     }))
@@ -106,6 +109,7 @@ export class Survey {
       const { bare, enclosed, currencies } = column
       const forms = !isQuoted ? bare : text.includes(separator) ? enclosed : column.quoted
       if (!forms.has(form)) forms.set(form, toExample(text, line))
+      if (form === 'real' || form === 'eitherPoint') column.decimals.add(text, line)
       if (form === 'text') {
         column.isProse = column.lastTextLine > 0
         column.lastTextLine = line

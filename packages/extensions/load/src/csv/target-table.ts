@@ -1,7 +1,8 @@
 import type { Database, OperationOptions } from '@quorumlite/client'
-import { foldName } from '@quorumlite/wire'
+import { foldName, quoteName } from '@quorumlite/wire'
 
 export interface TableColumn {
+  readonly table: string
   readonly name: string
   readonly type: string
   readonly isNotNull: boolean
@@ -21,11 +22,18 @@ export async function readColumns(
     options,
   )
   return Array.from(rows, ({ name, type, required, hidden }) => ({
+    table,
     name,
     type,
     isNotNull: Boolean(required),
     isGenerated: Boolean(hidden),
   }))
+}
+
+/** The advice for a value that needs another type of column. */
+export function howToRetype({ table, name }: TableColumn, type: string): string {
+  const column = quoteName(name)
+  return `change the type with the migration ALTER TABLE ${quoteName(table)} ALTER COLUMN ${column} TO ${column} ${type}, followed by the column's constraints and default`
 }
 
 /** Finds the one column that a name stands for: `E-Mail ` may stand for `email`. */
