@@ -116,3 +116,14 @@ test('.import loads the exact output of the shell', async () => {
   expect(await cells('copy')).toEqual(await cells('a'))
   await expect(shell(`\n.import "${file}" copy --skip 1`)).rejects.toThrow(/--skip.*at line 2/)
 })
+
+test('.import in a script reports a skipped title on standard error', async () => {
+  const file = join(directory, 'title.csv')
+  writeFileSync(file, 'Stock of May\n\nitem,qty\nx,1\n')
+  const terminal = new FakeTerminal({ isTTY: false })
+  const { exit } = startShell(on.cluster, terminal, { database: on.db.name })
+  terminal.input.end(`.import "${file}" stock`)
+  expect(await on.run(exit)).toBe(0)
+  expect(terminal.errors).toEqual(['skipped 2 lines above the header'])
+  expect(terminal.text).toBe('')
+})

@@ -1,4 +1,4 @@
-import { type CsvFormat, CsvWriter } from '@quorumlite/wire/browser'
+import { type CsvFormat, CsvWriter, removeApostrophes } from '@quorumlite/wire/browser'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
@@ -49,6 +49,19 @@ test.each(['no-formulas', 'spreadsheet'] as const)(
           expect(cell).not.toMatch(/^[ "]*(=|[-+@][^,]*SUM\()/)
       }),
       { numRuns: 1000 },
+    )
+  },
+)
+
+test.each(['no-formulas', 'spreadsheet'] as const)(
+  'the apostrophes of %s can be removed',
+  (format) => {
+    const text = fc.string({ unit: fc.constantFrom(..."'''=-;\n a1".split(''), 'f(') })
+    fc.assert(
+      fc.property(text, (value) => {
+        expect(removeApostrophes(parse(line(format, [value]))[0]!)).toBe(value)
+      }),
+      { numRuns: 2000, examples: [["'=a"], ["'007"], ["5'"], ["a;'=b"], ['\n=a']] },
     )
   },
 )

@@ -95,7 +95,10 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
     argumentsMax: Infinity,
     run: async ({ session, output, signal, isInteractive }, args) => {
       const lines = await importCsv(session, args, signal)
-      if (isInteractive) for (const line of lines) await output.line(`-- ${line}`)
+      for (const line of lines) {
+        if (isInteractive) await output.line(`-- ${line}`)
+        else if (line.startsWith('skipped ')) output.notice(line)
+      }
     },
   },
   '.limit': {

@@ -45,6 +45,11 @@ export class ShellOutput {
     return this.write(`${text}\n`)
   }
 
+  /** Prints a line on standard error, where it does not mix with results. */
+  notice(text: string): void {
+    this.#err(text)
+  }
+
   /** Prints a result while its batches arrive, and resolves with the number of rows. */
   async rows(
     mode: OutputMode,

@@ -15,21 +15,30 @@ const LATER_FORMULA = /^[\s\p{Cc}\p{Cf}"]*(?:[=\uff1d]|[-+@\uff0d\uff0b\uff20].*
  *
  * A spreadsheet that expects semicolons or tabs does not recognize quotes that follow a comma, so a
  * cell can also start in the middle of the text.
+ *
+ * Text that already has such apostrophes gets one more, so that `removeApostrophes` restores it.
  */
 export function escapeFormulas(text: string): string {
-  const escaped = text.replace(LATER_PART, (part) => (LATER_FORMULA.test(part) ? `'${part}` : part))
-  return FORMULA_START.test(text) ? `'${escaped}` : escaped
+  const escaped = text.replace(LATER_PART, (part) => (isLaterFormula(part) ? `'${part}` : part))
+  return FORMULA_START.test(text) || isEscaped(text) ? `'${escaped}` : escaped
 }
 
 /** Undoes `escapeFormulas`, and removes the apostrophe before text that `looksLikeValue`. */
 export function removeApostrophes(text: string): string {
-  const rest = text.slice(1)
-  const isEscaped = text[0] === "'" && (FORMULA_START.test(rest) || looksLikeValue(rest))
-  // A number or date that also ends with an apostrophe is in single quotes.
-  const isQuoted = rest.endsWith("'") && !FORMULA_START.test(rest)
-  return (isEscaped && !isQuoted ? rest : text).replace(LATER_PART, (part) =>
-    part[0] === "'" && LATER_FORMULA.test(part.slice(1)) ? part.slice(1) : part,
+  const plain = text.replace(LATER_PART, (part) =>
+    part[0] === "'" && isLaterFormula(part) ? part.slice(1) : part,
   )
+  return isEscaped(plain) ? plain.slice(1) : plain
+}
+
+function isEscaped(text: string): boolean {
+  if (text[0] !== "'") return false
+  const rest = text.replace(/^'+/, '')
+  return FORMULA_START.test(rest) || looksLikeValue(rest)
+}
+
+function isLaterFormula(part: string): boolean {
+  return LATER_FORMULA.test(part.replace(/^'+/, ''))
 }
 
 /** Whether the text is what programs write for a missing value. */
@@ -53,7 +62,7 @@ let valueWords: ReadonlySet<string> | undefined
  * formats depend on the locale, so this holds for all text that has a digit and no ordinary word.
  */
 export function looksLikeValue(text: string): boolean {
-  if (text.startsWith("'")) return false
+  if (text.startsWith("'") || text.endsWith("'")) return false
   if (CONSTANT.test(text.replaceAll('\0', '').trim())) return true
   if (!/\p{Nd}/u.test(text)) return false
   for (const [word] of text.matchAll(/[\p{L}\p{M}]+/gu)) {
