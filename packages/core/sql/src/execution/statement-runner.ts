@@ -38,6 +38,7 @@ export interface StatementObserver {
 export interface RunnerOptions {
   /** True if the driver applies the settings in force at the end of the batch to its later requests. */
   readonly isRemembered?: boolean | undefined
+  readonly isMigration?: boolean | undefined
   readonly observer?: StatementObserver
 }
 
@@ -68,6 +69,7 @@ export class StatementRunner {
   readonly #connection: Connection
   readonly #isInteractive: boolean
   readonly #isRemembered: boolean
+  readonly #isMigration: boolean
   readonly #observer: StatementObserver | undefined
   #isInBlock = false
   /** The text of the last ordinary statement. */
@@ -87,10 +89,11 @@ export class StatementRunner {
   constructor(
     connection: Connection,
     transaction: 'batch' | 'interactive',
-    { isRemembered = false, observer }: RunnerOptions = {},
+    { isRemembered = false, isMigration = false, observer }: RunnerOptions = {},
   ) {
     this.#observer = observer
     this.#isRemembered = isRemembered
+    this.#isMigration = isMigration
     this.#connection = connection
     this.#isInteractive = transaction === 'interactive'
   }
@@ -125,7 +128,7 @@ export class StatementRunner {
 
   /** Refuses a transaction whose schema changes have destroyed more than they named. */
   beforeCommit(): void {
-    this.#guard?.check()
+    this.#guard?.beforeCommit()
     this.#catalog?.beforeCommit()
   }
 
@@ -218,7 +221,7 @@ export class StatementRunner {
     const change = changesRows(statement) ? undefined : parseSchemaChange(statement.sql)
     if (!change) return observed()
     const settings = { foreignKeys: this.#foreignKeys, isSchemaWritable: this.#isSchemaWritable }
-    this.#guard ??= new TableGuard(connection)
+    this.#guard ??= new TableGuard(connection, this.#isMigration)
     return this.#guard.around(change, settings, observed)
   }
 

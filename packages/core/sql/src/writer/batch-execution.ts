@@ -155,6 +155,7 @@ export function executeBatch(
     const capture = ChangeCapture.of(writer)
     const runner = new StatementRunner(writer, 'batch', {
       isRemembered: batch.remembersSettings,
+      isMigration: batch.migration,
       observer: capture,
     })
     if (batch.foreignKeysOff) runner.set({ setting: 'foreign_keys', on: false })

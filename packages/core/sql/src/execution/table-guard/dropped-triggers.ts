@@ -34,18 +34,14 @@ interface DroppedTable {
 export class DroppedTriggers {
   readonly #connection: Connection
   readonly #dropped: DroppedTable[] = []
-  /** The name that each renamed table had before, both in lower case. */
-  readonly #formerNames = new Map<string, string>()
 
   constructor(connection: Connection) {
     this.#connection = connection
   }
 
   /** Called before a table is dropped. */
-  noteTableDrop(name: string): void {
+  noteTableDrop(name: string, formerName: string | undefined): void {
     const id = foldName(name)
-    const formerName = this.#formerNames.get(id)
-    this.#formerNames.delete(id)
     const triggers = this.#triggersOf(name)
     if (triggers.length === 0) return
     const copies = findCopies(this.#connection, name)
@@ -58,8 +54,6 @@ export class DroppedTriggers {
   /** Called after a table was renamed. */
   noteRename(oldName: string, newName: string): void {
     const [from, to] = [foldName(oldName), foldName(newName)]
-    this.#formerNames.set(to, this.#formerNames.get(from) ?? from)
-    this.#formerNames.delete(from)
     for (const { name, successors, copies } of this.#dropped) {
       if (successors.has(from) || to === foldName(name)) successors.add(to)
       if (copies.has(from)) copies.add(to)

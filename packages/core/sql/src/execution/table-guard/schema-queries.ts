@@ -43,3 +43,8 @@ export function countRows(connection: Connection, { schema, name }: TableName): 
   using count = connection.prepare(`SELECT count(*) FROM ${schema}.${quoteName(name)}`).statement!
   return Number(count.all()[0]![0])
 }
+
+export function hasRows(connection: Connection, select: string): boolean {
+  using first = connection.prepare(`${select} LIMIT 1`).statement!
+  return first.all().length > 0
+}
