@@ -157,7 +157,7 @@ function reportTheRest(planning: Planning): void {
     everywhere("Text sorts by code point instead of the database's collation, so Z comes before a.")
   everywhere('NULL sorts before other values. Add NULLS LAST to keep the order of PostgreSQL.')
   everywhere(
-    'LIKE ignores the case of ASCII letters, and lower() and upper() change no others. Replace ILIKE with casefold(a) LIKE casefold(b).',
+    'LIKE ignores the case of ASCII letters, and lower() and upper() change no others. Replace ILIKE with unicode_lower(a) LIKE unicode_lower(b).',
   )
   everywhere(
     'The range of a number and the format of a date or UUID are not checked in new values.',

@@ -131,6 +131,8 @@ export function decimal(type: PgType): Storage {
     ...(scale !== undefined && { scale: Math.max(scale, 0) }),
     convert,
     proof: { form: 'text', original: convert },
+    // The collation sorts text that is not a number after Infinity.
+    check: (x) => `${x} <= 'Infinity' OR ${x} = 'NaN'`,
     difference:
       'These decimals are stored as text with the decimal collation, which compares the column exactly. Arithmetic uses floating point, and the result of a function such as max() or coalesce() needs CAST(... AS REAL) before it is compared with a number.',
   }
