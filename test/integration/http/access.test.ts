@@ -405,8 +405,9 @@ test(`${MALFORMED_REQUESTS} malformed requests get no status 500, and change not
 })
 
 test('with all permissions, the requests of these tests are accepted', async () => {
-  const isLate = ({ method, body }: Sample): number =>
-    method === 'DELETE' ? 2 : Buffer.isBuffer(body) ? 1 : 0
+  // A table grant is refused once the principal is an admin of the whole database.
+  const isLate = ({ method, body, route }: Sample): number =>
+    method === 'DELETE' ? 2 : Buffer.isBuffer(body) ? 1 : route.endsWith('-table') ? -1 : 0
   const outcomes = []
   for (const sample of samples.toSorted((a, b) => isLate(a) - isLate(b))) {
     const { status, text } = await call(sample, `Bearer ${tokens.root}`)

@@ -8,7 +8,8 @@ const stored = async () =>
   (await fixture.ql.db.query('select v from t order by rowid', [], { values: true })).flat()
 
 beforeAll(async () => {
-  fixture = await startGateway()
+  // In this thread, an endless statement would keep the timer of its timeout from firing.
+  fixture = await startGateway({}, { threads: 'workers' })
   token = await fixture.tokenFor('admin', 'main')
 })
 afterAll(() => fixture.close())
