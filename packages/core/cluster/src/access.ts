@@ -35,9 +35,9 @@ import {
 /** A principal (a named client identity) and the roles granted to it. */
 export interface PrincipalInfo {
   readonly name: string
-  /** Its roles on whole databases. */
+  /** The principal's roles on whole databases. */
   readonly grants: readonly Grant[]
-  /** Its roles on single tables and views. Omitted if it has none. */
+  /** The principal's roles on single tables and views. Omitted if it has none. */
   readonly tableGrants?: readonly TableGrantInfo[]
   /** True if each of its statements produces an audit event. Omitted otherwise. */
   readonly audit?: boolean

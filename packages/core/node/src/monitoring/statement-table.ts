@@ -8,7 +8,7 @@ export interface StatementEntry extends StatementTotals {
   sample: StatementSample | undefined
   /** The figures of its slow runs. `order` grows with each slow run on this node. */
   slow?: Omit<SlowStatement, 'database' | 'sql'> & { readonly order: number }
-  /** Its total time, in which earlier times count less after each eviction. */
+  /** The statement's total time, in which earlier times count less after each eviction. */
   usage: number
 }
 

@@ -7,7 +7,7 @@ const CONNECTIONS_MAX = 64
 export interface PrivateConnection {
   /** Stands for the database. */
   readonly owner: object
-  /** Its user opens it, and replaces it if it was closed. */
+  /** The transaction opens this connection, and replaces it if it was closed. */
   connection: Connection | undefined
   /** Rolls the user's changes back, and calls `putBack`. Undefined while the connection is idle. */
   evict: (() => void) | undefined

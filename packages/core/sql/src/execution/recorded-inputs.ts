@@ -1,5 +1,5 @@
 // Makes a statement produce the same outcome when it is replayed, in this thread or on another node.
-// Its first run records the time, the random values and the keys that it uses. Later runs get them.
+// The first run records the time, the random values and the keys that it uses. Later runs get them.
 
 import type { Connection, EngineBase, KeySource, NewKey, StatementInputs } from '@quorumlite/sqlite'
 import {

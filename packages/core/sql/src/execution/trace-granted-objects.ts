@@ -19,7 +19,7 @@ export type SchemaEvent =
 
 interface Traced {
   entries: readonly CatalogEntry[]
-  /** Its name when it got its entries. */
+  /** The object's name when it got its entries. */
   firstName: string
   /** Set if the transaction has created it. */
   readonly newType?: ObjectType

@@ -80,7 +80,7 @@ export interface LocalWriter extends LocalConnection {
 }
 
 export interface CommittedWriter extends Pick<LocalWriter, 'run' | 'endTransaction' | 'release'> {
-  /** Its version has the commits up to this log index. With 0, it is the version of the grant. */
+  /** The writer sees the commits up to this log index. With 0, it sees the grant's version. */
   readonly index: number
 }
 

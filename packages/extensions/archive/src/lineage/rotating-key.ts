@@ -57,7 +57,7 @@ export async function findRotatingKey(
 
 /**
  * Deletes the rotating keys of one name, or of all names. That is safe while their writers run: the
- * next write creates a key again, and a reader takes any change as a sign of life.
+ * next write creates a key again, and a reader takes any change as a heartbeat.
  */
 export async function deleteRotatingKeys(store: ObjectStore, name?: string): Promise<void> {
   await store.delete(await collect(listBelow(store, name ? prefixOf(name) : ROTATING_PREFIX)))

@@ -22,7 +22,7 @@ export interface Principal {
 }
 
 export interface Me extends Pick<Principal, 'name' | 'grants'> {
-  /** Its roles on some tables of a database. */
+  /** The principal's roles on some tables of a database. */
   readonly tableRoles: readonly Grant[]
   readonly hasArchive: boolean
   readonly fleet: { readonly cluster: string; readonly clusters: readonly string[] } | null
