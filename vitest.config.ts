@@ -7,6 +7,9 @@ import { RunReporter } from './test/support/run-reporter.ts'
 
 process.env['QL_SEED'] ||= String(randomInt(1, 1e9))
 
+/** test/adapters/run.mjs runs the tests in test/adapters, in projects with other dependencies. */
+const NOT_FOR_VITEST = [...defaultExclude, 'test/adapters/**']
+
 /** `npm test` runs all unit tests but these, which take more than a second, and the nightly ones. */
 const SLOW_UNIT_TESTS = [
   'test/unit/archive/{encrypted-store,listings,store-responses,stores}.test.ts',
@@ -100,13 +103,13 @@ const NIGHTLY_TESTS = [
 /** The test files that .ci/run runs, without their tests that have the tag `nightly`. */
 export const PER_CHANGE_TESTS: string[] = globSync('test/**/*.test.ts', {
   cwd: import.meta.dirname,
-  ignore: [...defaultExclude, ...NIGHTLY_TESTS],
+  ignore: [...NOT_FOR_VITEST, ...NIGHTLY_TESTS],
 })
 
 /** Every other test file is in the project `slow`, or in `slow-isolated` if it cannot share a process. */
 const SLOW_TESTS = globSync(['test/*.test.ts', 'test/!(unit)/**/*.test.ts', ...SLOW_UNIT_TESTS], {
   cwd: import.meta.dirname,
-  ignore: [...defaultExclude, ...QUICK_OTHER_TESTS, ...NIGHTLY_TESTS],
+  ignore: [...NOT_FOR_VITEST, ...QUICK_OTHER_TESTS, ...NIGHTLY_TESTS],
 })
 const ISOLATED_TESTS = SLOW_TESTS.filter(needsOwnProcess)
 
