@@ -184,8 +184,8 @@ export function drawPlan(random: SeededRandom): FullPlan {
         requestTimeoutMs: 2_000,
         // SQLite counts steps across the runs of a statement, so some short writes reach it, too.
         shortWriteSteps: random.pick([1_000, 1_000, Infinity]),
-        // Bulk writes and VACUUM exceed the lower one, and become drafts.
-        ...(random.chance(0.6) && { transactionPagesMax: 8 }),
+        // Bulk writes and VACUUM exceed this limit, and become drafts. Transactions have to fit.
+        ...(random.chance(0.6) && { transactionPagesMax: 10 }),
         writeThreads: random.pick([1, 2]),
         pageMemoryBytes: random.pick(PAGE_MEMORIES),
         // At the default rate, scrubbing these few pages takes a second.
