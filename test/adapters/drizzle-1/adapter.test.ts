@@ -45,7 +45,7 @@ const SHIP = {
   price: '12.5',
 }
 
-await test('each type round-trips, also in a related row', async () => {
+void test('each type round-trips, also in a related row', async () => {
   assert.equal((await db.insert(port).values({ name: 'Oslo' })).lastInsertRowid, 1)
   assert.deepEqual(await db.insert(ship).values(SHIP).returning(), [SHIP])
   for (const each of [db, drizzle(client, { relations, jit: true })]) {
@@ -56,7 +56,7 @@ await test('each type round-trips, also in a related row', async () => {
   }
 })
 
-await test('raw and prepared queries', async () => {
+void test('raw and prepared queries', async () => {
   assert.deepEqual(await db.all(sql`select 1 as a`), [{ a: 1 }])
   assert.deepEqual(await db.get(sql`select 1 as a`), { a: 1 })
   assert.deepEqual(await db.values(sql`select 1 as a`), [[1]])
@@ -72,7 +72,7 @@ await test('raw and prepared queries', async () => {
   assert.equal(await db.$count(port), 1)
 })
 
-await test('a batch returns each result, or changes nothing', async () => {
+void test('a batch returns each result, or changes nothing', async () => {
   const [inserted, rows, first, raw] = await db.batch([
     db.insert(port).values({ name: 'Riga' }),
     db.select({ name: port.name }).from(port),
@@ -88,7 +88,7 @@ await test('a batch returns each result, or changes nothing', async () => {
   assert.equal(await db.$count(port), 2)
 })
 
-await test('a nested transaction rolls back by itself', async () => {
+void test('a nested transaction rolls back by itself', async () => {
   await db.transaction(
     async (tx) => {
       await tx.insert(port).values({ name: 'Kiel' })
@@ -104,7 +104,7 @@ await test('a nested transaction rolls back by itself', async () => {
   assert.equal(await db.$count(port), 3)
 })
 
-await test('a large integer in a related row is never rounded', async () => {
+void test('a large integer in a related row is never rounded', async () => {
   await db.run('insert into ship (id, portId) values (9007199254740993, 2)')
   const query = { where: { id: 2 }, with: { ships: true } } as const
   await assert.rejects(db.query.port.findFirst(query), { code: 'INTEGER_OUT_OF_RANGE' })
