@@ -13,29 +13,39 @@ const databaseOf = (database: number, pageCount: number): ChangedDatabase => ({
   checksum: '',
 })
 
-/** Returns the batches for the disk, each page as `database.page`. All pages of the databases have changed. */
-async function batchesOf(databases: readonly ChangedDatabase[]): Promise<string[][]> {
+/**
+ * Returns the batches for the disk, each page as `database.page`, and the number of pages in each
+ * answer of the SQL worker, which takes `statementMs`. All pages of the databases have changed.
+ */
+async function read(databases: readonly ChangedDatabase[], { statementMs = 0, ...limits } = {}) {
   const counts = new Map(databases.map(({ database, pageCount }) => [database, pageCount]))
+  const answers: number[] = []
+  let nowMs = 0
   const request = ({ database, fromPgno, pagesMax }: Record<string, number>): Promise<unknown> => {
     const end = Math.min(counts.get(database!)!, fromPgno! + pagesMax! - 1)
     const pages = Array.from({ length: end - fromPgno! + 1 }, (_, i) => ({ pgno: fromPgno! + i }))
+    answers.push(pages.length)
+    nowMs += statementMs
     return Promise.resolve({ pages, next: end < counts.get(database!)! ? end + 1 : 0 })
   }
-  const sql = { request } as never
   const options = {
-    sql,
-    clock: createVirtualClock(),
+    sql: { request } as never,
+    clock: { ...createVirtualClock(), nowMs: () => nowMs },
     pagesPerBatch: 4,
+    pageMemoryBytes: 2 ** 30,
     isUrgent: () => false,
     assertWanted: () => undefined,
+    ...limits,
   }
   const batches: string[][] = []
   for await (const changes of readChangedPages(options, 1, databases)) {
     const pages = changes.filter((change) => 'data' in change)
     batches.push(pages.map(({ database, pgno }) => `${database}.${pgno}`))
   }
-  return batches
+  return { batches, answers }
 }
+
+const batchesOf = async (databases: readonly ChangedDatabase[]) => (await read(databases)).batches
 
 test('pages of many small databases go to the disk together', async () => {
   const databases = Array.from({ length: 9 }, (_, i) => databaseOf(i + 1, 1))
@@ -56,3 +66,30 @@ test('large databases are written in several batches, each page once', async () 
 test('no batch is written if no database has changed', async () => {
   expect(await batchesOf([])).toEqual([])
 })
+
+test.each([30, 100])(
+  'a checkpoint keeps its pace behind statements of %i ms',
+  async (statementMs) => {
+    const { batches, answers } = await read([databaseOf(1, 50_000)], {
+      statementMs,
+      pagesPerBatch: 64,
+    })
+    // An UPDATE of a whole table changes about this many pages per millisecond.
+    expect(50_000 / (answers.length * statementMs)).toBeGreaterThan(14)
+    expect(batches.flat()).toEqual(Array.from({ length: 50_000 }, (_, i) => `1.${i + 1}`))
+    expect(Math.max(...batches.map((batch) => batch.length))).toBe(256)
+  },
+)
+
+test.each([
+  { pageMemoryBytes: 2 ** 31, pagesMax: 2_048 },
+  { pageMemoryBytes: 2 ** 27, pagesMax: 512 },
+  { pageMemoryBytes: 2 ** 20, pagesMax: 256 },
+])(
+  'with $pageMemoryBytes bytes of page memory, at most $pagesMax pages are copied at a time',
+  async ({ pageMemoryBytes, pagesMax }) => {
+    const options = { statementMs: 60_000, pagesPerBatch: 64, pageMemoryBytes }
+    const { answers } = await read([databaseOf(1, 10_000)], options)
+    expect(Math.max(...answers)).toBe(pagesMax)
+  },
+)

@@ -1,21 +1,31 @@
 import type { PageChange, PageWrite } from '@quorumlite/pages'
 import type { Clock } from '@quorumlite/runtime'
 import type { PinnedPage, PinnedPages, SqlClient } from '@quorumlite/sql'
+import { PAGE_BYTES } from '@quorumlite/wire'
 import type { ChangedDatabase } from './checkpoint-plan.ts'
 
 export interface ChangedPageSource {
   readonly sql: Pick<SqlClient, 'request'>
   readonly clock: Clock
   readonly pagesPerBatch: number
+  /** Limits the pages that are copied out of the SQL worker at a time. */
+  readonly pageMemoryBytes: number
   /** Whether others wait for the checkpoint, so that it takes no pauses between batches. */
   readonly isUrgent: () => boolean
   /** Called after each answer of the SQL worker. Throws if the pages are not needed any more. */
   readonly assertWanted: () => void
 }
 
-/** If an answer of the SQL worker takes longer than this, it has waited for a long statement. */
-const LATE_ANSWER_MS = 20
-const LATE_BATCHES = 4
+/** The SQL worker answers only between statements. Each such wait adds a batch to the next request. */
+const WAIT_MS_PER_BATCH = 4
+const BATCHES_PER_ANSWER_MAX = 32
+/** An answer that has more than `JOINED_BATCHES` is limited to this share of the page memory. */
+const ANSWER_MEMORY_RATIO = 1 / 64
+/**
+ * A checkpoint that has to hurry writes this many batches at a time, which needs fewer copies of
+ * the page map. A larger write would delay the log's writes.
+ */
+const JOINED_BATCHES = 4
 
 /**
  * Reads the changed pages of pinned versions, in batches for the disk. A batch may have pages of
@@ -27,31 +37,32 @@ export async function* readChangedPages(
   pin: number,
   databases: readonly ChangedDatabase[],
 ): AsyncGenerator<readonly PageChange[]> {
+  const pagesPerWrite = source.pagesPerBatch * JOINED_BATCHES
   let batch: PageChange[] = []
   for await (const pages of readAnswers(source, pin, databases)) {
-    batch.push(...pages)
-    if (batch.length < source.pagesPerBatch) continue
-    yield batch
-    batch = []
+    for (let start = 0; start < pages.length; start += pagesPerWrite) {
+      batch.push(...pages.slice(start, start + pagesPerWrite))
+      if (batch.length < source.pagesPerBatch) continue
+      yield batch
+      batch = []
+    }
   }
   if (batch.length > 0) yield batch
 }
 
 async function* readAnswers(
-  { sql, clock, pagesPerBatch, isUrgent, assertWanted }: ChangedPageSource,
+  source: ChangedPageSource,
   pin: number,
   databases: readonly ChangedDatabase[],
 ): AsyncGenerator<readonly PageChange[]> {
-  let pagesMax = pagesPerBatch
+  const { sql, clock, assertWanted } = source
+  let pagesMax = source.pagesPerBatch
   const read = async (position: number, fromPgno: number): Promise<PinnedPages> => {
     const { database, sinceVersion } = databases[position]!
     const startMs = clock.nowMs()
     const range = { pin, database, sinceVersion, fromPgno, pagesMax }
     const pages = await sql.request({ kind: 'readPinnedPages', ...range }, 'pinnedPages')
-    // A busy SQL worker answers rarely, so more pages are requested at a time to keep the
-    // checkpoint ahead of the writes. Larger batches also need fewer copies of the page map.
-    const isLate = isUrgent() || clock.nowMs() - startMs > LATE_ANSWER_MS
-    pagesMax = pagesPerBatch * (isLate ? LATE_BATCHES : 1)
+    pagesMax = pagesToRequest(source, clock.nowMs() - startMs)
     return pages
   }
   let position = 0
@@ -68,6 +79,18 @@ async function* readAnswers(
     yield [...(isFirst && base ? [base] : []), ...pages.map((page) => toPageWrite(database, page))]
     isFirst = next === 0
   }
+}
+
+/**
+ * A statement changes more pages the longer it runs. The requests grow in the same proportion, so
+ * that a series of slow statements does not outrun the checkpoint.
+ */
+function pagesToRequest(source: ChangedPageSource, waitedMs: number): number {
+  const { pagesPerBatch, pageMemoryBytes } = source
+  const wanted = Math.min(Math.floor(waitedMs / WAIT_MS_PER_BATCH), BATCHES_PER_ANSWER_MAX)
+  if (wanted <= JOINED_BATCHES) return pagesPerBatch * (source.isUrgent() ? JOINED_BATCHES : 1)
+  const fitting = Math.floor((pageMemoryBytes * ANSWER_MEMORY_RATIO) / PAGE_BYTES / pagesPerBatch)
+  return pagesPerBatch * Math.max(JOINED_BATCHES, Math.min(wanted, fitting))
 }
 
 export function toPageWrite(database: number, { pgno, data, hash }: PinnedPage): PageWrite {

@@ -46,6 +46,7 @@ export class CheckpointPages {
       sql,
       clock,
       pagesPerBatch: limits.checkpointPagesPerBatch,
+      pageMemoryBytes: limits.pageMemoryBytes,
       isUrgent: () => throttle.isUrgent,
       assertWanted,
     }
