@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Prepares the Wine prefix in the current directory, prints "ready", and keeps the Wine server
-# running until standard input is closed. runtimes.mjs starts it in a new network namespace.
+# running until standard input is closed. The argument is node.exe.
+# runtimes.mjs starts it in a new network namespace.
 set -euo pipefail
 
 ip link set lo up
@@ -16,6 +17,10 @@ ln -sfn "$PWD" "$WINEPREFIX/dosdevices/w:"
 # Rust binaries, such as lz4-napi, need a system library that Wine 8 lacks.
 printf 'LIBRARY bcryptprimitives.dll\nEXPORTS\nProcessPrng=advapi32.SystemFunction036\n' >prng.def
 ld -m i386pep --shared -e 0 prng.def -o "$WINEPREFIX/drive_c/windows/system32/bcryptprimitives.dll"
+
+# Wine 8 has VirtualAlloc2, but not the placeholders that V8 reserves with it. If V8 does not find
+# the function, it reserves memory as it does on Windows Server 2016.
+LC_ALL=C sed -i 's/VirtualAlloc2/VirtualAlloc_/' "$1"
 
 cp "$(dirname "$0")/workarounds.cjs" .
 echo ready
