@@ -11,8 +11,15 @@ const CACHE = join(
   process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'),
   'quorumlite/applications',
 )
-/** Compiler flags for the programs' native addons. Low optimization saves minutes of build time. */
-const ADDON_FLAGS = { 'better-sqlite3': '-O1', sqlite3: '-O1', 'isolated-vm': '-O0' }
+/**
+ * Compiler flags for the programs' native addons. Low optimization saves minutes of build time.
+ * isolated-vm 5 omits a header, which GCC 16's own headers do not include.
+ */
+const ADDON_FLAGS = {
+  'better-sqlite3': '-O1',
+  sqlite3: '-O1',
+  'isolated-vm': '-O0 -include stdint.h',
+}
 
 /** Also installs the version of Node that the program needs, with the headers for its addons. */
 export function installFromNpm(release, nodeVersion) {

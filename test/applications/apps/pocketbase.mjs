@@ -11,7 +11,7 @@ const NOTES = '/api/collections/notes/records'
 
 export default {
   install: () =>
-    installFromGo('pocketbase', 'github.com/pocketbase/pocketbase/examples/base', 'v0.36.8'),
+    installFromGo('pocketbase', 'github.com/pocketbase/pocketbase/examples/base', 'v0.40.4'),
   command: `[ -e data/data.db ] || pocketbase superuser create --dir data ${ACCOUNT.identity} ${ACCOUNT.password}
     exec pocketbase serve --dir data --migrationsDir data/migrations --http 127.0.0.1:$PORT`,
   readyPath: '/api/health',
