@@ -31,6 +31,8 @@ export function installFromNpm(release, nodeVersion) {
 
   const project = installOnce(release, (directory) => {
     npmInstall(directory, release, env)
+    // A program's own node-gyp may need modules that Python has dropped. npm's is used instead.
+    rmSync(join(directory, 'node_modules/.bin/node-gyp'), { force: true })
     for (const [addon, flags] of Object.entries(ADDON_FLAGS))
       if (existsSync(join(directory, 'node_modules', addon)))
         run(['npm', 'rebuild', addon], { ...env, CFLAGS: flags, CXXFLAGS: flags }, directory)
