@@ -91,7 +91,8 @@ async function sendTogether({ worker }: CapturedWorker, statements: string[]): P
         answers.set(requestId, error?.message ?? results)
       }
     }
-    return answers.size === requestIds.length
+    // Writes that an earlier request has not awaited can be answered here too.
+    return requestIds.every((requestId) => answers.has(requestId))
   }, 10_000)
   return requestIds.map((requestId) => answers.get(requestId))
 }

@@ -62,8 +62,11 @@ test('matches what the regular expressions of JavaScript match', async () => {
     fc.array(texts, { minLength: 8 }),
     (inner, flag, isWhole, examples) => {
       const pattern = isWhole ? `^(?:${inner})$` : inner
+      // V8 finds no match of /(.*?\W|)^/s in an empty text, so the reference spells out the anchor.
+      const start = flag.includes('m') ? '(?<![^\\n])' : '(?<![^])'
+      const spelled = pattern.replaceAll(/(?<!\[)\^/g, start)
       // Each match has to begin at a whole character, which V8 does not ensure for empty ones.
-      const reference = new RegExp(`(?<![^])[^]*?(?:${pattern})`, `uy${flag}`)
+      const reference = new RegExp(`(?<![^])[^]*?(?:${spelled})`, `uy${flag}`)
       const expected = unlessEndless(() =>
         examples.map((text) => Number(Object.assign(reference, { lastIndex: 0 }).test(text))),
       )
