@@ -20,6 +20,7 @@ const SCHEMA = `
   create index users_hint on users (hint, name);
   create index users_negated on users (name, -secret) where team > 0;
   create table notes (id integer primary key, team, name text);
+  create table keyless (id, team, name text);
   create table events (secret integer primary key, team, name text);
   create table vault (id integer primary key, team, name text, secret);
   create table orders (id integer primary key, team, name text, secret, is_open);
@@ -35,6 +36,7 @@ const SCHEMA = `
 const GRANTS = [
   ['write', 'users', ['id', 'team', 'name']],
   ['write', 'notes', undefined],
+  ['write', 'keyless', undefined],
   ['write', 'events', undefined],
   ['read', 'open_orders', undefined],
   ['read', 'totals', ['id', 'team', 'name']],
@@ -201,6 +203,8 @@ test("a principal's statements do not depend on what it may not read", async () 
     const { rows, changes, lastInsertRowid } = await db.execute(sql, [], { integers: 'bigint' })
     return [rows, changes, lastInsertRowid]
   }
+  const transact = (name: string, sql: string, options: object) =>
+    bi.database(name).transaction((tx) => execute(tx, sql), options)
   // Log positions and durations are left out.
   const http = async (name: string, path: string, body?: unknown) =>
     (await (await send(`${url}/db/${name}${path}`, token, body)).text()).replaceAll(
@@ -210,14 +214,11 @@ test("a principal's statements do not depend on what it may not read", async () 
   type Way = (name: string, sql: string) => Promise<unknown>
   const anyWays: Record<string, Way> = {
     execute: (name, sql) => execute(bi.database(name), sql),
-    ...Object.fromEntries(
-      [{ concurrent: true }, { concurrent: false }, { long: true }].map(
-        (options): [string, Way] => [
-          JSON.stringify(options),
-          (name, sql) => bi.database(name).transaction((tx) => execute(tx, sql), options),
-        ],
-      ),
-    ),
+    transaction: (name, sql) => transact(name, sql, { concurrent: false }),
+    long: (name, sql) => transact(name, sql, { long: true }),
+    // Reserved keys leave gaps that depend on timing, and would differ between the two databases.
+    concurrent: (name, sql) =>
+      transact(name, sql.replace('into notes (team', 'into keyless (team'), { concurrent: true }),
     libsql: (name, sql) =>
       http(name, '/v3/pipeline', {
         requests: [{ type: 'execute', stmt: { sql } }, { type: 'close' }],
