@@ -15,17 +15,17 @@ const databaseOf = (database: number, pageCount: number): ChangedDatabase => ({
 
 /**
  * Returns the batches for the disk, each page as `database.page`, and the number of pages in each
- * answer of the SQL worker, which takes `statementMs`. All pages of the databases have changed.
+ * answer of the SQL worker, which take the times in `waitsMs` in turn. All pages of the databases have changed.
  */
-async function read(databases: readonly ChangedDatabase[], { statementMs = 0, ...limits } = {}) {
+async function read(databases: readonly ChangedDatabase[], { waitsMs = [0], ...limits } = {}) {
   const counts = new Map(databases.map(({ database, pageCount }) => [database, pageCount]))
   const answers: number[] = []
   let nowMs = 0
   const request = ({ database, fromPgno, pagesMax }: Record<string, number>): Promise<unknown> => {
     const end = Math.min(counts.get(database!)!, fromPgno! + pagesMax! - 1)
     const pages = Array.from({ length: end - fromPgno! + 1 }, (_, i) => ({ pgno: fromPgno! + i }))
+    nowMs += waitsMs[answers.length % waitsMs.length]!
     answers.push(pages.length)
-    nowMs += statementMs
     return Promise.resolve({ pages, next: end < counts.get(database!)! ? end + 1 : 0 })
   }
   const options = {
@@ -71,7 +71,7 @@ test.each([30, 100])(
   'a checkpoint keeps its pace behind statements of %i ms',
   async (statementMs) => {
     const { batches, answers } = await read([databaseOf(1, 50_000)], {
-      statementMs,
+      waitsMs: [statementMs],
       pagesPerBatch: 64,
     })
     // An UPDATE of a whole table changes about this many pages per millisecond.
@@ -88,8 +88,15 @@ test.each([
 ])(
   'with $pageMemoryBytes bytes of page memory, at most $pagesMax pages are copied at a time',
   async ({ pageMemoryBytes, pagesMax }) => {
-    const options = { statementMs: 60_000, pagesPerBatch: 64, pageMemoryBytes }
+    const options = { waitsMs: [60_000], pagesPerBatch: 64, pageMemoryBytes }
     const { answers } = await read([databaseOf(1, 10_000)], options)
     expect(Math.max(...answers)).toBe(pagesMax)
   },
 )
+
+test('requests stay large between slow statements, and shrink once those have ended', async () => {
+  const waitsMs = [100, 0, 0, 100, ...Array.from({ length: 100 }, () => 0)]
+  const { answers } = await read([databaseOf(1, 10_000)], { waitsMs, pagesPerBatch: 64 })
+  expect(Math.min(...answers.slice(1, 5))).toBeGreaterThan(800)
+  expect(answers[12]).toBe(64)
+})

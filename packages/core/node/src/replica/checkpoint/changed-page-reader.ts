@@ -16,9 +16,12 @@ export interface ChangedPageSource {
   readonly assertWanted: () => void
 }
 
-/** The SQL worker answers only between statements. Each such wait adds a batch to the next request. */
+/** The SQL worker answers only between statements. A request has a batch for each 4 ms of waiting. */
 const WAIT_MS_PER_BATCH = 4
-const BATCHES_PER_ANSWER_MAX = 32
+/** A longer wait counts as this long, which limits a request to 32 batches. */
+const BUSY_MS_MAX = 128
+/** A quick answer may have come between two slow statements, so it reduces the wait only by this factor. */
+const BUSY_DECAY = 3 / 4
 /** An answer that has more than `JOINED_BATCHES` is limited to this share of the page memory. */
 const ANSWER_MEMORY_RATIO = 1 / 64
 /**
@@ -57,12 +60,14 @@ async function* readAnswers(
 ): AsyncGenerator<readonly PageChange[]> {
   const { sql, clock, assertWanted } = source
   let pagesMax = source.pagesPerBatch
+  let busyMs = 0
   const read = async (position: number, fromPgno: number): Promise<PinnedPages> => {
     const { database, sinceVersion } = databases[position]!
     const startMs = clock.nowMs()
     const range = { pin, database, sinceVersion, fromPgno, pagesMax }
     const pages = await sql.request({ kind: 'readPinnedPages', ...range }, 'pinnedPages')
-    pagesMax = pagesToRequest(source, clock.nowMs() - startMs)
+    busyMs = Math.min(Math.max(clock.nowMs() - startMs, busyMs * BUSY_DECAY), BUSY_MS_MAX)
+    pagesMax = pagesToRequest(source, busyMs)
     return pages
   }
   let position = 0
@@ -85,9 +90,9 @@ async function* readAnswers(
  * A statement changes more pages the longer it runs. The requests grow in the same proportion, so
  * that a series of slow statements does not outrun the checkpoint.
  */
-function pagesToRequest(source: ChangedPageSource, waitedMs: number): number {
+function pagesToRequest(source: ChangedPageSource, busyMs: number): number {
   const { pagesPerBatch, pageMemoryBytes } = source
-  const wanted = Math.min(Math.floor(waitedMs / WAIT_MS_PER_BATCH), BATCHES_PER_ANSWER_MAX)
+  const wanted = Math.floor(busyMs / WAIT_MS_PER_BATCH)
   if (wanted <= JOINED_BATCHES) return pagesPerBatch * (source.isUrgent() ? JOINED_BATCHES : 1)
   const fitting = Math.floor((pageMemoryBytes * ANSWER_MEMORY_RATIO) / PAGE_BYTES / pagesPerBatch)
   return pagesPerBatch * Math.max(JOINED_BATCHES, Math.min(wanted, fitting))
