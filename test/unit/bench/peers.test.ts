@@ -26,7 +26,7 @@ describe('a load fails if the database is wrong:', () => {
     await verify?.()
   }
 
-  test.each<[string, StartWorkload, string, string]>([
+  test.each<[string, StartWorkload, string, string | RegExp]>([
     ['a lost row', inserts({ callers: 3 }), 'DELETE FROM t WHERE k=1', 'rows is 5 instead of 6'],
     ['another value', inserts({ callers: 3 }), 'UPDATE t SET v=zeroblob(100)', 'a wrong value'],
     ['a wrong read', pointReads, 'UPDATE t SET v=zeroblob(100)', 'a wrong value'],
@@ -34,7 +34,8 @@ describe('a load fails if the database is wrong:', () => {
       'a lost like',
       webRequests({ callers: 20 }),
       'UPDATE t_posts SET likes=0',
-      'likes is 1 instead of 2',
+      // A request for a random user may notice the loss before the final check does.
+      /likes is 1 instead of 2|a read has missed an acknowledged like/,
     ],
     [
       'a lost update',
