@@ -47,6 +47,8 @@ test.each([
   ['core-rollback', [173_531_378]],
   // A learner kept reporting a leader that had stepped down.
   ['formation', [806_000_076]],
+  // The simulator did not report the loss of a snapshot whose receiver crashed while it was paused.
+  ['core-rollback', [80_803_635]],
 ] as const)('the %s layer is clean with the seeds %j', async (name, seeds) => {
   const layer = await loadLayer(name)
   for (const seed of seeds) expect((await layer.run(seed)).failure, `seed ${seed}`).toBeUndefined()

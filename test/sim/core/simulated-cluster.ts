@@ -171,6 +171,14 @@ export class SimulatedCluster {
       )
     }
     this.log(`crash of ${machine.id} with ${survivingWrites} of ${node.writes.length} writes kept`)
+    // The end of the connection fails the transfers that were waiting for a paused machine.
+    for (const event of machine.deferred)
+      if (
+        event.kind === 'deliver' &&
+        event.message.type === MessageType.snapshot &&
+        !event.isRepeat
+      )
+        this.#reportLoss(event.message)
     machine.stop()
     node.stop(survivingWrites)
     if (machine.isLost) {
