@@ -101,6 +101,7 @@ describe.runIf(CAN_RUN)('three machines', () => {
   test('a program that crashes is restarted, and then tried on another machine', async () => {
     await second.stop()
     await second.start({ env: { IS_BROKEN: '1' } }).logs('this machine is a secondary')
+    await deployment.untilEligible(second.name)
     const move = await deployment.command(['program', 'move', second.name])
     expect(move.code).not.toBe(0)
     expect(move.err).toContain('the program terminated with exit code 3')

@@ -101,9 +101,17 @@ export class Deployment {
 
   /** Runs `quorumlite program`, which has to succeed, and returns its output. */
   async program(...args: string[]): Promise<string> {
+    if (args[0] === 'move' && args[1]) await this.untilEligible(args[1])
     const { code, out, err } = await this.command(['program', ...args])
     assert.equal(code, 0, out + err)
     return out
+  }
+
+  /** A machine logs that it is a secondary before its report reaches the cluster. */
+  async untilEligible(name: string): Promise<void> {
+    await expect
+      .poll(async () => (await this.command(['program', 'status'])).out)
+      .toMatch(new RegExp(`${name}\\W+(secondary|serving)`))
   }
 
   showLogsOnFailure(): void {
