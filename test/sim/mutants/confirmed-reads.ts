@@ -161,7 +161,7 @@ export const CONFIRMED_READ_MUTANTS: readonly Mutant[] = [
     },
     'a new permission': {
       'E: a paused leader refuses a read without catching up': [
-        'node/src/server/client-connection.ts',
+        'node/src/server/request-gate.ts',
         ' && !isRead(request)',
         ' && Boolean(isRead)',
       ],

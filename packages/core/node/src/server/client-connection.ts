@@ -1,9 +1,7 @@
 import type { Channel } from '@quorumlite/transport'
 import {
   QuorumliteError,
-  STREAM_REQUESTS_MAX,
   decodeClientRequest,
-  errorToFailure,
   limitExceeded,
   type ClientRequest,
   type NodeStatus,
@@ -11,12 +9,10 @@ import {
 import type { ArchiveMonitor } from '../monitoring/archive-monitor.ts'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { Usage } from '../monitoring/principal-usage.ts'
-import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { ConfirmedAddresses } from '../replica/raft/confirmed-addresses.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { TokenClock } from './access/token-clock.ts'
-import { isAdministrative, isRedirect, type AuditLog } from './access/audit-log.ts'
-import { authorize } from './access/authorization.ts'
+import type { AuditLog } from './access/audit-log.ts'
 import { SECRET_HOLDER, type Login } from './access/login-identity.ts'
 import type { StatementEvents } from './access/statement-events.ts'
 import type { ActiveClient, ActivityHandler } from './activity-handler.ts'
@@ -29,20 +25,15 @@ import { handlePurgeRequest, isPurgeComplete } from './purge-handler.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { Uploads } from './quotas/uploads.ts'
 import { ReadHandler } from './read-handler.ts'
+import { BEGINS_WORK, RequestGate } from './request-gate.ts'
 import { requestCountOf } from './request-validation.ts'
-import { type Responder, ResponseStream } from './responder.ts'
+import { DONE, type Responder, ResponseStream } from './responder.ts'
 import { StatementAudit } from './statement-audit.ts'
 import { handleStatisticsRequest } from './statistics-handler.ts'
 import { StreamTransactions } from './stream-transactions.ts'
 import { TransactionHandler } from './transaction-handler.ts'
 import type { TransactionRegistry } from './transaction-registry.ts'
 import { WriteHandler } from './write-handler.ts'
-
-/**
- * Requests up to this size are limited only in number. Larger ones also count against the quota
- * `requestBytes`.
- */
-const SMALL_REQUEST_BYTES = 16 * 1024
 
 /**
  * The maximum number of unanswered requests for metrics or statistics on one stream. Such a request is tiny, but
@@ -75,8 +66,8 @@ export interface ClientConnectionOptions {
 }
 
 /**
- * A client stream after the handshake: decodes requests, authorizes them, and dispatches them to
- * handlers.
+ * A client stream after the handshake: decodes requests, and dispatches those that pass its
+ * {@link RequestGate} to handlers.
  */
 export class ClientConnection implements ActiveClient {
   readonly startedMs: number
@@ -85,7 +76,7 @@ export class ClientConnection implements ActiveClient {
   readonly #channel: Channel
   readonly #login: Login
   readonly #audit: AuditLog
-  readonly #statementAudit: StatementAudit
+  readonly #gate: RequestGate
   readonly #replica: Replica
   readonly #quotas: ClientQuotas
   readonly #metrics: RequestMetrics | undefined
@@ -137,7 +128,7 @@ export class ClientConnection implements ActiveClient {
     this.#replica = replica
     this.#quotas = quotas
     this.#metrics = metrics
-    this.#statementAudit = new StatementAudit({
+    const statementAudit = new StatementAudit({
       replica,
       login,
       events: statementEvents,
@@ -145,7 +136,7 @@ export class ClientConnection implements ActiveClient {
       findTransaction: (transaction) => this.#streamTransactions.open.get(transaction),
     })
     this.#responses = new ResponseStream({
-      observer: this.#statementAudit,
+      observer: statementAudit,
       confirmed,
       id,
       channel,
@@ -187,6 +178,17 @@ export class ClientConnection implements ActiveClient {
       metrics,
       (database, statement) => cascades.markStatement(login, database, statement),
     )
+    this.#gate = new RequestGate({
+      login,
+      audit,
+      statementAudit,
+      replica,
+      quotas,
+      responses: this.#responses,
+      streamTransactions: this.#streamTransactions,
+      transactions: this.#transactions,
+      dispatch: (request, responder) => this.#dispatch(request, responder),
+    })
     channel.onFrame((frame) => {
       this.#responses.tasks.schedule(() => this.#onFrame(frame), frame.length)
     })
@@ -298,16 +300,7 @@ export class ClientConnection implements ActiveClient {
       this.#followsPurges ||= request.body.value.followsPurges === true
     }
     this.#metrics?.onRequest(request.body, responder)
-    try {
-      this.#statementAudit.onRequest(responder)
-      this.#admitOfPrincipal(request, responder)
-      if (frame.length > SMALL_REQUEST_BYTES) this.#admitLarge(request, frame.length, responder)
-      // A leader that was paused may have been replaced, so it refuses no read without catching up.
-      const isCurrent = this.#replica.writes.term > 0 && !isRead(request)
-      this.#authorize(request, frame.length, responder, isCurrent)
-    } catch (cause) {
-      this.#refuse(request, responder, cause)
-    }
+    this.#gate.admit(request, frame.length, responder)
     this.#replica.wake()
   }
 
@@ -321,106 +314,6 @@ export class ClientConnection implements ActiveClient {
     if (!forwarded || (!forwardedFor && body.kind === 'status')) return
     forwarded.atMs = this.#replica.clock.wallMs()
     if (forwardedFor) forwarded.address = forwardedFor
-  }
-
-  #admitOfPrincipal({ body }: ClientRequest, { count, stream }: Responder): void {
-    // The quota already includes this request, so `count` is subtracted to check whether there was
-    // room for one more before it.
-    const refusal = this.#quotas.requests.refusal(stream, 1 - count)
-    if (refusal && (BEGINS_WORK.has(body.kind) || isWaitingStatus(body))) throw refusal
-  }
-
-  #admitLarge({ body }: ClientRequest, bytes: number, responder: Responder): void {
-    // Uploads in memory have their own quota. The chunk of a file counts until it is on disk.
-    if (body.kind === 'importChunk' && body.value.database === undefined) return
-    // A statement of the transaction that holds the write lock is always admitted, because the requests
-    // that fill the quota may be waiting for that transaction.
-    if (body.kind === 'step' && this.#transactions.isIdleWriter(body.value.transaction)) return
-    const { requestBytes } = this.#quotas
-    requestBytes.acquire(this.#responses, bytes)
-    responder.whenAnswered(() => requestBytes.release(this.#responses, bytes))
-  }
-
-  /**
-   * Dispatches the request if it is allowed. `isCurrent` says that this node has applied all
-   * acknowledged permission changes.
-   */
-  #authorize(
-    request: ClientRequest,
-    bytes: number,
-    responder: Responder,
-    isCurrent: boolean,
-  ): void {
-    const { state, raft, reads } = this.#replica
-    const { principal, hasEnded } = this.#login
-    const { body, timeoutMs } = request
-    if (this.#responses.requestsInFlight > STREAM_REQUESTS_MAX) throw tooManyRequests()
-    if (this.#responses.isClosed || hasEnded)
-      throw new QuorumliteError('CLOSED', 'the stream was closed')
-    // A spare refuses the requests of token holders, because it does not learn of revocations.
-    const spareRefusal = principal !== SECRET_HOLDER && this.#replica.membership.spare.refusal
-    if (spareRefusal) throw spareRefusal
-    const refusal = authorize(principal, body, state.sessions)
-    const isAct = isAdministrative(body)
-    // In two cases, the node catches up with the log and checks again. A follower may refuse a
-    // request only because it lacks a recent grant. A new leader may lack a revocation, and would
-    // queue the request and run it after applying that revocation.
-    const mustCatchUp =
-      !isCurrent &&
-      principal !== SECRET_HOLDER &&
-      (refusal !== undefined || (raft.role === 'leader' && (isAct || body.kind === 'write')))
-    if (mustCatchUp) {
-      const again = (): void => {
-        this.#authorize(request, bytes, responder, true)
-        this.#replica.wake()
-      }
-      const refuse = (cause: unknown): void => this.#refuse(request, responder, cause)
-      return reads.wait(LINEARIZABLE, timeoutMs, again, refuse, this.#responses.tasks.schedule)
-    }
-    if (refusal) throw refusal
-    if (isAct) this.#auditWhenAnswered(request, responder)
-    this.#attribute(body, bytes, responder)
-    this.#dispatch(request, responder)
-  }
-
-  /**
-   * Counts the request towards the usage of its database. For uploads and the statements of
-   * transactions, the handlers do that themselves.
-   */
-  #attribute({ kind, value }: ClientRequest['body'], bytes: number, responder: Responder): void {
-    if (kind === 'query' || kind === 'export')
-      this.#responses.attribute(responder, value.database, 'reads', bytes)
-    else if (kind === 'begin' || kind === 'fetchPages' || kind === 'pages' || kind === 'commits')
-      this.#responses.attribute(responder, value.database, undefined, bytes)
-    else if (kind === 'write' && value.operation.kind === 'execute')
-      this.#responses.attribute(responder, value.operation.value.database, 'writes', bytes)
-  }
-
-  #auditWhenAnswered(request: ClientRequest, responder: Responder): void {
-    // A stream of commits never ends, so it is audited when it begins instead of when it is
-    // answered.
-    if (request.body.kind === 'commits')
-      return this.#audit.recordRequest(this.#login, request, DONE)
-    const wasLeader = this.#replica.raft.role === 'leader'
-    responder.whenAnswered((response) => {
-      if (response && (wasLeader || !isRedirect(response)))
-        this.#audit.recordRequest(this.#login, request, response)
-    })
-  }
-
-  #refuse(request: ClientRequest, responder: Responder, cause: unknown): void {
-    const { body } = request
-    // If its COMMIT is refused for an expired session, the transaction is rolled back. Otherwise it
-    // would keep holding the write lock.
-    if (body.kind === 'commit' && (cause as QuorumliteError).code === 'SESSION_EXPIRED')
-      this.#streamTransactions.abandon(body.value.transaction)
-    if ((cause as QuorumliteError).code === 'PERMISSION_DENIED') {
-      this.#audit.recordRequest(this.#login, request, {
-        kind: 'failure',
-        value: errorToFailure(cause),
-      })
-    }
-    responder.fail(cause)
   }
 
   #dispatch(request: ClientRequest, responder: Responder): void {
@@ -553,39 +446,6 @@ export class ClientConnection implements ActiveClient {
   }
 }
 
-const DONE = { kind: 'done', value: { position: undefined } } as const
-
-/**
- * The kinds of request that begin new work. The other kinds may be needed to end that work, so they
- * are not refused when other clients have used up a quota.
- */
-const BEGINS_WORK: ReadonlySet<ClientRequest['body']['kind']> = new Set([
-  'write',
-  'query',
-  'export',
-  'fetchPages',
-  'pages',
-  'commits',
-  'begin',
-  'waitFor',
-  'listDatabases',
-  'listAccess',
-  'locate',
-  'exportAccess',
-])
-
-function isRead({ body: { kind, value } }: ClientRequest): boolean {
-  return kind === 'query' || kind === 'export' || (kind === 'begin' && value.readOnly)
-}
-
-/**
- * Whether this is a status request that may have to wait. A brief status that is answered at once
- * is the driver's probe, and is exempt from the principal's quota of requests.
- */
-function isWaitingStatus({ kind, value }: ClientRequest['body']): boolean {
-  return kind === 'status' && (!value.withoutDatabases || Boolean(value.waitForLeaderMs))
-}
-
 /** Requests that a node answers also while its pages are repaired. */
 const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'cancel',
@@ -605,8 +465,3 @@ const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'handOverVotes',
   'purgeNode',
 ])
-
-function tooManyRequests(): QuorumliteError {
-  const message = `${STREAM_REQUESTS_MAX} requests are already in flight on this stream`
-  return limitExceeded('TOO_MANY_REQUESTS', 'requestsPerStreamMax', message)
-}

@@ -14,7 +14,7 @@ import type { Respond } from '../replica/writes/pending-writes.ts'
 import type { UploadTarget } from './quotas/upload-disk.ts'
 import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey } from './request-validation.ts'
-import type { Responder } from './responder.ts'
+import { DONE, type Responder } from './responder.ts'
 
 const PROGRESS_INTERVAL_MS = 250
 /**
@@ -40,7 +40,7 @@ export class ImportHandler {
   append(chunk: ImportChunk, responder: Responder): void {
     const target = chunk.database === undefined ? undefined : this.#targetOf(chunk.database)
     if (target) this.#admit(target, chunk.offset + chunk.data.length)
-    const answer = (): void => responder.send({ kind: 'done', value: { position: undefined } })
+    const answer = (): void => responder.send(DONE)
     const written = this.#uploads.append(chunk, target)
     if (written) written.then(answer, (cause: unknown) => responder.fail(cause))
     else answer()

@@ -43,6 +43,9 @@ interface Listener {
   readonly call: AnswerListener
 }
 
+/** The response to a request that has no result. */
+export const DONE = { kind: 'done', value: { position: undefined } } as const
+
 const NO_LISTENERS: readonly Listener[] = []
 const NO_BYTES = new Uint8Array(0)
 

@@ -11,7 +11,7 @@ import type { Replica } from '../replica/replica.ts'
 import type { Principal } from '../replica/state-machine/access-table.ts'
 import { maySeeStatistics } from './access/authorization.ts'
 import { requireDatabase } from './request-validation.ts'
-import type { ResponseBody } from './responder.ts'
+import { DONE, type ResponseBody } from './responder.ts'
 
 type Body = Extract<
   ClientRequestBody,
@@ -52,7 +52,7 @@ export async function handleStatisticsRequest(
   const database = value.database === '' ? undefined : requireDatabase(state, value.database)
   if (kind === 'resetStatements') {
     await statements.reset(database)
-    return () => ({ kind: 'done', value: { position: undefined } })
+    return () => DONE
   }
   await statements.refresh()
   return () => {
