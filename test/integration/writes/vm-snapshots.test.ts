@@ -191,6 +191,8 @@ test('a client and its read replica follow a cluster whose machines were all res
   await cluster.clock.advance(3_000)
   for (const i of disks.keys()) await cluster.startNode(i)
   await cluster.run(insert(await connect({ timeoutMs: 60_000 }), 'kept'))
+  // Unlike a write, which may reach the leader by a redirect, this compares the reported terms.
+  await cluster.run(admin.waitForLeader())
   await cluster.run(replica.sync({ timeoutMs: 60_000 }))
   expect(replica.prepare('select v from t').all()).toEqual([{ v: 'kept' }])
   await expect(cluster.run(insert(admin, 'refused'))).rejects.toMatchObject(ROLLED_BACK)
