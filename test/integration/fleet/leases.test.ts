@@ -21,11 +21,10 @@ test('a follower that has stored a release does not read the old copy under its 
     if (typeof rows === 'string') return undefined
     return decodeRows(rows.cells, rows.rowCount, rows.columns)[0]![0]
   }
-  // The first reads make the follower ask for a lease.
-  while (!home.node(follower).server.replica.status().hasReadLease) {
-    await run(countLocally())
-    await world.clock.advance(50)
-  }
+  // The first reads get the calling thread a lease, after which it answers synchronously. The
+  // node's status is no proof of that, because the replica worker's own reads also take a lease.
+  while (reader.query('a', COUNT, 'linearizable') instanceof Promise) await world.clock.advance(50)
+  expect(await run(countLocally())).toBe(0)
 
   const moving = fleet.move('a', 'c2')
   const copyAt = (machine: number): string =>
