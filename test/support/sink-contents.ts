@@ -47,6 +47,9 @@ async function readSqlite(query: Query, isExact: boolean): Promise<Contents> {
       columns.flatMap(({ name: column }, i) => {
         const [type, value] = [row[`t${i}`] as string, row[`v${i}`] as string | number]
         if (type === 'null') return []
+        // In a numeric column, SQLite 3.55 stores this real as an integer, and earlier versions do not.
+        if (isExact && type === 'real' && value === -(2 ** 63))
+          return `${column.toLowerCase()}: integer ${BigInt(value)}`
         if (isExact || type === 'text' || type === 'blob')
           return `${column.toLowerCase()}: ${type} ${value}`
         return `${column.toLowerCase()}: ${numeric(type === 'real' ? Number(value) : BigInt(value))}`
