@@ -9,6 +9,7 @@ import {
   readFileSync,
   realpathSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs'
 import { join, relative } from 'node:path'
@@ -147,7 +148,12 @@ export class MutantWorkspace implements Disposable {
   }
 
   #write(file: string, source: string): void {
-    writeFileSync(join(this.#copy, file), source)
+    const path = join(this.#copy, file)
+    writeFileSync(path, source)
+    // tsc skips a source that is not newer than its last build. The kernel dates a write by a coarse
+    // clock, which can be behind the exact time that tsc has just recorded.
+    const later = new Date(Date.now() + 1_000)
+    utimesSync(path, later, later)
   }
 
   /** Returns the errors of the compiler, or an empty text. */
