@@ -135,6 +135,14 @@ describe('a local transaction', () => {
     'a rollback': (tx) => tx.rollback(),
     'an error of its function': () => Promise.reject(new Error('the note exists')),
   }
+  test.each(Object.keys(ENDS))('is verified by the leader before it reports %s', (end) =>
+    withLocalCluster(SCHEMA, async ({ db, forged }) => {
+      forged.set(BALANCE, 'select 7 as balance')
+      const peek = (tx: Transaction) => tx.query(BALANCE).then(() => ENDS[end]!(tx))
+      expect(await codeOf(db.transaction(peek))).toBe('TRANSACTION_LOST')
+    }),
+  )
+
   test.each(Object.keys(ENDS))(
     'that follows a refused one sees nothing of it, and reports %s',
     (end) =>

@@ -30,11 +30,6 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
       'isSeen || !this.#committed.isBehind',
       'isSeen || Boolean(this)',
     ],
-    '5: the end of a transaction without writes is not verified': [
-      MOVING,
-      'const loss = sent && (await',
-      "const loss = sent && how === 'rollback' ? void sent.catch(() => undefined) : sent && (await",
-    ],
     '7: a log runs again although its commit may have succeeded': [
       MOVING,
       "const sent = this.#endInGrant(how !== 'commit', deadline)",
@@ -56,6 +51,13 @@ export const LOCAL_TRANSACTION_MUTANTS: readonly Mutant[] = [
         MOVE,
         "typeof replayed !== 'number') {\n      tx.log = replayed",
         "typeof replayed !== 'number' || !loss) {",
+      ],
+    },
+    'is verified by the leader before it reports': {
+      '5: the end of a transaction without writes is not verified': [
+        MOVING,
+        'const loss = sent && (await',
+        "const loss = sent && how === 'rollback' ? void sent.catch(() => undefined) : sent && (await",
       ],
     },
     'when others have changed': {

@@ -21,5 +21,4 @@ export const RARE: ReadonlySet<string> = new Set([
   'a session read does not wait for its position',
   'only one of several coalesced writes is recorded',
   '2: a snapshot reads the changes of the open grant',
-  '5: the end of a transaction without writes is not verified',
 ])
