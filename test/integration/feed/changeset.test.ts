@@ -176,6 +176,19 @@ test.each([
   }),
 )
 
+// From 3.55, SQLite stores this real as an integer in a numeric column.
+test.for(['numeric', 'blob'])('a NULL key with the real -2^63 is deleted, as %s', (type) =>
+  run(async ({ db }) => {
+    const copies = await copiesOf(db, `create table t (k primary key, v ${type})`)
+    await db.execute('insert into t (v) values (-9223372036854775808), (-9223372036854775808.0)')
+    await copies.catchUp()
+    await db.execute("delete from t where typeof(v) = 'real'")
+    await copies.catchUp()
+    const types = 'select typeof(v) as type from t'
+    for (const copy of copies.all) expect(copy.prepare(types).all()).toEqual([{ type: 'integer' }])
+  }),
+)
+
 test('a conflict changes nothing, and a snapshot repairs the copy', () =>
   run(async ({ db }) => {
     const copies = await copiesOf(db, 'create table t (k integer primary key, v)')

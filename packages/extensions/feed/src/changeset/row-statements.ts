@@ -10,6 +10,9 @@ import { writableColumns } from './changeset-writer.ts'
 
 type Rowid = number | bigint | undefined
 
+/** In a numeric column, SQLite 3.55 stores this real as an integer, and earlier versions do not. */
+const REAL_OR_INTEGER = -(2 ** 63)
+
 /**
  * Returns the INSERT for a row. It sets the rowid only in a table without a primary key. In other
  * tables rowids are not preserved, because a changeset does not carry them.
@@ -29,12 +32,18 @@ export function deleteStatement(table: TableInfo, row: Row, rowid: Rowid): strin
   if (table.primaryKey.length === 0) return `delete from ${name} where ${id} = ${rowid};`
   // The conditions compare type and bytes, because IS alone takes 2 for 2.0, and 'a' for 'A' under
   // NOCASE. Of several equal rows, any one is deleted.
-  const conditions = writableColumns(table).map((it) => {
+  const columns = writableColumns(table)
+  const conditions = columns.map((it) => {
     const [column, value] = [quoteName(it), toLiteral(row[it]!)]
     if (row[it] === null) return `${column} is null`
+    if (row[it] === REAL_OR_INTEGER) return `${column} = ${value}`
     return `(${column} = ${value} collate binary and typeof(${column}) = typeof(${value}))`
   })
-  return `delete from ${name} where ${id} = (select ${id} from ${name} where ${conditions.join(' and ')});`
+  const realsFirst = columns
+    .filter((it) => row[it] === REAL_OR_INTEGER)
+    .map((it) => `typeof(${quoteName(it)}) <> 'real'`)
+  const order = realsFirst.length > 0 ? ` order by ${realsFirst.join(', ')}` : ''
+  return `delete from ${name} where ${id} = (select ${id} from ${name} where ${conditions.join(' and ')}${order});`
 }
 
 function toLiteral(value: SqlValue): string {
