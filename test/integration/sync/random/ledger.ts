@@ -39,7 +39,7 @@ export const SCHEMA: string = `
   create table wallet (id integer primary key, balance integer not null check (balance >= 0));
   create table booking (${BOOKING_COLUMNS});
   create table totals (booked, cancelled);
-  create table journal (position integer primary key, step text not null, side text not null);
+  create table journal (id integer primary key, position integer not null, step text not null, side text not null);
   create table hidden (value);
   insert into totals values (0, 0);
   ${TRIGGERS}`
@@ -62,6 +62,9 @@ export const OBSERVE: string = `json_object(
   'totals', json((select json_array(booked, cancelled) from totals)),
   'journal', json((select json_group_array(json_array(json(step), side)) from (select * from journal order by position))))`
 
+/** The position is the order of the commits. The generated key is not, because the server reserves it. */
+const RECORD = 'insert into journal (position, step, side) select count(*), ?, ? from journal'
+
 export const mutations = defineMutations({
   async step(tx: MutationTransaction, step: Step, { side, user, reject }: MutationContext) {
     if (user !== step.user) reject('this step has run for another user')
@@ -71,7 +74,7 @@ export const mutations = defineMutations({
     }
     const add = (id: number, sum: number): Promise<void> =>
       change('update wallet set balance = balance + ? where id = ?', sum, id)
-    await change('insert into journal (step, side) values (?, ?)', JSON.stringify(step), side)
+    await change(RECORD, JSON.stringify(step), side)
     if (kind === 'open')
       await change('insert or rollback into wallet (id, balance) values (?, 100)', wallet)
     if (kind === 'close') await change('delete from wallet where id = ?', wallet)
