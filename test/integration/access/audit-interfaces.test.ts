@@ -66,8 +66,10 @@ test('statements through the gateway and the shell are logged, and can be undone
   await http('/dump')
   await logged(/^select .* from .?customer\W*( |$)/i)
   await http('/db/backup')
-  await expect.poll(() => events.at(-1)).toMatchObject({ principal: 'support', action: 'export' })
-  for (const { address, message } of events.filter(({ principal }) => principal === 'support'))
+  // The archiver's events can come at any time.
+  const ofSupport = () => events.filter(({ principal }) => principal === 'support')
+  await expect.poll(() => ofSupport().at(-1)).toMatchObject({ action: 'export' })
+  for (const { address, message } of ofSupport())
     expect(address, message).toMatch(/^127\.0\.0\.1 via gateway/)
   await quorumlite('sql', '-c', ql.node.addresses[0]!, '--token', tokenFile, 'select 1 as shell')
   await logged(/as shell/)
