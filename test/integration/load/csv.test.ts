@@ -113,6 +113,8 @@ test.each([
   [['2027/1/5 9:05:01+0100'], {}, ['2027-01-05 09:05:01+01:00']],
   [['2027-01-05T09:05:01.123456Z'], {}, ['2027-01-05T09:05:01.123456Z']],
   [['TRUE', 'false'], { into: 'id, v boolean' }, [1, 0]],
+  [['t', 'f', '', 'true', '0'], { into: 'id, v boolean' }, [1, 0, null, 1, 0]],
+  [['t', 'f'], {}, ['t', 'f']],
   [['1.234', ''], { into: 'id, v text not null' }, ['1.234', '']],
 ])('%j with %j are converted', async (cells, options, expected) => {
   expect(await column(cells, options)).toEqual(expected)
@@ -144,6 +146,8 @@ test.each([
   ['a\n555.1234\n555.1230', {}, /^line 3 .*phone number.*--text "a"/],
   ['Betrag\n1,5\n2,75', {}, /^line 2 .*--decimal comma/],
   ['a\n12E3', { into: 'a integer' }, /^line 2 .*another value/],
+  ['a\nt\nmaybe', { into: 'a boolean' }, /^line 3 .*only true and false/],
+  ['a\nT\nT', { into: 'a integer' }, /^line 2 .*not a number/],
   ['a\n46047', { into: 'a date' }, /^line 2 .*day number/],
   ['', {}, /no header/],
   [gzipSync(CLEAN).subarray(0, -9), {}, /incomplete gzip/],

@@ -1,4 +1,4 @@
-// Chooses what the fields of a column are: numbers, dates, text, or each a type of its own.
+// Chooses what the fields of a column are: numbers, booleans, dates, text, or each a type of its own.
 
 import { type CellForm, DATE_FORMS, NULL_FORMS, NUMBER_FORMS } from './cell-form.ts'
 import { firstOf } from './conventions.ts'
@@ -7,7 +7,7 @@ import type { ColumnSurvey, Forms } from './survey.ts'
 import { howToRetype, kindOf, type TableColumn } from './target-table.ts'
 
 /** With `exact`, a field is text if it has quotes, and otherwise the value that it spells. */
-export type Reading = 'number' | 'date' | 'text' | 'exact'
+export type Reading = 'number' | 'boolean' | 'date' | 'text' | 'exact'
 
 export interface FileTraits {
   /** `given` by the option, or `evident` from the quotes in the file. */
@@ -66,6 +66,9 @@ export function chooseReading(
       traits.hasBareNumbers && !firstOf(survey.bare, NUMBER_FORMS) && survey.enclosed.size === 0
     return kind !== 'text' && !isMarkedAsText && isNumbers(survey, forms) ? 'number' : 'text'
   }
+  // PostgreSQL writes booleans as t and f. In other columns, these letters may mean anything.
+  if (/^bool/i.test(target!.type) && /^[tf]$/i.test(forms.get('text')?.text.trim() ?? ''))
+    return 'boolean'
   // Times are also stored as numbers.
   if (kind === 'date' && hasOnly(forms, EXACT_NUMBERS)) {
     if (/^\d{5}(?:\.|$)/.test(firstOf(forms, EXACT_NUMBERS)!.text))

@@ -60,6 +60,12 @@ export function numberConverter(forms: Forms, mark: DecimalMark, isWhole: boolea
   }
 }
 
+export const booleanConverter: Converter = (cell) => {
+  const text = cell.trim()
+  if (text === '' || looksLikeNull(text)) return null
+  return /^(?:t|true|1)$/i.test(text) ? 1 : /^(?:f|false|0)$/i.test(text) ? 0 : undefined
+}
+
 export function dateConverter(order: DateOrder): Converter {
   return (cell) => {
     const text = cell.trim()

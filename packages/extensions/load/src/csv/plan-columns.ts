@@ -3,6 +3,7 @@ import { NULL_FORMS, NUMBER_FORMS } from './cell-form.ts'
 import { allForms, chooseReading, type FileTraits, typeFor } from './column-reading.ts'
 import { dateOrderOf, decimalMarkOf, firstOf } from './conventions.ts'
 import {
+  booleanConverter,
   type Converter,
   dateConverter,
   exactConverter,
@@ -103,6 +104,8 @@ export function planColumns(
     }
     if (reading === 'text') return planned(textConverter(rules), rules)
     if (reading === 'exact') return planned(exactConverter(rules), rules)
+    if (reading === 'boolean')
+      return { ...planned(booleanConverter, null), remedy: 'it takes only true and false' }
     if (reading === 'date') {
       const order = dateOrderOf(name, forms, context)
       return planned(dateConverter(order), order)
