@@ -140,9 +140,11 @@ describe('at a terminal', () => {
     const first = await openShell()
     first.terminal.press('\x04')
     expect(await cluster.run(first.exit)).toBe(0)
-    const second = await openShell()
-    second.terminal.press('.quit\n')
-    expect(await cluster.run(second.exit)).toBe(0)
+    for (const command of ['.quit', '\\q']) {
+      const { terminal, exit } = await openShell()
+      terminal.press(`${command}\n`)
+      expect(await cluster.run(exit)).toBe(0)
+    }
   })
 
   test('the history is available in the next session', { tags: ['posix'] }, async () => {
@@ -359,6 +361,7 @@ describe('dot commands', () => {
       expect(help).toContain(name)
     }
     expect(await ask('.constructor')).toContain("unknown command '.constructor'")
+    expect(await ask('\\dt')).toContain("unknown command '\\dt'; enter '.help'")
     expect(await ask('.tables a b')).toContain('usage: .tables')
   })
 })

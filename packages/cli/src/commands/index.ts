@@ -30,7 +30,7 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly CommandEntry[]>> = {
     ['migrate', 'apply pending schema migrations', () => import('./data/migrate.ts')],
     [
       'load',
-      'import a database from an SQLite file, an SQL script or PostgreSQL',
+      'import an SQLite file, an SQL script, a CSV file or PostgreSQL',
       () => import('./data/load.ts'),
     ],
     ['export', 'export a database to an SQLite file', () => import('./data/export.ts')],

@@ -206,7 +206,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   },
 }
 
-const ALIASES: Readonly<Record<string, string>> = { '.exit': '.quit' }
+const ALIASES: Readonly<Record<string, string>> = { '.exit': '.quit', '\\q': '.quit' }
 
 const TABLES = `select name from sqlite_schema
   where type in ('table', 'view') and name not like 'sqlite\\_%' escape '\\' order by name`

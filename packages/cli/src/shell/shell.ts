@@ -121,7 +121,8 @@ class Shell {
    */
   async #runLine(line: string): Promise<boolean> {
     this.#lineNumber++
-    if (!this.#splitter.isPending && line.trimStart().startsWith('.')) {
+    // A command of psql has no semicolon, so as SQL it would swallow the following lines.
+    if (!this.#splitter.isPending && /^\s*[.\\]/.test(line)) {
       // The splitter counts lines, too.
       this.#splitter.push('\n')
       if (!(await this.#flush())) return false
