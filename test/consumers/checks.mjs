@@ -14,6 +14,7 @@ const TOOLS = {
   linters: 'publint@0.3.25 @arethetypeswrong/cli@0.18.5',
   next: 'next@16.5.3 react@19.3.1 react-dom@19.3.1',
   nest: '@nestjs/cli@12.0.15 @nestjs/common@12.7.2 @nestjs/core@12.7.0 @nestjs/typeorm@12.0.3 typeorm@1.1.4 reflect-metadata@0.2.2 rxjs@7.8.2',
+  npm: 'npm@12.2.3',
   nuxt: 'nuxt@4.8.0',
   openTelemetry: '@opentelemetry/api@1.10.0 @opentelemetry/auto-instrumentations-node@0.85.0',
   pm2: 'pm2@7.1.5',
@@ -133,7 +134,9 @@ export const CHECKS = {
 
   'pnpm-10': (project) => checkPnpm(project, TOOLS.pnpm10),
 
-  'git-npm': (project) => checkGitUrl(project, (url) => `npm install ${url}`),
+  'git-npm': (project) => checkGitUrlWithNpm(project, 'npm'),
+
+  'git-npm-12': (project) => checkGitUrlWithNpm(project, `npx --yes ${TOOLS.npm}`),
 
   'git-pnpm': (project) => checkGitUrlWithPnpm(project, TOOLS.pnpm),
 
@@ -332,6 +335,13 @@ function checkGitUrl(project, installCommand) {
   assert.equal(listFiles('node_modules/quorumlite'), listFiles('package'))
   for (const program of ['server', 'services', 'cluster']) works(project, `node ${program}.js`)
   assert.match(project.run('node_modules/.bin/quorumlite start --help'), /--bootstrap/)
+}
+
+function checkGitUrlWithNpm(project, npm) {
+  const { code } = blocksOf('docs/guides/install.md', 'From a git URL')[0]
+  checkGitUrl(project, (url) =>
+    code.replaceAll(/^npm/gm, npm).replace('git+file:///path/to/clone', url),
+  )
 }
 
 function checkGitUrlWithPnpm(project, pnpm) {
