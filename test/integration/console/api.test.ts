@@ -158,6 +158,16 @@ test('the cluster is described and measured, and a transaction is cancelled', as
   await expect(transaction.commit()).rejects.toMatchObject({ code: 'CANCELLED' })
 })
 
+test('a CSV file is loaded, and statements are listed and reset', async () => {
+  const file = new TextEncoder().encode('text\nloaded\n')
+  expect(await call(admin, 'POST /databases/main/csv?table=note', file)).toMatchObject({ rows: 1 })
+  expect(await notesOf('main')).toEqual([{ text: 'loaded' }])
+  const listed = async () => JSON.stringify(await call(admin, 'GET /statements?database=main'))
+  await expect.poll(listed).toContain('select * from note')
+  expect(await call(admin, 'DELETE /statements')).toEqual({ unanswered: [] })
+  expect(await listed()).not.toContain('select * from note')
+})
+
 test('only an administrator of all databases reaches the archive, and only that of its cluster', async () => {
   await using foreignNode = await serveNode()
   await createWithNote(foreignNode, 'foreign', 'of another cluster')
