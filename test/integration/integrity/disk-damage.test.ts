@@ -143,6 +143,25 @@ describe.each(['page', 'map block'] as const)('a damaged %s', (what) => {
   })
 })
 
+test('a transaction that meets known damage starts the repair if a peer has returned', async () => {
+  await start(3)
+  const victim = await cluster.awaitLeader()
+  const rest = others(victim)
+  for (const i of rest) cluster.crash(i)
+  await cluster.clock.advance(5_000)
+  flipOnDisk(diskOf(victim), PGNO)
+  const stale = { readFrom: cluster.node(victim).info.nodeId, consistency: 'stale' } as const
+  const read = () =>
+    codesOf(cluster.run(client.transaction((tx) => tx.query(SUM), { ...stale, readOnly: true })))
+  expect(await read()).toEqual(['STORAGE_DAMAGED'])
+  for (const i of rest) await cluster.launchNode(i)
+  await cluster.until(() => rest.every((i) => cluster.machines[i]!.node), 'the peers')
+  await cluster.clock.advance(300)
+  expect(eventsOf(victim, 'repaired')).toEqual([])
+  expect(await read()).toEqual(['TRANSACTION_LOST', 'DIVERGED'])
+  await untilRepaired(victim)
+})
+
 test('the scrubber has a page repaired that is not in memory', async () => {
   await start(3, { scrubBytesPerSecond: 1 << 20, scrubCycleMs: 0 })
   flipOnDisk(diskOf(0), PGNO)

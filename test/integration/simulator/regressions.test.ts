@@ -11,6 +11,8 @@ test.each([
   ['leases', [612_309_208]],
   // A stale read at a node that had not applied the schema yet was reported as a violation.
   ['full', [73_003, 795_835_972]],
+  // A restarted leader failed transactions on a damaged page, although its peers had connected.
+  ['full', [80_800_811]],
   // After a hung disk had recovered, the apply loop that had waited for it was called stalled.
   ['full', [301_377]],
   // An accepted snapshot was discarded after 30 s, while a write to the log still hung.

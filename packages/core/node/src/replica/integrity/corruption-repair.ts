@@ -145,7 +145,12 @@ export class Repair {
   onDamaged(pages: readonly PagePosition[], isReported = false): void {
     const added = pages.filter((page) => !this.isKnown(page))
     const hasRoom = this.#damaged.size < DAMAGED_PAGES_MAX
-    if (added.length === 0 || !hasRoom || !this.#isStarted || this.#isStopped) return
+    if (!this.#isStarted || this.#isStopped) return
+    if (added.length === 0 || !hasRoom) {
+      // A peer may have connected since the last check, as it does just after a restart.
+      if (this.#waiting && this.#mayRepair) this.#repairOrWait()
+      return
+    }
     for (const page of added) this.#damaged.set(keyOf(page), page)
     if (!isReported) this.reportDiskDamage(added)
     this.#repairOrWait()
@@ -200,22 +205,18 @@ export class Repair {
    * Starts the repair of the damaged pages if a peer may have them. Otherwise checks again later.
    */
   #repairOrWait(checkedIndex?: number): void {
-    const { databases, network, sql, clock, state } = this.#options
+    const { sql, clock } = this.#options
     this.#waiting?.timer.cancel()
     this.#waiting = undefined
     if (this.#damaged.size === 0 || this.#isStopped) return
     const why = this.#describe([...this.#damaged.values()])
-    const isServing = databases.state === 'serving' && !databases.corruption && !this.#isRunning
-    const hasPeer = this.#peers().some(
-      (nodeId) => network.isConnected(nodeId) && !state.members.get(nodeId)?.spare,
-    )
-    if (isServing && hasPeer && clock.nowMs() >= this.#retryAtMs) {
+    if (this.#mayRepair) {
       const failure = errorToFailure(new QuorumliteError('DIVERGED', why))
       sql.send({ kind: 'discardDatabases', failure })
       this.#stopServing(why)
       return this.#start()
     }
-    if (isServing && !hasPeer)
+    if (this.#isServing && !this.#hasPeer)
       this.#reportFailure(`${why}, and cannot be repaired because no peer is connected`)
     const timer = clock.setTimer(RETRY_MS, () => {
       this.#checkDamaged().catch((cause: unknown) => {
@@ -223,6 +224,22 @@ export class Repair {
       })
     })
     this.#waiting = { timer, checkedIndex }
+  }
+
+  get #mayRepair(): boolean {
+    return this.#isServing && this.#hasPeer && this.#options.clock.nowMs() >= this.#retryAtMs
+  }
+
+  get #isServing(): boolean {
+    const { databases } = this.#options
+    return databases.state === 'serving' && !databases.corruption && !this.#isRunning
+  }
+
+  get #hasPeer(): boolean {
+    const { network, state } = this.#options
+    return this.#peers().some(
+      (nodeId) => network.isConnected(nodeId) && !state.members.get(nodeId)?.spare,
+    )
   }
 
   /**
