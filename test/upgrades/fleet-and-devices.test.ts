@@ -24,6 +24,7 @@ const OLD = { main: commandLineOf(PREVIOUS) }
 const LONG = { timeout: 600_000 }
 const importOld = <T>(name: string, file: string): Promise<T> =>
   import(fileOf(PREVIOUS, name, file)) as Promise<T>
+const oldWire = await importOld<{ CLUSTER_VERSION: number }>('@quorumlite/wire', 'src/version.ts')
 
 async function upgrade(cluster: ProcessCluster, i: number): Promise<void> {
   await cluster.nodes[i]!.stop()
@@ -62,7 +63,8 @@ test.runIf(release)(
       // With nodes 0 to 2 upgraded, c1 is a version ahead of c2 until the last node follows.
       if (i % 3 === 2) await expectRaisedVersion(await fleet.cluster(i < 3 ? 'c1' : 'c2'))
       if (i < 2 || i === 5) await oldFleet.move('from-c1', i === 1 ? 'c1' : 'c2')
-      else await expect(oldFleet.move('from-c1', 'c2')).rejects.toThrow('lower cluster version')
+      else if (CLUSTER_VERSION > oldWire.CLUSTER_VERSION)
+        await expect(oldFleet.move('from-c1', 'c2')).rejects.toThrow('lower cluster version')
       if (i === 3) await oldFleet.move('from-c2', 'c1')
     }
     await fleet.move('from-c2', 'c2')

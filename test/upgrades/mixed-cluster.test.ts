@@ -174,13 +174,17 @@ test.runIf(release)(
     await replace(1, NEW)
     for (const leader of [2, 1]) {
       await lead(leader)
-      if (useFeature) await expect(useFeature()).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
+      if (HAS_NEW_VERSION && useFeature)
+        await expect(useFeature()).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
     }
     const status = await clusterOf(client).status({ timeoutMs: 60_000 })
     expect(status.nodes[1]!.status!.members).toEqual(status.nodes[2]!.status!.members)
     const { statements, unanswered } = await clusterOf(client).statements({ timeoutMs: 60_000 })
     expect(statements).not.toEqual([])
-    expect(unanswered).toMatchObject([{ nodeId: idOf(2), error: { code: 'UPGRADE_REQUIRED' } }])
+    // Statement statistics came with cluster version 7.
+    expect(unanswered).toMatchObject(
+      PREVIOUS_VERSION < 7 ? [{ nodeId: idOf(2), error: { code: 'UPGRADE_REQUIRED' } }] : [],
+    )
     if (HAS_NEW_VERSION)
       expect(describeStatus(status)).toContain(
         `node ${idOf(2)} is keeping the cluster version at ${CLUSTER_VERSION - 1}: it is running an older release`,

@@ -61,11 +61,14 @@ function build(commit: string, directory: string): void {
   run(directory, 'npm', 'run', '--silent', 'build', '--', '--filter=./packages/**')
 }
 
-/** The last release before the checked-out code. It uses no tags, because a clone may lack them. */
+/** The last release with other code than the checkout. It uses no tags, which a clone may lack. */
 function findPreviousRelease(): string {
-  const range = `${BASE_RELEASE}..${git('status', '--porcelain') ? 'HEAD' : 'HEAD^'}`
+  const range = `${BASE_RELEASE}..HEAD`
   const manifest = 'packages/quorumlite/package.json'
-  return git('log', '-1', '--format=%H', '-G^  "version":', range, '--', manifest) || BASE_RELEASE
+  const releases = git('log', '--format=%H', '-G^  "version":', range, '--', manifest).split('\n')
+  const hasOtherCode = (commit: string): boolean =>
+    git('diff', '--shortstat', commit, '--', 'packages') !== ''
+  return releases.filter(Boolean).find(hasOtherCode) ?? BASE_RELEASE
 }
 
 /** The path of a file in a package of a checkout, in whichever directory that release has it. */
