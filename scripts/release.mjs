@@ -23,6 +23,11 @@ if (!['clean', 'killed', 'fleet'].every(isRecorded)) {
     `Release ${series} has no recorded data directories. Build, run 'node test/upgrades/record-release.mjs . ${series}', and commit the files.`,
   )
 }
+if (!existsSync(`test/upgrades/archives/release-${series}.json`)) {
+  refuse(
+    `Release ${series} has no recorded backups. Build, run 'node test/upgrades/make-archives.mjs . ${series}', and commit the file.`,
+  )
+}
 
 run('npx', '--no-install', 'changeset', 'version')
 run('npm', 'pkg', 'set', `version=${version}`)

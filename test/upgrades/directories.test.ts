@@ -129,7 +129,7 @@ async function expectRecordedData(
   { client, node }: Quorumlite,
   { recording, peers }: { recording: Recording; peers: string[] },
 ) {
-  const { clusterId, members, databases, writes, cursor, token } = recording
+  const { clusterId, members, databases, writes, cursor, token, columnToken } = recording
   expect(await client.databases()).toMatchObject(databases)
   expect(await textsOf(client)).toEqual(NOTES)
   expect(await textsOf(client.database('copy'))).toEqual(NOTES.slice(0, 2))
@@ -146,6 +146,13 @@ async function expectRecordedData(
     await using shop = await connect({ addresses: peers, token, ...PATIENT })
     expect(await textsOf(shop)).toEqual(NOTES)
     await expect(textsOf(shop.database('copy'))).rejects.toMatchObject({
+      code: 'PERMISSION_DENIED',
+    })
+  }
+  if (columnToken) {
+    await using support = await connect({ addresses: peers, token: columnToken, ...PATIENT })
+    expect(await textsOf(support)).toEqual(NOTES)
+    await expect(support.query('select id from notes')).rejects.toMatchObject({
       code: 'PERMISSION_DENIED',
     })
   }

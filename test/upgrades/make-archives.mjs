@@ -1,8 +1,10 @@
 // Records in archives/ what a release stores outside its data directories: a one-time backup, a
 // continuous archive, an encrypted one, and the files of an offline device with queued mutations.
-// The keys and the token belong to no real cluster.
+// The keys and the tokens belong to no real cluster.
 //
-// Usage: node test/upgrades/make-archives.mjs BUILT_CHECKOUT
+// Usage: node test/upgrades/make-archives.mjs BUILT_CHECKOUT RELEASE
+//
+// RELEASE is a version without its patch number, such as 0.7.
 
 import assert from 'node:assert'
 import { execFileSync } from 'node:child_process'
@@ -14,12 +16,11 @@ import { brotliCompressSync } from 'node:zlib'
 import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { until } from '@quorumlite/harness/wait'
 
-assert(process.argv[2], 'the argument is a built checkout of the release')
-const checkout = resolve(process.argv[2])
+const [given, release] = process.argv.slice(2)
+assert(/^\d+\.\d+$/.test(release), 'the arguments are a built checkout and its release')
+const checkout = resolve(given)
 const require = createRequire(join(checkout, 'package.json'))
 const load = (name) => import(pathToFileURL(require.resolve(name)).href)
-const manifest = readFileSync(join(checkout, 'packages/quorumlite/package.json'), 'utf8')
-const release = JSON.parse(manifest).version.replace(/\.\d+$/, '')
 const isAtLeast = (first) => release.localeCompare(first, 'en', { numeric: true }) >= 0
 
 const { open } = await load('quorumlite')
@@ -37,6 +38,11 @@ await client.createDatabase('empty')
 await client.setSizeLimit(8 << 20, { database: 'copy' })
 await cluster.access.grant('shop', 'write', 'main')
 const { token } = await cluster.access.createToken('shop')
+let columnToken
+if (isAtLeast('0.8')) {
+  await cluster.access.grant('support', 'read', 'main', { table: 'notes', columns: ['text'] })
+  columnToken = (await cluster.access.createToken('support')).token
+}
 if (archive.archive) await until(async () => (await archivedIndex()) > 0, 'the first catalog')
 const earlier = await client.execute("insert into notes (text) values ('earlier')")
 const hasDevice = isAtLeast('0.4')
@@ -99,7 +105,8 @@ for (const name of readdirSync(root, { recursive: true, encoding: 'utf8' }).toSo
   const compressed = brotliCompressSync(readFileSync(join(root, name)))
   files[name] = compressed.toString('base64').match(/.{1,88}/g)
 }
-const recorded = { token, earlierIndex: earlier.position.index, files }
+const recorded = { token, columnToken, earlierIndex: earlier.position.index, files }
 const file = join(import.meta.dirname, `archives/release-${release}.json`)
 writeFileSync(file, `${JSON.stringify(recorded, null, 2)}\n`)
+execFileSync('npx', ['--no-install', 'oxfmt', file])
 for (const directory of [root, dataDir]) removeDirectory(directory)

@@ -113,6 +113,11 @@ async function recordCluster(root, secret, scenario) {
   await client.createDatabase('small')
   await client.database('small').batch(['create table t (v)', "insert into t values ('imported')"])
   await cluster.access?.grant('shop', 'write', 'main')
+  let columnToken
+  if (isAtLeast(8)) {
+    await cluster.access.grant('support', 'read', 'main', { table: 'notes', columns: ['text'] })
+    columnToken = (await cluster.access.createToken('support')).token
+  }
   let cursor
   if (feed) {
     await feed.enableChanges(client, { tables: ['notes'] })
@@ -177,6 +182,7 @@ async function recordCluster(root, secret, scenario) {
     writes: await handlesOf(indexes, leader.dataDir),
     cursor,
     token,
+    columnToken,
   }
 }
 

@@ -54,7 +54,7 @@ test.each([
 ])(
   'release %s: its %s archive restores in every way, and is not changed',
   async (release, kind) => {
-    const { root, token } = unpack(release)
+    const { root, token, columnToken } = unpack(release)
     const url = join(root, kind)
     const before = readdirSync(url, { recursive: true })
     const keys = kind === 'encrypted' ? { keys: { file: join(root, 'archive.keys') } } : {}
@@ -72,6 +72,15 @@ test.each([
     )
     await using shop = await connect({ addresses: node.addresses, token, timeoutMs: 120_000 })
     expect(await shop.query(SELECT)).toEqual(NOTES)
+    if (columnToken) {
+      await using support = await connect({
+        addresses: node.addresses,
+        token: columnToken,
+        timeoutMs: 120_000,
+      })
+      expect(await support.query('select text from notes')).toEqual(NOTES)
+      await expect(support.query(SELECT)).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
+    }
 
     await archive.restoreInto(client, 'main', { as: 'again' })
     expect(await client.database('again').query(SELECT)).toEqual(NOTES)

@@ -19,6 +19,8 @@ export interface Recording {
   readonly cursor?: string
   /** A token of the principal `shop`, from release 0.2 on. */
   readonly token?: string
+  /** A token that may only read the column `notes.text`, from release 0.8 on. */
+  readonly columnToken?: string
 }
 
 export const NOTES = ['in every checkpoint', 'in the log', 'acknowledged last']
