@@ -1,2 +1,2 @@
 /** The version of all quorumlite packages. `npm run release` sets it. */
-export const PRODUCT_VERSION = '0.7.0'
+export const PRODUCT_VERSION = '0.8.0'
