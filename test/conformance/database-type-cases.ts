@@ -18,12 +18,11 @@ export function testTypes(on: DatabaseHarness): void {
       expect(await db.query(halves, [2, real(2)])).toEqual(expected)
       expect(await db.transaction((tx) => tx.query(halves, [2, real(2)]))).toEqual(expected)
       await db.execute('update jar set note = :note', { note: real(2 ** 40) })
-      await db.executeMany('insert into jar (note) values (?)', [[real(0)], [0], [real(NaN)]])
+      await db.executeMany('insert into jar (note) values (?)', [[real(0)], [0]])
       expect(await db.query('select quote(note) from jar', [], { values: true })).toEqual([
         ['1099511627776.0'],
         ['0.0'],
         ['0'],
-        ['NULL'],
       ])
     })
 

@@ -39,7 +39,6 @@ describe('a scalar function', () => {
 
   test.each([
     ['undefined', 'NULL'],
-    ['NaN', 'NULL'],
     ['true', '1'],
     ['Object(2)', '2.0'],
     ['-(2n ** 63n)', '-9223372036854775808'],
@@ -47,6 +46,10 @@ describe('a scalar function', () => {
     ['Float32Array.of(2, 1).subarray(1)', "X'0000803F'"],
   ])('returns %s as %s', async (code, quoted) => {
     expect(await valueOf('quote(evaluate(?))', [code])).toBe(quoted)
+  })
+
+  test.each(['NaN', 'Object(NaN)'])('fails its statement if it returns %s', async (code) => {
+    await expect(valueOf('evaluate(?)', [code])).rejects.toThrow('returned NaN')
   })
 
   test('has the options of better-sqlite3, and serves REGEXP', async () => {

@@ -1,7 +1,9 @@
 // A device has another build of SQLite than the server. A statement has to give the same result on both.
 
 import { defineMutations, type SqlValue } from '@quorumlite/sync'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { numberedSelect, selectByName } from '../../support/numbered-parameters.ts'
 import { SEED } from '../../support/seed.ts'
 import { useSharedCluster } from '../../support/shared-cluster.ts'
 import { SyncService } from './sync-service.ts'
@@ -11,6 +13,9 @@ const run = useSharedCluster(SEED)
 const mutations = defineMutations({
   async add(tx, value: SqlValue) {
     await tx.execute('insert into t (v) values (?)', [value])
+  },
+  async addDifference(tx, [a, b]: [number, number]) {
+    await tx.execute('with n as (select $2 - $1) insert into t select * from n', [a, b])
   },
 })
 const SETUP = { schema: 'create table t (v)', tables: ['t'], mutations }
@@ -43,6 +48,21 @@ test('the math functions have the types and the values of the server', () =>
       })
       expect(rounded, call).toEqual([...expected])
     }
+  }))
+
+test('$N is the Nth element of an array, on a device and on the server', () =>
+  run(async (context) => {
+    await using service = await SyncService.start(context, SETUP)
+    const device = await service.device('ann')
+    for (const select of await fc.sample(numberedSelect, { seed: SEED, numRuns: 50 }))
+      expect(await device.query(select.sql, select.values)).toEqual(selectByName(select))
+    await expect(device.query('select $1, ?', [1, 2])).rejects.toThrow('cannot mix')
+    device.setOnline(false)
+    const { settled } = await device.mutate.addDifference([7, 50])
+    expect(await device.query('select v from t')).toEqual([{ v: 43 }])
+    device.setOnline(true)
+    await settled
+    expect(await service.db.query('select v from t')).toEqual([{ v: 43 }])
   }))
 
 test('a device has no function that the server lacks', () =>

@@ -240,7 +240,6 @@ export const PARAMETER_CORPUS: readonly (null | number | bigint | string | Uint8
   -1e-300,
   1.7976931348623157e308,
   Infinity,
-  NaN,
   '',
   'plain',
   'naïve ☃ 𝄞',

@@ -9,7 +9,7 @@ export {
   checkTransactionConflicts,
 } from './api/conflicting-options.ts'
 export { NEVER_SHED } from './connections/call-admission.ts'
-export { toRow, toRows } from './encoding/decode-result.ts'
+export { namesInSqliteOrder, toRow, toRows } from './encoding/decode-result.ts'
 export { encodeQuery } from './encoding/encode-statement.ts'
 export { connectEmbedded, connectWithHooks } from './connect.ts'
 export type { ResultMeter } from './gateway-hooks.ts'

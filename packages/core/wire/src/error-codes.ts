@@ -128,7 +128,7 @@ export const ERROR_CODES = {
   },
   INVALID_PARAMETER: {
     retryable: false,
-    hint: 'Pass exactly one value for each parameter in the statement. Each value must be null, a number, a bigint, a boolean, a string, a Uint8Array or a Float32Array.',
+    hint: 'Pass exactly one value for each parameter in the statement. Each value must be null, a number other than NaN, a bigint, a boolean, a string, a Uint8Array or a Float32Array.',
   },
   INTEGER_OUT_OF_RANGE: {
     retryable: false,

@@ -120,6 +120,7 @@ export {
   type SqlParameters,
   type SqlValue,
 } from './sql/sql-value.ts'
+export { inSqliteOrder, numbersToBind, orderParameters } from './sql/order-parameters.ts'
 export type * from './sql/local-connection.ts'
 export type * from './sql/page-cache.ts'
 export * from './sql/script-errors.ts'

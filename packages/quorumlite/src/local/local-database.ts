@@ -3,6 +3,7 @@ import { toRow } from '@quorumlite/client/internal'
 import { readError, type LocalDatabases } from '@quorumlite/node'
 import type { Connection, Statement } from '@quorumlite/sqlite'
 import {
+  orderParameters,
   QuorumliteError,
   type IntegerMode,
   type LogPosition,
@@ -240,7 +241,9 @@ class NodeLocalDatabase implements ConnectedLocalDatabase {
   openCursor(sql: string, params: SqlParameters): LocalCursor {
     const { integers } = this.integers
     const inSnapshot = this.#isInSnapshot ? this.#connection : undefined
-    return this.#run(sql, () => this.#cursors.open({ sql, params, integers, inSnapshot }))
+    return this.#run(sql, () =>
+      this.#cursors.open({ sql, params: orderParameters(sql, params), integers, inSnapshot }),
+    )
   }
 
   read<T>(sql: string, work: (connection: Connection) => T): T {
@@ -352,7 +355,7 @@ function allRows<T>(
   { integers }: NodeLocalDatabase,
 ): T[] {
   statement.observeRun()
-  const values = statement.all(params, integers)
+  const values = statement.all(orderParameters(statement.sql, params), integers)
   return toRows(values, statement)
 }
 
@@ -362,7 +365,7 @@ function firstRow<T>(
   { integers }: NodeLocalDatabase,
 ): T | undefined {
   statement.observeRun()
-  const values = statement.get(params, integers)
+  const values = statement.get(orderParameters(statement.sql, params), integers)
   return values && (toRow(statement.columns, values) as T)
 }
 

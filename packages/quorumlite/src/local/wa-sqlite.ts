@@ -1,6 +1,6 @@
 import { readError, type LocalDatabases } from '@quorumlite/node'
 import { createWaSqliteModule, type Connection, type WaSqliteModule } from '@quorumlite/sqlite'
-import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
+import { numbersToBind, QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import { isGone, snapshotGone } from './local-errors.ts'
 
 /**
@@ -71,6 +71,7 @@ export interface WaSqliteApi {
   /**
    * Binds a statement's parameters. Omitted parameters are NULL.
    *
+   * @throws QuorumliteError INVALID_PARAMETER
    * @example
    * sqlite3.bind_collection(statement, { ':state': 'new' })
    */
@@ -142,7 +143,7 @@ export interface WaSqliteApi {
   result(context: number, value: SqlValue): void
 }
 
-/** Parameters by position, or by name including its prefix: `{ ':id': 1 }`. */
+/** An array for `?` or `$1`, or parameters by name including its prefix: `{ ':id': 1 }`. */
 export type WaSqliteParameters = readonly SqlValue[] | Readonly<Record<string, SqlValue>>
 
 export interface WaSqliteConstants {
@@ -176,9 +177,28 @@ export async function openWaSqlite(
     assertReadable()
     return step(statement)
   }
+  adaptValues(sqlite3)
   const db = await sqlite3.open_v2(name)
   const close = (): void => module[Symbol.dispose]()
   return { sqlite3: sqlite3 as unknown as WaSqliteApi, db, SQLite, close, [Symbol.dispose]: close }
+}
+
+/** Makes wa-sqlite bind `$N` by its number and refuse NaN, like all other reads. */
+function adaptValues(sqlite3: SQLiteAPI): void {
+  const original = { ...sqlite3 }
+  const notNaN = (value: number, what: string): number => {
+    if (!Number.isNaN(value)) return value
+    throw new QuorumliteError('INVALID_PARAMETER', `${what} is NaN, which SQLite cannot store`)
+  }
+  sqlite3.bind_collection = (statement, params) => {
+    const numbers = numbersToBind(sqlite3.sql(statement), params as SqlValue[])
+    const ordered = numbers?.map((number) => (params as SqlValue[])[number - 1] ?? null)
+    return original.bind_collection(statement, ordered ?? params)
+  }
+  sqlite3.bind_double = (statement, position, value) =>
+    original.bind_double(statement, position, notNaN(value, 'a parameter'))
+  sqlite3.result_double = (context, value) =>
+    original.result_double(context, notNaN(value, 'the result of a function'))
 }
 
 /**

@@ -14,7 +14,8 @@ export const whole = () => oneOf(small(), small(), below(1000), 99, 2 ** 31 - 1,
 export const fraction = () => oneOf(0.5, -2.25, 0.1, below(10_000) / 100, 1e-7, random.next())
 export const number = () =>
   oneOf(whole(), whole(), fraction(), -0, 2 ** 31, 1e15, 2 ** 53 - 1, 2 ** 53, 2 ** 63, 1e300)
-export const notFinite = () => oneOf(Infinity, -Infinity, NaN)
+/** Without NaN, which better-sqlite3 stores as NULL and the adapters refuse. */
+export const notFinite = () => oneOf(Infinity, -Infinity)
 export const bigint = () =>
   oneOf(BigInt(small()), 2n ** 31n, 2n ** 53n - 1n, 2n ** 53n + 1n, 2n ** 63n - 1n, -(2n ** 63n))
 export const text = () =>

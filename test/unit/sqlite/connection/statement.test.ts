@@ -53,7 +53,6 @@ describe('values', () => {
     [1.5, 1.5, 'real'],
     [Number.MAX_VALUE, Number.MAX_VALUE, 'real'],
     [Infinity, Infinity, 'real'],
-    [NaN, null, 'null'],
     [2n ** 63n - 1n, 2n ** 63n - 1n, 'integer'],
     [-(2n ** 63n), -(2n ** 63n), 'integer'],
     [2n ** 53n, 2n ** 53n, 'integer'],

@@ -29,6 +29,7 @@ export interface StatementDescription {
   readonly columns: readonly ColumnDescription[]
   /**
    * The name of each parameter by position, with its prefix, such as `:id`; null for a plain `?`.
+   * `$2` is at the second position, wherever it stands in the statement.
    */
   readonly parameters: readonly (string | null)[]
   /** Whether the statement only reads, so that `query()` can run it. */

@@ -3,8 +3,8 @@ import type { SqlParameter, SqlParameters } from '@quorumlite/wire'
 export interface SqlStatement {
   readonly sql: string
   /**
-   * An array of positional parameters, or an object of named parameters. The `:`, `@` or `$` prefix
-   * is optional.
+   * An array for `?` or for `$1`, `$2` and so on, or an object for named parameters. The `:`, `@`
+   * or `$` prefix of a name is optional.
    */
   readonly params?: SqlParameters
 }

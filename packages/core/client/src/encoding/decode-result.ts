@@ -11,6 +11,8 @@ import {
   type IntegerMode,
   type LogPosition,
   malformed,
+  numberOfParameter,
+  PARAMETERS_MAX,
   QuorumliteError,
   type RecordedResult,
   sliceRows,
@@ -163,10 +165,32 @@ export function toDescription(
       table: table || null,
       column: column || null,
     })),
-    parameters: parameters.map((name) => name || null),
+    parameters: inArrayOrder(parameters.map((name) => name || null)),
     readOnly,
     ...(hasTables && { tables: tables === undefined ? null : fromTableList(tables) }),
   }
+}
+
+type ParameterNames = StatementDescription['parameters']
+
+const sqliteOrders = new WeakMap<ParameterNames, ParameterNames>()
+
+/** Returns the `parameters` of a description in SQLite's order, which libSQL's protocol uses. */
+export function namesInSqliteOrder(names: ParameterNames): ParameterNames {
+  return sqliteOrders.get(names) ?? names
+}
+
+/** Moves each `$N` to the position of its value, if an array can bind the statement. */
+function inArrayOrder(names: ParameterNames): ParameterNames {
+  const ordered: (string | null)[] = []
+  for (const name of names) {
+    const number = numberOfParameter(name ?? '')
+    if (number === undefined || number > PARAMETERS_MAX) return names
+    ordered[number - 1] ??= name
+  }
+  const filled = Array.from(ordered, (name) => name ?? null)
+  sqliteOrders.set(filled, names)
+  return filled
 }
 
 /**

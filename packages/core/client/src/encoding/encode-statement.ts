@@ -2,6 +2,7 @@ import {
   encodeParameters,
   INLINE_PARAMETERS_BYTES_MAX,
   NO_PARAMETERS,
+  numbersToBind,
   QuorumliteError,
   RESULT_BYTES_MAX,
   SQL_TEXT_BYTES_MAX,
@@ -65,7 +66,10 @@ export function encodeStatement(
     const message = `the SQL text exceeds ${SQL_TEXT_BYTES_MAX} bytes`
     throw limitExceeded('INVALID_ARGUMENT', 'sqlTextBytesMax', message)
   }
-  const parameters = given === undefined ? NO_PARAMETERS : encodeParameters(given, checkBytes)
+  const parameters =
+    given === undefined
+      ? NO_PARAMETERS
+      : encodeParameters(given, checkBytes, numbersToBind(sql, given))
   return columnTypes === true ? { sql, parameters, columnTypes } : { sql, parameters }
 }
 

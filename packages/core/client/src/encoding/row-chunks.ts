@@ -1,5 +1,6 @@
 import {
   type EncodedParameters,
+  numbersToBind,
   ParameterRows,
   QuorumliteError,
   type SqlParameter,
@@ -23,11 +24,12 @@ export interface RowChunk {
  * @throws QuorumliteError INVALID_ARGUMENT, INVALID_PARAMETER, INTEGER_OUT_OF_RANGE
  */
 export async function* rowChunks(
+  sql: string,
   rows: RowSource,
   rowsMax: number,
   checkBytes: (bytes: number) => void,
 ): AsyncGenerator<RowChunk> {
-  const encoder = new ChunkEncoder(rowsMax, checkBytes)
+  const encoder = new ChunkEncoder(sql, rowsMax, checkBytes)
   const isObject = typeof rows === 'object' && rows !== null
   // `for await` could read synchronous iterables too, but the promise that it creates for each row
   // takes longer than encoding the row.
@@ -51,6 +53,7 @@ export function rowError(error: QuorumliteError, rowIndex: number): QuorumliteEr
 }
 
 class ChunkEncoder {
+  readonly #sql: string
   readonly #rowsMax: number
   readonly #checkBytes: (bytes: number) => void
   /**
@@ -61,7 +64,8 @@ class ChunkEncoder {
   #start = 0
   #end = 0
 
-  constructor(rowsMax: number, checkBytes: (bytes: number) => void) {
+  constructor(sql: string, rowsMax: number, checkBytes: (bytes: number) => void) {
+    this.#sql = sql
     this.#checkBytes = checkBytes
     this.#rowsMax = rowsMax
   }
@@ -76,8 +80,9 @@ class ChunkEncoder {
         })
       }
       this.#names ??= Array.isArray(row) ? [] : Object.keys(row)
-      this.#rows ??= new ParameterRows(this.#names)
-      this.#rows.add(valuesOf(row, this.#names), this.#checkBytes)
+      const values = valuesOf(row, this.#names)
+      this.#rows ??= new ParameterRows(this.#names, numbersToBind(this.#sql, row))
+      this.#rows.add(values, this.#checkBytes)
     } catch (error) {
       throw error instanceof QuorumliteError ? rowError(error, this.#end) : error
     }

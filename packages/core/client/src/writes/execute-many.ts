@@ -29,7 +29,7 @@ export async function executeMany(
   checkCallOptions(options)
   const { sql } = encodeStatement({ sql: text })
   let total: ExecuteManyResult = { rowCount: 0, changes: 0, position: undefined }
-  for await (const chunks of commitsOf(rows, options, checkBytes)) {
+  for await (const chunks of commitsOf(sql, rows, options, checkBytes)) {
     const statements = chunks.map(({ parameters }) => ({ sql, parameters }))
     const results = await executeBatch(statements).catch((error: unknown) => {
       throw locate(error, chunks)
@@ -46,6 +46,7 @@ export async function executeMany(
 
 /** Groups the rows into commits, and yields the chunks of each commit. */
 async function* commitsOf(
+  sql: string,
   rows: RowSource,
   { commit = 'all', chunkRows = BULK_CHUNK_ROWS, signal }: ExecuteManyOptions,
   checkBytes: (bytes: number) => void,
@@ -55,7 +56,7 @@ async function* commitsOf(
   // A commit above the fixed limit has an error of its own.
   const checkChunk = (more: number): void =>
     checkBytes(Math.min(bytes + more, UPLOADED_BATCH_BYTES_MAX))
-  for await (const chunk of rowChunks(rows, chunkRows, checkChunk)) {
+  for await (const chunk of rowChunks(sql, rows, chunkRows, checkChunk)) {
     if (signal?.aborted) {
       const message = 'executeMany was aborted before its next commit'
       throw new WriteError('ABORTED', 'not-executed', message, { cause: signal.reason })

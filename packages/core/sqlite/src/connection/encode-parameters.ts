@@ -28,10 +28,14 @@ export interface EncodedParameters {
   readonly bytes: number
 }
 
-/** Throws ParameterError for a value that SQLite has no type for. */
+/** Returns how an error refers to the parameter at an index. */
+type Naming = (index: number) => string
+
+/** Throws ParameterError for a value that SQLite has no type for, and for NaN. */
 export function encodeParameters(
   heap: Heap,
   parameters: readonly SqlParameter[],
+  naming: Naming,
 ): EncodedParameters {
   const address = heap.scratch(encodedBytesMax(parameters))
   const { i32 } = heap
@@ -39,15 +43,15 @@ export function encodeParameters(
   i32[word++] = parameters.length
   for (let index = 0; index < parameters.length; index++) {
     const value = parameters[index]
-    if (typeof value === 'number') word = writeNumber(heap, word, value)
-    else if (typeof value === 'string') word = writeText(heap, word, value, index)
+    if (typeof value === 'number') word = writeNumber(heap, word, notNaN(value, naming, index))
+    else if (typeof value === 'string') word = writeText(heap, word, value, naming, index)
     else if (value === null) i32[word++] = CELL_NULL
-    else if (typeof value === 'bigint') word = writeBigint(heap, word, value, index)
+    else if (typeof value === 'bigint') word = writeBigint(heap, word, value, naming, index)
     else if (typeof value === 'boolean') word = writeNumber(heap, word, value ? 1 : 0)
-    else if (isBlob(value)) word = writeBlob(heap, word, value, index)
+    else if (isBlob(value)) word = writeBlob(heap, word, value, naming, index)
     else if (isNumberObject(value))
-      word = writeDouble(heap, word, Number.prototype.valueOf.call(value))
-    else throw unsupported(value, index)
+      word = writeDouble(heap, word, notNaN(Number.prototype.valueOf.call(value), naming, index))
+    else throw unsupported(value, naming, index)
   }
   return { address, bytes: ((word << 2) >>> 0) - address }
 }
@@ -165,6 +169,15 @@ function writeHalves(heap: Heap, word: number): number {
   return word + 2
 }
 
+/** SQLite would turn NaN into NULL. */
+function notNaN(value: number, naming: Naming, index: number): number {
+  if (!Number.isNaN(value)) return value
+  throw new ParameterError(
+    'INVALID_PARAMETER',
+    `${naming(index)} is NaN, which SQLite cannot store`,
+  )
+}
+
 function writeNumber(heap: Heap, word: number, value: number): number {
   const { i32 } = heap
   if ((value | 0) === value) {
@@ -187,11 +200,17 @@ function writeDouble(heap: Heap, word: number, value: number): number {
   return writeHalves(heap, word + 1)
 }
 
-function writeBigint(heap: Heap, word: number, value: bigint, index: number): number {
+function writeBigint(
+  heap: Heap,
+  word: number,
+  value: bigint,
+  naming: Naming,
+  index: number,
+): number {
   if (BigInt.asIntN(64, value) !== value) {
     throw new ParameterError(
       'INTEGER_OUT_OF_RANGE',
-      `parameter ${index + 1} is out of range for a 64-bit integer: ${value}`,
+      `${naming(index)} is out of range for a 64-bit integer: ${value}`,
     )
   }
   heap.i32[word] = CELL_INT64
@@ -202,7 +221,7 @@ function writeBigint(heap: Heap, word: number, value: bigint, index: number): nu
 /** Up to this length, a loop over ASCII characters is faster than Buffer.write. */
 const SHORT_TEXT_UNITS = 48
 
-function writeText(heap: Heap, word: number, value: string, index: number): number {
+function writeText(heap: Heap, word: number, value: string, naming: Naming, index: number): number {
   const units = value.length
   const start = ((word + 1) << 2) >>> 0
   let bytes = 0
@@ -215,7 +234,7 @@ function writeText(heap: Heap, word: number, value: string, index: number): numb
     }
   }
   if (bytes < units) bytes = heap.text.write(value, start, 'utf8')
-  return endCell(heap, word, CELL_TEXT, bytes, index)
+  return endCell(heap, word, CELL_TEXT, bytes, naming, index)
 }
 
 /** Whether a value is stored as a blob. */
@@ -234,14 +253,15 @@ function writeBlob(
   heap: Heap,
   word: number,
   value: Uint8Array | Float32Array,
+  naming: Naming,
   index: number,
 ): number {
   if (value.length === 0 && isDetached(value)) {
-    const why = `parameter ${index + 1} is a detached (transferred) ${value[Symbol.toStringTag]}, which cannot be bound`
+    const why = `${naming(index)} is a detached (transferred) ${value[Symbol.toStringTag]}, which cannot be bound`
     throw new ParameterError('INVALID_PARAMETER', why)
   }
   heap.u8.set(bytesOf(value), ((word + 1) << 2) >>> 0)
-  return endCell(heap, word, CELL_BLOB, value.byteLength, index)
+  return endCell(heap, word, CELL_BLOB, value.byteLength, naming, index)
 }
 
 /**
@@ -252,9 +272,16 @@ function isDetached({ buffer }: ArrayBufferView): boolean {
   return 'detached' in buffer && buffer.detached
 }
 
-function endCell(heap: Heap, word: number, type: number, bytes: number, index: number): number {
+function endCell(
+  heap: Heap,
+  word: number,
+  type: number,
+  bytes: number,
+  naming: Naming,
+  index: number,
+): number {
   if (bytes > CELL_BYTES_MAX) {
-    throw new SqliteError(`parameter ${index + 1} is too large: ${bytes} bytes`, {
+    throw new SqliteError(`${naming(index)} is too large: ${bytes} bytes`, {
       code: SQLITE_TOOBIG,
     })
   }
@@ -262,11 +289,11 @@ function endCell(heap: Heap, word: number, type: number, bytes: number, index: n
   return word + 1 + ((bytes + 3) >>> 2)
 }
 
-function unsupported(value: unknown, index: number): ParameterError {
+function unsupported(value: unknown, naming: Naming, index: number): ParameterError {
   const type = typeof value === 'object' ? (value?.constructor.name ?? 'object') : typeof value
   return new ParameterError(
     'INVALID_PARAMETER',
-    `parameter ${index + 1} has unsupported type ${type}: expected null, number, bigint, string, boolean, Uint8Array or Float32Array`,
+    `${naming(index)} has unsupported type ${type}: expected null, number, bigint, string, boolean, Uint8Array or Float32Array`,
   )
 }
 

@@ -95,6 +95,8 @@ export class WasmStatement implements Statement {
   #columnsCompilation = 0
   #parameterNames: readonly (string | undefined)[] | undefined
   readonly #columnName = (column: number): string => this.columns[column] ?? String(column + 1)
+  readonly #parameterName = (index: number): string =>
+    `parameter ${this.parameterNames[index] ?? index + 1}`
 
   constructor(connection: StatementConnection, pointer: Pointer, sql: string, kind: StatementKind) {
     this.#connection = connection
@@ -363,7 +365,7 @@ export class WasmStatement implements Statement {
       ? [...parameters]
       : orderByName(new Map(Object.entries(parameters)), this.parameterNames)
     if (ordered.length !== this.parameterCount) throw this.#wrongCount(ordered.length)
-    return encodeParameters(this.#runtime.heap, ordered)
+    return encodeParameters(this.#runtime.heap, ordered, this.#parameterName)
   }
 
   #parametersOrBound(parameters: SqlParameters | undefined): EncodedParameters {

@@ -62,14 +62,14 @@ export function writeResult(runtime: Runtime, context: Pointer, value: unknown):
   if (typeof value === 'number') {
     if ((value | 0) === value) return exports.sqlite3_result_int(context, value)
     if (Number.isSafeInteger(value)) return exports.sqlite3_result_int64(context, BigInt(value))
-    return exports.sqlite3_result_double(context, value)
+    return exports.sqlite3_result_double(context, notNaN(value))
   }
   if (typeof value === 'bigint') {
     if (BigInt.asIntN(64, value) === value) return exports.sqlite3_result_int64(context, value)
     throw new CallFailure('returned a bigint that is out of range for a 64-bit integer')
   }
   if (isNumberObject(value))
-    return exports.sqlite3_result_double(context, Number.prototype.valueOf.call(value))
+    return exports.sqlite3_result_double(context, notNaN(Number.prototype.valueOf.call(value)))
   if (typeof value !== 'string' && !isBlob(value)) {
     const type = Object.prototype.toString.call(value).slice('[object '.length, -1)
     throw new CallFailure(
@@ -85,6 +85,12 @@ export function writeResult(runtime: Runtime, context: Pointer, value: unknown):
   const free = exports.getSqliteFree()
   if (typeof value === 'string') exports.sqlite3_result_text(context, address, bytes, free)
   else exports.sqlite3_result_blob(context, address, bytes, free)
+}
+
+/** SQLite would turn NaN into NULL. */
+function notNaN(value: number): number {
+  if (!Number.isNaN(value)) return value
+  throw new CallFailure('returned NaN, which SQLite cannot store: return null for a missing value')
 }
 
 export function writeError(runtime: Runtime, context: Pointer, message: string): void {

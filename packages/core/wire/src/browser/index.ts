@@ -1,6 +1,7 @@
 // The entry point for code that also runs in a browser. It imports nothing from Node or from the
 // rest of this package.
 
+export * from './array-binder.ts'
 export { CONSTRAINT_CODES } from './constraint-codes.ts'
 export { type CsvFormat, type CsvOptions, CsvWriter, isQuotedWhenExact } from './csv-writer.ts'
 export { looksLikeNull, removeApostrophes } from './spreadsheet-text.ts'

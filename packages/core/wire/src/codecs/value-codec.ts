@@ -7,9 +7,11 @@
 import assert from 'node:assert'
 import { isFloat32Array, isNumberObject, isUint8Array } from 'node:util/types'
 import type { Parameters } from '../../generated/messages.js'
+import { orderByNumbers, type ParameterNumbers } from '../browser/array-binder.ts'
 import { malformed, QuorumliteError } from '../errors.ts'
 import { limitExceeded } from '../limit-errors.ts'
 import { PARAMETERS_MAX, UPLOADED_BATCH_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts'
+import { invalidParameters } from '../sql/order-parameters.ts'
 import {
   describeType,
   type IntegerMode,
@@ -45,11 +47,12 @@ export const NO_PARAMETERS: EncodedParameters = Object.freeze({
 })
 
 /**
- * Encodes parameters. Safe integers are sent as integers, other numbers as doubles. NaN becomes
- * NULL in SQLite. Throws INVALID_PARAMETER, INTEGER_OUT_OF_RANGE or INVALID_ARGUMENT (too many, too
- * large), naming the parameter.
+ * Encodes parameters. Safe integers are sent as integers, other numbers as doubles. Throws
+ * INVALID_PARAMETER, INTEGER_OUT_OF_RANGE or INVALID_ARGUMENT (too many, too large), naming the
+ * parameter.
  *
  * @param checkBytes throws if the encoded size is too large, before anything is copied
+ * @param numbers the result of `numbersToBind`
  * @example
  * encodeParameters([1, 'one', null])
  * encodeParameters({ id: 1, name: 'one' })
@@ -57,6 +60,7 @@ export const NO_PARAMETERS: EncodedParameters = Object.freeze({
 export function encodeParameters(
   parameters: SqlParameters,
   checkBytes: (bytes: number) => void = checkBatchBytes,
+  numbers?: ParameterNumbers,
 ): EncodedParameters {
   if (typeof parameters !== 'object' || parameters === null) {
     throw new QuorumliteError(
@@ -69,8 +73,9 @@ export function encodeParameters(
   }
   if (isPositional(parameters)) {
     if (parameters.length === 0) return NO_PARAMETERS
+    const values = numbers ? orderByNumbers(numbers, parameters, invalidParameters) : parameters
     return {
-      cells: encodeCounted(parameters, nameByPosition, checkBytes),
+      cells: encodeCounted(values, nameByNumber(numbers), checkBytes),
       names: NO_PARAMETERS.names,
     }
   }
@@ -102,14 +107,19 @@ export function checkBatchBytes(bytes: number): void {
 /** Encodes rows of parameters into one buffer, for a statement that runs once for each. */
 export class ParameterRows {
   readonly #names: readonly string[]
+  readonly #numbers: ParameterNumbers | undefined
   readonly #naming: Naming
   #buffer = Buffer.alloc(4096)
   #bytes = 0
 
-  /** @param names one for each value of a row, or none for positional parameters */
-  constructor(names: readonly string[]) {
+  /**
+   * @param names one for each value of a row, or none for positional parameters
+   * @param numbers the result of `numbersToBind`
+   */
+  constructor(names: readonly string[], numbers?: ParameterNumbers) {
     this.#names = names
-    this.#naming = names.length === 0 ? nameByPosition : (i) => `parameter '${names[i]}'`
+    this.#numbers = numbers
+    this.#naming = names.length === 0 ? nameByNumber(numbers) : (i) => `parameter '${names[i]}'`
   }
 
   get bytes(): number {
@@ -117,7 +127,8 @@ export class ParameterRows {
   }
 
   /** Appends one row. It throws the same errors as `encodeParameters`. */
-  add(values: readonly SqlParameter[], checkBytes?: (bytes: number) => void): void {
+  add(row: readonly SqlParameter[], checkBytes?: (bytes: number) => void): void {
+    const values = this.#numbers ? orderByNumbers(this.#numbers, row, invalidParameters) : row
     const end = this.#bytes + COUNT_BYTES + cellsBytes(values, this.#naming)
     checkBatchBytes(end)
     checkBytes?.(end)
@@ -255,6 +266,10 @@ type Naming = (position: number) => string
 
 const nameByPosition: Naming = (i) => `parameter ${i + 1}`
 
+function nameByNumber(numbers: ParameterNumbers | undefined): Naming {
+  return numbers ? (i) => `parameter ${numbers[i]}` : nameByPosition
+}
+
 function isPositional(parameters: SqlParameters): parameters is readonly SqlParameter[] {
   return Array.isArray(parameters)
 }
@@ -294,7 +309,7 @@ function cellsBytes(values: readonly SqlParameter[], naming: Naming): number {
 function payloadBytes(value: unknown, naming: Naming, i: number): number {
   switch (typeof value) {
     case 'number':
-      return (value | 0) === value ? 4 : 8
+      return (value | 0) === value ? 4 : doubleBytes(value, naming, i)
     case 'bigint':
       if (value < INT64_MIN || value > INT64_MAX) {
         throw new QuorumliteError(
@@ -319,12 +334,18 @@ function payloadBytes(value: unknown, naming: Naming, i: number): number {
         }
         return padded(checkLength(value.byteLength, naming, i))
       }
-      if (isNumberObject(value)) return 8
+      if (isNumberObject(value)) return doubleBytes(value.valueOf(), naming, i)
       throw new QuorumliteError(
         'INVALID_PARAMETER',
         `${naming(i)} is ${describeType(value)}, which cannot be bound`,
       )
   }
+}
+
+/** SQLite would turn NaN into NULL. */
+function doubleBytes(value: number, naming: Naming, i: number): number {
+  if (!Number.isNaN(value)) return 8
+  throw invalidParameters(`${naming(i)} is NaN, which SQLite cannot store`)
 }
 
 /**

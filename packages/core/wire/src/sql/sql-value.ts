@@ -32,11 +32,15 @@ export function real(value: number): Real {
 
 /**
  * A value that can be bound to a parameter. Booleans are stored as 1 or 0. A Float32Array is stored
- * as a blob of its raw bytes, which is the format that the vector functions expect.
+ * as a blob of its raw bytes, which is the format that the vector functions expect. NaN is
+ * refused.
  */
 export type SqlParameter = SqlValue | boolean | Real | Float32Array
 
-/** Positional or named parameters. The `:`, `@` or `$` prefix of a name is optional. */
+/**
+ * An array for `?` or for `$1`, `$2` and so on, or an object for named parameters. The `:`, `@` or
+ * `$` prefix of a name is optional.
+ */
 export type SqlParameters = readonly SqlParameter[] | Readonly<Record<string, SqlParameter>>
 
 /**

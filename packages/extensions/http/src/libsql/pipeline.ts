@@ -1,4 +1,4 @@
-import type { ParsedSql } from '@quorumlite/client/internal'
+import { namesInSqliteOrder, type ParsedSql } from '@quorumlite/client/internal'
 import { firstWord } from '@quorumlite/wire'
 import { gone, type Steps } from '../exchange/exchange.ts'
 import { badRequest, endsClient, HttpError, type SqlError } from '../exchange/http-error.ts'
@@ -180,7 +180,7 @@ export class Pipeline {
     const columnTypes = columns.map(({ type }) => type)
     scope.keep({ columns: names, columnTypes, rows: [[...parameters]] })
     const cols = encodeColumns(names, columnTypes)
-    const params = JSON.stringify(parameters.map((name) => ({ name })))
+    const params = JSON.stringify(namesInSqliteOrder(parameters).map((name) => ({ name })))
     const isExplain = firstWord(parsed.sql) === 'explain'
     return `{"params":${params},"cols":${cols},"is_explain":${isExplain},"is_readonly":${readOnly}}`
   }

@@ -1,5 +1,5 @@
 import type { ParsedSql } from '@quorumlite/client/internal'
-import { PARAMETERS_MAX } from '@quorumlite/wire'
+import { inSqliteOrder, PARAMETERS_MAX } from '@quorumlite/wire'
 import type { Steps } from '../exchange/exchange.ts'
 import { HttpError } from '../exchange/http-error.ts'
 import { keyBytes } from '../json/parse-json.ts'
@@ -92,7 +92,9 @@ export class Stream {
     if (named?.length) scope.exchange.hold(named.reduce((sum, { name }) => sum + keyBytes(name), 0))
     const params = named?.length
       ? Object.fromEntries(named.map(({ name, value }) => [name, value]))
-      : (args ?? undefined)
+      : args
+        ? inSqliteOrder(args)
+        : undefined
     const problem =
       args?.length && named?.length
         ? invalid('ARGS_BOTH_POSITIONAL_AND_NAMED', 'cannot mix positional and named arguments')

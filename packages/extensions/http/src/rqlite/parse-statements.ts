@@ -4,6 +4,7 @@ import { isNumberObject } from 'node:util/types'
 import type { ParsedSql, SessionStatement } from '@quorumlite/client/internal'
 import {
   DECODED_BYTES,
+  inSqliteOrder,
   PARAMETERS_MAX,
   real,
   type Real,
@@ -47,7 +48,7 @@ export function* parseStatements(
     const sql = values[0]
     if (typeof sql !== 'string')
       throw badRequest(`statement ${index} is missing its SQL string`, SHAPE)
-    const params = toParameters(values.slice(1), scope.exchange, hexStrings)
+    const params = inSqliteOrder(toParameters(values.slice(1), scope.exchange, hexStrings))
     work += sql === last?.sql && values.every(isScalar) ? values.length : VALUES_PER_STEP
     if (sql !== last?.sql) last = { sql, parsed: yield* parseSqlInSteps(sql) }
     // The statement replaces its item of the body, so the memory charged for the item covers it.

@@ -9,7 +9,7 @@ import { systemClock } from '@quorumlite/runtime'
 import type { SqlParameters } from '@quorumlite/wire'
 import { Connection, type Target } from '../connection.ts'
 import { sqlite3Error, toSqlite3Error } from '../native-errors.ts'
-import { type Bound, toBound, toPositional } from './parameters.ts'
+import { type Bound, toBound, toOrmParameters, toSqlite3Parameters } from './parameters.ts'
 
 type ErrorCallback = (this: object, error: Error) => void
 
@@ -147,7 +147,8 @@ export class EmulatedDatabase {
       const isCut = isPrepared && this.#target?.emulatesSqlite3 && parsed.kind === 'script'
       const statement = isCut ? parseScript(parsed.sql)[0]! : parsed
       const { sql, kind } = statement
-      const params: SqlParameters = kind === 'script' && !isPrepared ? [] : toPositional(sql, bound)
+      const toParameters = this.#target?.emulatesSqlite3 ? toSqlite3Parameters : toOrmParameters
+      const params: SqlParameters = kind === 'script' && !isPrepared ? [] : toParameters(sql, bound)
       const startMs = systemClock.nowMs()
       this.#emit('trace', sql)
       const { rows, columns, changes, lastInsertRowid } = await connection.run(statement, params)

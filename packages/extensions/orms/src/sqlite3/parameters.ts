@@ -1,12 +1,18 @@
 // Binds the arguments of a call as node-sqlite3 does: https://github.com/TryGhost/node-sqlite3/wiki/API
 
-import { isDate, isRegExp } from 'node:util/types'
-import { type SqlParameter, tokenize } from '@quorumlite/wire'
+import { isDate, isNumberObject, isRegExp } from 'node:util/types'
+import { inSqliteOrder, type SqlParameter, type SqlParameters, tokenize } from '@quorumlite/wire'
 import { sqlite3Error } from '../native-errors.ts'
 import { toDriverParameters } from '../shared/adapter-values.ts'
 
 /** Values by position, or with their names and positions as keys. Undefined values are not bound. */
 export type Bound = readonly (SqlParameter | undefined)[] | ReadonlyMap<string, SqlParameter>
+
+interface FoundParameters {
+  readonly count: number
+  /** The index of each named parameter. */
+  readonly indexes: ReadonlyMap<string, number>
+}
 
 const SQLITE_RANGE = 25
 const NUMBERED_OR_NAMED = /\?\d|[:@$]/
@@ -21,15 +27,37 @@ export function toBound(args: readonly unknown[]): Bound {
 }
 
 /**
- * Returns one value for each parameter of a statement. Those that are missing become NULL.
+ * Returns the parameters of a program that is written for node-sqlite3, where an array binds names
+ * in the order of their appearance, and NaN is NULL.
  *
  * @throws an error with the code SQLITE_RANGE for a value without a parameter
  */
-export function toPositional(sql: string, bound: Bound): SqlParameter[] {
+export function toSqlite3Parameters(sql: string, bound: Bound): SqlParameters {
+  const isNaN = (value: SqlParameter): boolean => isNumberObject(value) && Number.isNaN(+value)
+  return inSqliteOrder(toPositional(sql, bound).map((value) => (isNaN(value) ? null : value)))
+}
+
+/**
+ * Returns the parameters of Knex or Sequelize. The driver's rules apply to NaN, to an array for
+ * named or `$N` parameters, and to a statement that mixes those with `?`.
+ *
+ * @throws an error with the code SQLITE_RANGE for a value without a parameter
+ */
+export function toOrmParameters(sql: string, bound: Bound): SqlParameters {
+  const found = NUMBERED_OR_NAMED.test(sql) ? findParameters(sql) : undefined
+  if (found?.indexes.size) {
+    if (Array.isArray(bound)) return bound.map((value?: SqlParameter) => value ?? null)
+    if (found.count > found.indexes.size) return Object.fromEntries(bound as Map<string, never>)
+  }
+  return inSqliteOrder(toPositional(sql, bound, found))
+}
+
+/** Returns one value for each parameter of a statement. Those that are missing become NULL. */
+function toPositional(sql: string, bound: Bound, found?: FoundParameters): SqlParameter[] {
   const values = Array.isArray(bound) ? (bound as (SqlParameter | undefined)[]) : undefined
   if (values && !NUMBERED_OR_NAMED.test(sql) && sql.split('?').length === values.length + 1)
     return values.map((value) => value ?? null)
-  const { count, indexes } = findParameters(sql)
+  const { count, indexes } = found ?? findParameters(sql)
   const result = Array.from<SqlParameter>({ length: count }).fill(null)
   for (const [key, value] of bound.entries()) {
     if (value === undefined) continue
@@ -41,7 +69,7 @@ export function toPositional(sql: string, bound: Bound): SqlParameter[] {
 }
 
 /** Numbers the parameters from 0, in the order of https://sqlite.org/lang_expr.html#varparam */
-function findParameters(sql: string): { count: number; indexes: Map<string, number> } {
+function findParameters(sql: string): FoundParameters {
   const indexes = new Map<string, number>()
   let count = 0
   for (const { kind, text } of tokenize(sql)) {

@@ -3,7 +3,7 @@
 // It calls the functions of the module, not those of wa-sqlite's `Factory`, which cut text at a NUL,
 // bind an empty blob as NULL and a large integer as REAL, and share pointers between connections.
 
-import { CONSTRAINT_CODES } from '@quorumlite/wire/browser'
+import { CONSTRAINT_CODES, findParameterNumbers, orderByNumbers } from '@quorumlite/wire/browser'
 import type { SqlValue } from '../api/mutations.ts'
 import type { BoundValue, SqliteConnection, StatementResult } from '../api/storage.ts'
 import { SyncError, type SyncErrorCode } from '../api/sync-error.ts'
@@ -130,7 +130,8 @@ class WaSqliteConnection implements SqliteConnection {
     if (keyword === 'with') statement.isReadOnly ??= await this.#onlyReads(sql, params)
     const isReadOnly = statement.isReadOnly ?? isSelect
     if (readOnly && !isReadOnly) throw notReadOnly()
-    this.#bind(pointer, params)
+    const numbers = params.length > 0 ? findParameterNumbers(sql, invalidParameters) : undefined
+    this.#bind(pointer, numbers ? orderByNumbers(numbers, params, invalidParameters) : params)
     const rows: SqlValue[][] = []
     let code: number
     while ((code = await this.#calls.step(pointer)) === ROW) rows.push(this.#readRow(pointer))
@@ -206,8 +207,7 @@ class WaSqliteConnection implements SqliteConnection {
   #bind(statement: number, values: readonly BoundValue[]): void {
     const count = this.#module._sqlite3_bind_parameter_count(statement)
     if (values.length !== count)
-      throw new SyncError(
-        'SQL_ERROR',
+      throw invalidParameters(
         `wrong number of SQL parameters: expected ${count}, got ${values.length}`,
       )
     for (let i = 0; i < count; i++) {
@@ -287,6 +287,10 @@ class WaSqliteConnection implements SqliteConnection {
     const message = this.#module.UTF8ToString(this.#module._sqlite3_errmsg(this.#db))
     return new SyncError(ERROR_CODES[code] ?? ERROR_CODES[code & 0xff] ?? 'SQL_ERROR', message)
   }
+}
+
+function invalidParameters(message: string): SyncError {
+  return new SyncError('SQL_ERROR', message)
 }
 
 function notReadOnly(): SyncError {
