@@ -55,6 +55,7 @@ const SQLITE_PROTOCOL = 15
 const SQLITE_NOMEM = 7
 const SQLITE_READONLY = 8
 const SQLITE_INTERRUPT = 9
+const SQLITE_IOERR = 10
 const SQLITE_FULL = 13
 const SQLITE_TOOBIG = 18
 const SQLITE_CONSTRAINT = 19
@@ -171,6 +172,14 @@ export function isOrdinarySqlError(error: unknown): error is SqliteError {
  */
 export function wasStopped({ code }: Failure): boolean {
   return code === 'INTERRUPTED' || code === 'CANCELLED' || code === 'ENGINE_FAILED'
+}
+
+/**
+ * Whether the changes of a private connection have outgrown its page cache. SQLite then spills pages to
+ * the WAL, which only the holder of the write lock may write. Such a connection does no other I/O.
+ */
+export function isCacheSpill({ code, sqliteCode }: Failure): boolean {
+  return code === 'SQL_ERROR' && (sqliteCode & 0xff) === SQLITE_IOERR
 }
 
 /** Builds the error for a request that was cancelled through `ThreadSignals`. */

@@ -8,7 +8,7 @@ import {
   type Statement,
   type StatementResult,
 } from '@quorumlite/wire'
-import { failure as toFailure, wasStopped } from '../../execution/errors.ts'
+import { failure as toFailure, isCacheSpill, wasStopped } from '../../execution/errors.ts'
 import { type FirstRun, RecordedInputs } from '../../execution/recorded-inputs.ts'
 import { isRepeatableScript } from '../../execution/repeatable-statements.ts'
 import { RequestTimer } from '../../execution/request-timer.ts'
@@ -80,6 +80,7 @@ export class ShortExecutor implements TransactionExecutor {
     if ('result' in outcome)
       return inputs && { statement: inputs.statement, result, encoded: outcome.result }
     const { failure, endsTransaction } = outcome
+    if (isCacheSpill(failure)) return undefined
     if (wasStopped(failure) || (endsTransaction && isOfData(failure)))
       return { failure, endsTransaction: true }
     return inputs && isOfData(failure) ? { statement: inputs.statement, failure } : undefined
