@@ -492,6 +492,7 @@ function withWriters(
       beginReading: (...given) => thread.beginReading(...given),
       beginUnlocked: (...given) => thread.beginUnlocked(...given),
       inTimeSlice: (work) => thread.inTimeSlice(work),
+      stepInTimeSlices: (step) => thread.stepInTimeSlices(step),
       tablesOf: (...given) => thread.tablesOf(...given),
       beginWriting: async (...given) => {
         const writer = await thread.beginWriting(...given)

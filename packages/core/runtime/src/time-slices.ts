@@ -11,8 +11,10 @@ export class TimeSlices {
   readonly #clock: Clock
   /** When the time slice of this turn ends; undefined before the first work of a turn. */
   #endMs: number | undefined
-  /** The work that waits for a time slice, in the order of its calls. */
-  #queued: (() => void)[] = []
+  /** The work that waits for a time slice, in the order of its calls. Each returns whether it is done. */
+  #queued: (() => boolean)[] = []
+  /** Whether the first of the queued work has done only some of its steps. */
+  #isInterrupted = false
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -20,16 +22,23 @@ export class TimeSlices {
 
   /** Calls `work` now, or in a later turn if the time slice of this turn is over. */
   run<T>(work: () => T, nowMs: number = this.#clock.nowMs()): T | Promise<T> {
-    if (this.hasTime(nowMs)) return work()
-    return new Promise((resolve, reject) => {
-      this.#queued.push(() => {
-        try {
-          resolve(work())
-        } catch (error) {
-          reject(error as Error)
-        }
-      })
-    })
+    return this.hasTime(nowMs) ? work() : this.#enqueue(work)
+  }
+
+  /**
+   * Calls `step` until it returns something other than `again`. That can take several turns, but no
+   * other call of this method takes a step in between.
+   */
+  runSteps<T>(step: () => T | 'again'): T | Promise<T> {
+    if (this.#isInterrupted || !this.hasTime()) return this.#enqueue(step, 'again') as Promise<T>
+    do {
+      const result = step()
+      if (result !== 'again') return result
+    } while (this.hasTime())
+    const rest = this.#enqueue(step, 'again') as Promise<T>
+    this.#queued.unshift(this.#queued.pop()!)
+    this.#isInterrupted = true
+    return rest
   }
 
   /** Whether work may begin now. The first call in a turn starts the time slice. */
@@ -46,11 +55,29 @@ export class TimeSlices {
     this.#endMs = Math.max(this.#endMs!, endMs)
   }
 
+  #enqueue<T>(work: () => T, again?: T): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#queued.push(() => {
+        try {
+          const result = work()
+          if (again !== undefined && result === again) return false
+          resolve(result)
+        } catch (error) {
+          reject(error as Error)
+        }
+        return true
+      })
+    })
+  }
+
   #beginTurn(): void {
     this.#endMs = undefined
     const queued = this.#queued
     let count = 0
-    while (count < queued.length && this.hasTime()) queued[count++]!()
+    while (count < queued.length && this.hasTime()) {
+      this.#isInterrupted = !queued[count]!()
+      if (!this.#isInterrupted) count++
+    }
     if (count > 0) this.#queued = queued.slice(count)
   }
 }

@@ -87,6 +87,11 @@ export const STEPS_PER_TRANSACTION_MAX = 4
  */
 export const CONCURRENT_TRANSACTIONS_MAX = 64
 /**
+ * The connections of one thread for concurrent transactions. Each may pin another version, of which a
+ * store shows at most 128 to other threads.
+ */
+export const PRIVATE_CONNECTIONS_MAX = 64
+/**
  * The maximum size of one encoded client request, with statements and parameters. Larger batches
  * are uploaded in chunks.
  */

@@ -87,6 +87,11 @@ export class ScriptedThread implements LocalTransactions {
     return new Promise<void>((resolve) => this.#clock.setTimer(this.busyMs, resolve)).then(work)
   }
 
+  /** A scripted writer never loses its connection, so each statement is one step. */
+  stepInTimeSlices<T>(step: () => T | 'again'): NowOrSoon<T> {
+    return this.inTimeSlice(step as () => T)
+  }
+
   tablesOf(_database: string, sql: string): string[] | undefined {
     return sql.includes('unknown') ? undefined : tablesIn(sql)
   }

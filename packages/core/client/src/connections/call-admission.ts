@@ -1,7 +1,14 @@
 import { Admission, type AdmittedCall, type Clock, sleep } from '@quorumlite/runtime'
-import { type ErrorCode, isOverloaded, overloaded, QuorumliteError } from '@quorumlite/wire'
+import {
+  CONCURRENT_TRANSACTIONS_MAX,
+  type ErrorCode,
+  isOverloaded,
+  overloaded,
+  QuorumliteError,
+} from '@quorumlite/wire'
 import { WriteError } from '../api/write-error.ts'
 import type { Deadline } from '../timing/deadline.ts'
+import { type Slot, Slots } from '../timing/slots.ts'
 
 /** An internal option of a write that admission control must let through, such as a lease renewal. */
 export const NEVER_SHED: unique symbol = Symbol.for('quorumlite.neverShed')
@@ -28,11 +35,13 @@ interface CallTerms {
 }
 
 /**
- * The admission of one transaction. Only its BEGIN can be refused. A read-only or concurrent
- * transaction begins at once and waits later, so it is in the backlog during each of its waits.
+ * The admission of one transaction. Only its BEGIN can be refused, so that is where the excess has to
+ * wait: for the write lock, or for a slot if the transaction is read-only or concurrent. Such a
+ * transaction also waits later, and is in the backlog during each of its waits.
  */
 export interface TransactionAdmission {
   begin<T>(deadline: Deadline, work: () => Promise<T>): Promise<T>
+  onStatement(): void
   during<T>(wait: Promise<T>): Promise<T>
   end(reason: QuorumliteError): void
 }
@@ -47,6 +56,8 @@ export class CallAdmission {
   readonly #clock: Clock
   /** Keyed by database. A key that included the kind would have to be built for every call. */
   readonly #admissions: Readonly<Record<CallKind, Admission>>
+  /** Keyed by database, too. */
+  readonly #slots: Readonly<Record<'query' | 'concurrent', Slots>>
   /** The calls that are refused together share their error, because each takes a stack trace. */
   readonly #refusals = new Map<string, QuorumliteError>()
   #refusalDelay: Promise<void> | undefined
@@ -58,6 +69,10 @@ export class CallAdmission {
       write: new Admission(clock),
       begin: new Admission(clock),
       concurrent: new Admission(clock),
+    }
+    this.#slots = {
+      query: new Slots(clock, CONCURRENT_TRANSACTIONS_MAX),
+      concurrent: new Slots(clock, CONCURRENT_TRANSACTIONS_MAX),
     }
   }
 
@@ -111,19 +126,46 @@ export class CallAdmission {
     isExempt: boolean,
   ): TransactionAdmission {
     const kind = mode.readOnly ? 'query' : mode.concurrent ? 'concurrent' : 'begin'
-    const admission = this.#admissions[kind]
+    const { database } = mode
+    if (kind === 'begin')
+      return {
+        begin: (deadline, work) => this.run(kind, database, deadline, work, { isExempt }),
+        onStatement: () => undefined,
+        during: (wait) => wait,
+        end: () => undefined,
+      }
+    const [admission, slots] = [this.#admissions[kind], this.#slots[kind]]
     let kept: AdmittedCall | undefined
-    const keep =
-      kind === 'begin' ? undefined : (call: AdmittedCall) => admission.suspend((kept = call))
+    let slot: Slot | undefined
+    let hasEnded = false
+    const keep = (call: AdmittedCall): void => admission.suspend((kept = call))
+    const inSlot = async <T>(deadline: Deadline, work: () => Promise<T>): Promise<T> => {
+      const taken = isExempt ? slots.takeNow(database) : slots.take(database, deadline)
+      slot = taken instanceof Promise ? await taken : taken
+      try {
+        return await work()
+      } finally {
+        if (hasEnded) slot.release()
+        else slot.pause()
+      }
+    }
     return {
-      begin: (deadline, work) => this.run(kind, mode.database, deadline, work, { isExempt, keep }),
+      begin: (deadline, work) =>
+        this.run(kind, database, deadline, () => inSlot(deadline, work), { isExempt, keep }),
+      onStatement: () => slot?.pause(),
       during(wait) {
         const call = kept
         if (!call) return wait
         admission.resume(call)
-        return wait.finally(() => admission.suspend(call))
+        slot?.resume()
+        return wait.finally(() => {
+          admission.suspend(call)
+          slot?.pause()
+        })
       },
       end({ code, cause }) {
+        hasEnded = true
+        slot?.release()
         const why =
           code === 'TRANSACTION_LOST' ? (cause as QuorumliteError | undefined)?.code : code
         const isGivenUp = ABANDONED_CODES.has(why)

@@ -131,13 +131,10 @@ export class EmbeddedReads {
     const minimum = this.#minimumOf(options)
     if (!isMinimum(minimum)) return minimum
     const begun = this.#node.reader.transactions?.beginReading(database, minimum)
-    if (!(begun instanceof Promise)) return begun ?? 'node_unavailable'
-    return deadline.race(begun).catch((error: unknown) => {
-      const release = (late: LocalSnapshot | SlowPath): unknown =>
-        isSlowPath(late) || late.release()
-      begun.then(release).catch(() => undefined)
-      throw error
-    })
+    return deadline.acquire(
+      begun ?? 'node_unavailable',
+      (late) => isSlowPath(late) || late.release(),
+    )
   }
 
   /** Returns the position of a snapshot, and records that the client has seen it. */

@@ -138,6 +138,15 @@ export class Deadline implements Disposable {
     })
   }
 
+  /** As `race`, for a resource. If that arrives after the deadline has ended, it is released. */
+  acquire<T>(resource: T | Promise<T>, release: (late: T) => unknown): T | Promise<T> {
+    if (!(resource instanceof Promise)) return resource
+    return this.race(resource).catch((error: unknown) => {
+      resource.then(release).catch(() => undefined)
+      throw error
+    })
+  }
+
   /**
    * Waits for `durationMs`.
    *

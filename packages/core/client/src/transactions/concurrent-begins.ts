@@ -2,10 +2,17 @@
 // the leader.
 
 import type { Clock } from '@quorumlite/runtime'
-import { isSlowPath, QuorumliteError, type SlowPath, type UnlockedWriter } from '@quorumlite/wire'
+import {
+  isSlowPath,
+  PRIVATE_CONNECTIONS_MAX,
+  QuorumliteError,
+  type SlowPath,
+  type UnlockedWriter,
+} from '@quorumlite/wire'
 import type { EmbeddedReads } from '../reads/embedded-reads.ts'
 import { Deadline } from '../timing/deadline.ts'
 import { Semaphore } from '../timing/semaphore.ts'
+import { type Slot, Slots } from '../timing/slots.ts'
 import type { BeginAttempt, BeginMode } from './begin-requests.ts'
 import { type NodeTransaction, rollBack } from './transaction-sites.ts'
 import { UnlockedTransaction } from './unlocked-transaction.ts'
@@ -25,26 +32,40 @@ export class ConcurrentBegins {
   readonly #queues: WriteLockQueues
   /** Each database has one reservation in flight, because its spare keys often serve the next one. */
   readonly #reservations = new Map<string, Semaphore>()
+  /** All databases share the private connections of the calling thread. */
+  readonly #connections: Slots
 
   constructor(clock: Clock, queues: WriteLockQueues) {
     this.#clock = clock
     this.#queues = queues
+    this.#connections = new Slots(clock, PRIVATE_CONNECTIONS_MAX)
   }
 
   /** Returns the reason if the transaction cannot begin in the calling thread. */
   async inCallingThread(
     embedded: EmbeddedReads,
-    mode: BeginMode,
+    { mode, deadline: limit }: BeginAttempt,
     send: SendBegin,
   ): Promise<UnlockedTransaction | SlowPath> {
     const thread = embedded.transactions
-    const begun = (await thread?.beginUnlocked(mode.database)) ?? 'node_unavailable'
+    const begun = await limit.acquire(
+      thread?.beginUnlocked(mode.database) ?? 'node_unavailable',
+      (late) => isSlowPath(late) || late.writer.release(),
+    )
     if (isSlowPath(begun)) return begun
     const position = embedded.observe(begun.index)
     if (!thread || !position) {
       begun.writer.release()
       return 'node_unavailable'
     }
+    let slot: Slot
+    try {
+      slot = await this.#connections.take('', limit, mode.database)
+    } catch (error) {
+      begun.writer.release()
+      throw error
+    }
+    slot.pause()
     const beganMs = this.#clock.nowMs()
     const attemptUntil = (deadline: Deadline): BeginAttempt => {
       const openMs = Math.floor(this.#clock.nowMs() - beganMs)
@@ -52,7 +73,7 @@ export class ConcurrentBegins {
       return { mode: { ...mode, durationMs }, deadline, isMove: true }
     }
     const start = { position, nodeId: embedded.nodeId }
-    return new UnlockedTransaction(thread, begun, start, {
+    return new UnlockedTransaction(thread, begun, start, slot, {
       reserve: (writer) => this.#reserve(mode, writer, send),
       begin: (deadline) => this.onLeader(attemptUntil(deadline), send),
       register: async () => {

@@ -4,7 +4,7 @@ import { FAILED_GRANT_PAUSE_MS } from '../limits.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import type { BeginWriting } from './local-writers.ts'
 import { WriteLockGrant } from './write-lock-grant.ts'
-import type { FirstSite, NodeTransaction } from './transaction-sites.ts'
+import { type FirstSite, type NodeTransaction, rollBack } from './transaction-sites.ts'
 
 export interface GrantTerms {
   /** The leader enforces one duration for all transactions of a grant. */
@@ -75,7 +75,14 @@ export class GrantHolder {
     const node = await beginOnLeader()
     if (!beginWriting) return { site: node }
     const leaderOffsetMs = (node.begun.grant?.timeMs ?? 0) - clock.nowMs()
-    const writing = await beginWriting(database, node)
+    let writing: Awaited<ReturnType<BeginWriting>>
+    try {
+      const begun = beginWriting(database, node)
+      writing = await deadline.acquire(begun, (late) => isSlowPath(late) || late.writer.release())
+    } catch (error) {
+      rollBack(node)
+      throw error
+    }
     if (isSlowPath(writing)) return { site: node, slowPath: writing }
     const { thread, writer } = writing
     const onFailure = (): void => this.#failed.add(database)

@@ -224,11 +224,25 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     if (this.ended) throw this.ended
     const { queues, database } = this.#context
     if (!this.#begun) await (until ? this.#begin(until) : this.begin())
+    this.#context.admission.onStatement()
     const attempt = this.begun.runLocally(statement)
-    const local = attempt instanceof Promise ? await attempt : attempt
+    const local = attempt instanceof Promise ? await this.#awaitLocally(attempt, until) : attempt
     const result = local ?? (await this.#sendToNode(statement, span, until))
     if (result.columns.length > 0) queues.find(database)?.onRows(this.ticket)
     return result
+  }
+
+  /** A statement in the calling thread may wait for a time slice, keys or pages. */
+  async #awaitLocally<T>(attempt: Promise<T>, until?: Deadline): Promise<T> {
+    using own = until ? undefined : this.#deadline()
+    const deadline = until ?? own!
+    try {
+      return await this.#context.admission.during(deadline.race(attempt))
+    } catch (error) {
+      if (this.ended) throw this.ended
+      if (deadline.reason) this.abandon(lost(deadline.reason))
+      throw error
+    }
   }
 
   async #sendToNode(

@@ -47,7 +47,7 @@ export async function replay(
   }
   if (log.bytes > STATEMENT_LOG_BYTES_MAX) return 'large_request'
   const replayed = new StatementLog()
-  const mismatch = await findMismatch(statements, running(site, statements, replayed))
+  const mismatch = await findMismatch(statements, running(site, statements, replayed, deadline))
   return mismatch ?? (replayed.statements ? replayed : 'large_request')
 }
 
@@ -89,6 +89,7 @@ function running(
   site: GrantTransaction,
   statements: readonly LoggedStatement[],
   replayed: StatementLog,
+  deadline: Deadline,
 ): RunAgain {
   const record = (
     again: Awaited<ReturnType<typeof site.runAgain>>,
@@ -99,6 +100,6 @@ function running(
   }
   return (index) => {
     const attempt = site.runAgain(statements[index]!.statement)
-    return attempt instanceof Promise ? attempt.then(record) : record(attempt)
+    return attempt instanceof Promise ? deadline.race(attempt).then(record) : record(attempt)
   }
 }

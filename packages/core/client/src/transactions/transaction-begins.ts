@@ -80,7 +80,7 @@ export class TransactionBegins {
     this.#reads.throwIfTimelineChanged()
     const local =
       embedded && !pageCache
-        ? await this.#concurrent.inCallingThread(embedded, mode, send)
+        ? await this.#concurrent.inCallingThread(embedded, { mode, deadline }, send)
         : forcedByOption(defaults)
     if (typeof local === 'object') return { site: local }
     return { site: await this.#concurrent.onLeader({ mode, deadline }, send), slowPath: local }

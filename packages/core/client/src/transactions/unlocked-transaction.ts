@@ -11,6 +11,7 @@ import {
   type UnlockedWriter,
 } from '@quorumlite/wire'
 import type { Deadline } from '../timing/deadline.ts'
+import type { Slot } from '../timing/slots.ts'
 import {
   type LocalTransaction,
   type NodeTransaction,
@@ -27,7 +28,7 @@ export interface UnlockedLeader {
   register(): Promise<NodeTransaction | undefined>
 }
 
-type Step = ReturnType<UnlockedWriter['attempt']>
+type Step = Exclude<ReturnType<UnlockedWriter['attempt']>, 'again'>
 
 /**
  * A concurrent transaction in the calling thread. It holds no lock on the leader, and sends no message
@@ -40,6 +41,8 @@ export class UnlockedTransaction implements LocalTransaction {
   readonly database: number
   readonly #thread: LocalTransactions
   readonly #leader: UnlockedLeader
+  /** The transaction's share of the thread's private connections. */
+  readonly #slot: Slot
   #writer: UnlockedWriter | undefined
   #unregister: (() => void) | undefined
 
@@ -47,6 +50,7 @@ export class UnlockedTransaction implements LocalTransaction {
     thread: LocalTransactions,
     { writer, database }: LocalUnlockedWriter,
     { position, nodeId }: TransactionStart,
+    slot: Slot,
     leader: UnlockedLeader,
   ) {
     this.#thread = thread
@@ -54,14 +58,22 @@ export class UnlockedTransaction implements LocalTransaction {
     this.database = database
     this.position = position
     this.nodeId = nodeId
+    this.#slot = slot
     this.#leader = leader
   }
 
   run(statement: Statement, log: readonly LoggedStatement[]): NowOrSoon<LocalOutcome | SlowPath> {
-    const step = (): NowOrSoon<Step> =>
-      this.#thread.inTimeSlice(() => this.#writer?.attempt(statement, log) ?? 'error')
+    const attempt = (): Step | 'again' => {
+      const result = this.#writer?.attempt(statement, log) ?? 'error'
+      if (result !== 'again') this.#slot.pause()
+      return result
+    }
+    const step = (): NowOrSoon<Step> => {
+      this.#slot.resume()
+      return this.#thread.stepInTimeSlices<Step>(attempt)
+    }
     const first = step()
-    const isDone = !(first instanceof Promise) && first !== 'again' && first !== 'needs_keys'
+    const isDone = !(first instanceof Promise) && first !== 'needs_keys'
     return isDone ? first : this.#continue(first, step)
   }
 
@@ -89,6 +101,7 @@ export class UnlockedTransaction implements LocalTransaction {
   abandon(): void {
     this.#writer?.release()
     this.#writer = undefined
+    this.#slot.release()
     this.#unregister?.()
     this.#unregister = undefined
   }
@@ -98,7 +111,6 @@ export class UnlockedTransaction implements LocalTransaction {
     step: () => NowOrSoon<Step>,
   ): Promise<LocalOutcome | SlowPath> {
     for (let attempt = await first; ; attempt = await step()) {
-      if (attempt === 'again') continue
       if (attempt !== 'needs_keys') return attempt
       const slowPath = await this.#leader.reserve(() => this.#writer)
       if (slowPath) return slowPath

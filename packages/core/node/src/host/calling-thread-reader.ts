@@ -168,6 +168,10 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     return this.#slices.run(work, nowMs)
   }
 
+  stepInTimeSlices<T>(step: () => T | 'again'): NowOrSoon<T> {
+    return this.#slices.runSteps(step)
+  }
+
   tablesOf(name: string, sql: string): readonly string[] | undefined {
     const address = this.#databases.addressOf(name)
     if (!address?.store || !this.#hasLease(this.#clock.nowMs())) return undefined

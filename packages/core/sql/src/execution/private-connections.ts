@@ -1,7 +1,5 @@
 import type { Connection, EngineBase } from '@quorumlite/sqlite'
-
-/** Each connection may pin another version, of which a store shows at most 128 to other threads. */
-const CONNECTIONS_MAX = 64
+import { PRIVATE_CONNECTIONS_MAX } from '@quorumlite/wire'
 
 /** A connection that keeps the changes of one concurrent transaction in its page cache. */
 export interface PrivateConnection {
@@ -16,7 +14,7 @@ export interface PrivateConnection {
 
 /**
  * Limits the number and the memory of the private connections of an engine. A transaction that loses
- * its connection replays its log on another one, so the limits affect only speed.
+ * its connection replays its log on another one, and no other transaction runs until it has caught up.
  */
 export class PrivateConnections {
   readonly #engine: Pick<EngineBase, 'connectionBytes'>
@@ -72,7 +70,7 @@ export class PrivateConnections {
   }
 
   #makeRoom(owner: object): PrivateConnection {
-    if (this.#all.size >= CONNECTIONS_MAX || this.#bytes > this.#bytesMax) {
+    if (this.#all.size >= PRIVATE_CONNECTIONS_MAX || this.#bytes > this.#bytesMax) {
       const all = [...this.#all]
       const oldest = all.find(({ evict }) => !evict) ?? all[0]
       oldest?.evict?.()

@@ -20,6 +20,12 @@ import type { PrivateConnection, PrivateConnections } from './private-connection
 import type { FirstRun } from './recorded-inputs.ts'
 import type { StatementRecorder } from './statement-recorder.ts'
 
+/**
+ * A transaction goes on elsewhere once its replays have filled this much of SQLite's page cache. Large
+ * transactions that do not fit in memory together would otherwise evict each other at every statement.
+ */
+const REPLAYED_BYTES_MAX = 16 * 1024 * 1024
+
 type TakeKey = NonNullable<FirstRun['takeKey']>
 
 /** An open transaction of a private connection. */
@@ -50,6 +56,7 @@ interface Attached {
 export class UnlockedTransaction implements UnlockedWriter {
   readonly #host: UnlockedHost
   #attached: Attached | undefined
+  #replayedBytes = 0
   /** The keys that are set aside for the next run of the present statement. */
   #keys = new KeyQueue()
   readonly #missing = new Map<string, { readonly lowest: bigint; count: number }>()
@@ -68,13 +75,17 @@ export class UnlockedTransaction implements UnlockedWriter {
     log: readonly LoggedStatement[],
   ): ReturnType<UnlockedWriter['attempt']> {
     const { connections, owner, statements } = this.#host
+    if (!this.#attached && this.#replayedBytes > REPLAYED_BYTES_MAX) return 'large_request'
     const attached = (this.#attached ??= {
       slot: connections.take(owner, () => this.release()),
       applied: 0,
     })
+    // The first step of a replay only opens the connection, whose schema does not count.
+    const bytes = attached.writer ? attached.slot.bytes : Infinity
     statements?.beginAttempt('unlocked')
     const attempt = connections.use(attached.slot, () => this.#step(attached, statement, log))
     statements?.endAttempt(typeof attempt !== 'string')
+    if (attempt === 'again') this.#replayedBytes += Math.max(0, attached.slot.bytes - bytes)
     if (attempt !== 'again' && typeof attempt === 'string') this.release()
     if (!statements || typeof attempt === 'string') return attempt
     // V8 is very slow to extend a copy made with `...`.
@@ -120,7 +131,9 @@ export class UnlockedTransaction implements UnlockedWriter {
   ): ReturnType<UnlockedWriter['attempt']> {
     const writer = attached.writer ?? this.#host.begin(attached.slot)
     if (isSlowPath(writer)) return writer
+    const isNew = !attached.writer
     attached.writer = writer
+    if (isNew && log.length > 0) return 'again'
     const logged = log[attached.applied++]
     if (!logged) return this.#runFirst(writer, statement)
     const again = writer.run(logged.statement, (_, lowest) => lowest)

@@ -90,8 +90,9 @@ export interface CommittedWriter extends Pick<LocalWriter, 'run' | 'endTransacti
  */
 export interface UnlockedWriter {
   /**
-   * Does a bounded amount of work for a statement. After `again`, the caller repeats the call. After
-   * `needs_keys`, it first reserves the keys. A reason means that the statement has to run elsewhere.
+   * Does a bounded amount of work for a statement. After `again`, the caller repeats the call before
+   * any other writer's, which could take the connection. After `needs_keys`, it first reserves the
+   * keys. A reason means that the statement has to run elsewhere.
    */
   attempt(
     statement: Statement,
@@ -137,6 +138,8 @@ export interface LocalTransactions {
   beginUnlocked(database: string): NowOrSoon<LocalUnlockedWriter | SlowPath>
   /** Calls `work` now, or in a later event loop turn if SQL has used up this turn's time budget. */
   inTimeSlice<T>(work: () => T): NowOrSoon<T>
+  /** Calls `step` in time slices while it returns `again`. No other call takes a step in between. */
+  stepInTimeSlices<T>(step: () => T | 'again'): NowOrSoon<T>
   /** The tables on which the result of a query depends. Undefined if they are not known. */
   tablesOf(database: string, sql: string): readonly string[] | undefined
 }

@@ -136,25 +136,29 @@ export class UnlockedExecutor implements TransactionExecutor {
     const runLater = (): void => {
       if (this.#pending === pending) this.#run(statement, answer)
     }
-    for (;;) {
-      const waitMs = deficits.leftMsOf(this.#begin)
-      if (waitMs > 0) return void (pending.timer = scheduler.setTimer(Math.ceil(waitMs), runLater))
-      if (scheduler.isSliceOver) return scheduler.defer(runLater)
-      const startedMs = scheduler.clock.nowMs()
-      const attempt = this.#unlocked.attempt(statement, this.#log.statements!)
-      if (this.#ending) return answer(this.#ending)
-      if (attempt === 'again') continue
-      this.#runMs += scheduler.clock.nowMs() - startedMs
-      if (attempt === 'needs_keys' && this.#begin.mayReserve)
-        return this.#reserve(statement, answer)
-      if (typeof attempt === 'string' || !this.#record(attempt))
-        return this.#runLocked(statement, answer)
-      return answer(
-        'failure' in attempt
-          ? { failure: attempt.failure, endsTransaction: false }
-          : { result: attempt.encoded },
-      )
-    }
+    const waitMs = deficits.leftMsOf(this.#begin)
+    if (waitMs > 0) return void (pending.timer = scheduler.setTimer(Math.ceil(waitMs), runLater))
+    if (scheduler.isSliceOver) return scheduler.defer(runLater)
+    // A replay is not interrupted, because another transaction could then take the connection.
+    const replayedAtMs = scheduler.clock.nowMs()
+    let startedMs: number
+    let attempt: ReturnType<UnlockedTransaction['attempt']>
+    do {
+      startedMs = scheduler.clock.nowMs()
+      attempt = this.#unlocked.attempt(statement, this.#log.statements!)
+    } while (attempt === 'again' && startedMs - replayedAtMs <= RUN_MS_MAX)
+    if (this.#ending) return answer(this.#ending)
+    const runMs = scheduler.clock.nowMs() - startedMs
+    this.#runMs += runMs
+    deficits.chargeWrite(this.#begin, replayedAtMs + runMs)
+    if (attempt === 'needs_keys' && this.#begin.mayReserve) return this.#reserve(statement, answer)
+    if (typeof attempt === 'string' || !this.#record(attempt))
+      return this.#runLocked(statement, answer)
+    answer(
+      'failure' in attempt
+        ? { failure: attempt.failure, endsTransaction: false }
+        : { result: attempt.encoded },
+    )
   }
 
   #record(outcome: LocalOutcome): boolean {
