@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 
-package=better-sqlite3@13.2.0
+package=better-sqlite3@13.3.0
 cache=.cache/sqlite
 
 verify() { (cd "$cache" && sha256sum --check --quiet ../../sqlite.sha256); }

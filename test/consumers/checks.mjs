@@ -61,7 +61,7 @@ export const CHECKS = {
     const paths = project.run(`tar -tzf ${project.tarball}`).split('\n')
     for (const path of paths.filter((each) => !each.includes('/node_modules/'))) {
       assert.doesNotMatch(path, /\.test\.|tsbuildinfo|\.partial|\.turbo/)
-      if (/\/bundle\/.*\.js$/.test(path))
+      if (/\/bundle\/.*\.js$|\.wasm$/.test(path))
         assert.ok(paths.includes(`${dirname(path)}/sbom.cdx.json`), `${path} has no SBOM`)
     }
     project.install(TOOLS.linters)

@@ -11,7 +11,7 @@ import { NativeTarget, type NativeDatabase } from './native-target.ts'
 import { runScript, type Finding } from './run-script.ts'
 import { parseScript, printScript, type ScriptRecord } from './script.ts'
 
-/** The version in packages/core/sqlite/wasm. */
+/** The release whose function results the module keeps: see "Stable results" in wasm/README.md. */
 const SQLITE_VERSION = '3.54.1'
 
 const [directory = '', modulePath = ''] = process.argv.slice(2)

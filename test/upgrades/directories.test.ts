@@ -92,8 +92,10 @@ test.each(FLEET_RELEASES)(
     expect(await fleet.locate('moved')).toMatchObject({ cluster: 'c2' })
     await fleet.move('moved', 'c1')
     await fleet.move('stayed', 'c2')
-    for (const name of ['moved', 'stayed'])
+    for (const name of ['moved', 'stayed']) {
       expect(await textsOf(fleet.database(name))).toEqual(notes)
+      await expectIntegrity(fleet.database(name))
+    }
     expect(await changedTexts(fleet.database('moved'), recording.cursor!)).toEqual(notes)
     await using shop = await connect({
       addresses: peers.slice(0, 3),
@@ -135,7 +137,7 @@ async function expectRecordedData(
   expect(await textsOf(client.database('copy'))).toEqual(NOTES.slice(0, 2))
   for (const name of ['imported', 'late'])
     expect(await client.database(name).query('select v from t')).toEqual([{ v: 'imported' }])
-  expect(await client.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
+  for (const { name } of databases) await expectIntegrity(client.database(name))
   expect(await Promise.all(writes.map((write) => client.outcomeOf(write)))).toMatchObject(
     NOTES.map((_, i) => ({ kind: 'executed', results: [{ lastInsertRowid: i + 1 }] })),
   )
@@ -177,6 +179,10 @@ async function expectFailover(nodes: Quorumlite[]) {
   const survivors = nodes.filter(({ node }) => node.nodeId !== leaderId)
   await survivors[0]!.client.execute("insert into notes (text) values ('after the failover')")
   expect(await textsOf(survivors[1]!.client)).toEqual([...NOTES, 'upgraded', 'after the failover'])
+}
+
+async function expectIntegrity(db: Pick<Client, 'query'>) {
+  expect(await db.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
 }
 
 async function textsOf(db: Pick<Client, 'query'>) {

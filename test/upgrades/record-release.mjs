@@ -6,6 +6,7 @@
 // RELEASE is a version without its patch number, such as 0.7. The scenarios are:
 // - clean: three nodes after a graceful shutdown.
 // - killed: three nodes after SIGKILL. One lags, and only the leader has the last entry.
+// - expressions: one node with the indexes of indexed-expressions.mjs, from release 0.8 on.
 // - fleet: two clusters after SIGKILL, with a move in their logs. Release 0.4 has the first fleets.
 
 import assert from 'node:assert'
@@ -16,6 +17,7 @@ import { brotliCompressSync, constants } from 'node:zlib'
 import { Subprocess } from '@quorumlite/harness/subprocess'
 import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
 import { until } from '@quorumlite/harness/wait'
+import { indexedExpressions } from './indexed-expressions.mjs'
 
 const [given, release, ...scenarios] = process.argv.slice(2)
 assert(/^\d+\.\d+$/.test(release), 'the arguments are a built checkout and its release')
@@ -36,13 +38,19 @@ const LIMITS = {
   ...(isAtLeast(3) ? { experimental: { ...SMALL_ENTRIES, ...SHORT_LOG } } : SMALL_ENTRIES),
 }
 
-for (const scenario of scenarios.length > 0 ? scenarios : ['clean', 'killed', 'fleet']) {
-  if (scenario === 'fleet' && !isAtLeast(4)) continue
+const RECORDERS = {
+  clean: recordCluster,
+  killed: recordCluster,
+  ...(isAtLeast(4) && { fleet: recordFleet }),
+  ...(isAtLeast(8) && { expressions: recordExpressions }),
+}
+
+for (const scenario of scenarios.length > 0 ? scenarios : Object.keys(RECORDERS)) {
   const root = makeDirectory('recording')
   const secret = { file: join(root, 'cluster.secret') }
   const { generateSecret } = await load('@quorumlite/transport')
   writeFileSync(secret.file, `${generateSecret()}\n`, { mode: 0o600 })
-  const facts = await (scenario === 'fleet' ? recordFleet : recordCluster)(root, secret, scenario)
+  const facts = await RECORDERS[scenario](root, secret, scenario)
   save(root, scenario, facts)
   removeDirectory(root)
 }
@@ -235,6 +243,23 @@ async function recordFleet(root, secret) {
   const { token } = await access.createToken('shop')
   await Promise.all(nodes.map((node) => node.stop('kill')))
   return { cursor, token }
+}
+
+async function recordExpressions(root, secret) {
+  const node = await startNode(root, 0, { bootstrap: true, secret, limits: {} })
+  const client = await connect({ addresses: [addressOf(0)], secret })
+  for (const statements of indexedExpressions(150)) {
+    await client.transaction(async (tx) => {
+      for (const sql of statements) {
+        await tx.execute(sql).catch((error) => {
+          if (!sql.startsWith('insert') || error.code !== 'SQL_ERROR') throw error
+        })
+      }
+    })
+  }
+  assert.deepEqual(await client.query('pragma integrity_check'), [{ integrity_check: 'ok' }])
+  await node.stop('close')
+  return {}
 }
 
 /** The file is compressed with Brotli. It has a line of JSON, and then the files that it lists. */

@@ -146,7 +146,7 @@ int ql_schema_advance(sqlite3 *db, ql_schema_progress *progress, int bytes) {
   return code;
 }
 
-void ql_schema_discard(sqlite3 *db) { sqlite3ResetOneSchema(db, 0); }
+void ql_schema_discard(sqlite3 *db) { sqlite3ResetOneSchema(db, 0, 0); }
 
 int ql_schema_verify(sqlite3 *db, ql_schema_progress *progress) {
   Btree *tree = db->aDb[0].pBt;
