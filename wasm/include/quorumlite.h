@@ -614,7 +614,6 @@ void QL_EXPORT(ql_capture_limit)(sqlite3 *conn, uint32_t bytes);
 ** ql_capture_retire_table ends the capture of a table. */
 #define QL_COLUMN_REAL 1u /* the column has the affinity REAL */
 #define QL_COLUMN_VIRTUAL 2u
-#define QL_COLUMN_DEFAULT 4u
 int QL_EXPORT(ql_capture_add_table)(sqlite3 *conn, const uint8_t *description, uint32_t column_count, int stores_rowid);
 void QL_EXPORT(ql_capture_retire_table)(sqlite3 *conn, uint32_t number);
 

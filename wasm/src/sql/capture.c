@@ -229,10 +229,6 @@ static void put_row(record *r, sqlite3 *db, const table *t, int op, sqlite3_int6
     sqlite3_value *before = 0, *after = 0;
     int has_failed = op != SQLITE_INSERT && (sqlite3_preupdate_old(db, (int)i, &before) != SQLITE_OK || !before);
     has_failed |= op != SQLITE_DELETE && (sqlite3_preupdate_new(db, (int)i, &after) != SQLITE_OK || !after);
-    /* INSERT ... SELECT * may copy a record that was written before this column was added. The row
-    ** then has the column's default, but SQLite reports its constant NULL, the same object that
-    ** sqlite3_column_value(0, 0) returns. Such a row cannot be captured. */
-    has_failed |= op == SQLITE_INSERT && column & QL_COLUMN_DEFAULT && after == sqlite3_column_value(0, 0);
     if (has_failed) {
       r->state = IMPOSSIBLE;
       return;

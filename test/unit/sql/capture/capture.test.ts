@@ -98,13 +98,13 @@ describe('rows', () => {
     expect(await ops()).toEqual(['insert t'])
   })
 
-  test('that are copied without a later column are loaded again', async () => {
+  test('that are copied without a later column have its default', async () => {
     await open()
     await db.run('insert into t values (1, 1)', "alter table t add column d default 'old'")
     await db.run("create table u (id integer primary key, v, d default 'old')")
     expect((await db.follow())[1]).toMatchObject({ tables: [{ addedValue: 'old' }] })
     await db.run('insert into u select * from t')
-    expect(await ops()).toEqual(['reload u'])
+    expect(await db.follow()).toMatchObject([{ op: 'insert', table: 'u', after: { d: 'old' } }])
   })
 })
 

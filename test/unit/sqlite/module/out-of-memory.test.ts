@@ -16,7 +16,7 @@ test('the change feed does not begin to capture a table without the memory for i
   restore.finish(1)
   const capture = new CaptureBuffer(store.connect({ view: 'committed', profile: 'reader' }))
   capture.start()
-  const column = { isReal: false, isVirtual: false, hasDefault: false }
+  const column = { isReal: false, isVirtual: false }
   capture.addTable('first', [column], true)
   engine.setMemoryLimit(engine.memoryUsage().memoryBytes)
   expect(() => {

@@ -244,11 +244,10 @@ function describe(own: OwnStatements, name: string, isWithoutRowid: boolean): Ca
     id: foldName(name),
     stored,
     json: Buffer.from(JSON.stringify(stored)),
-    columns: stored.columns.map(([, type, generated], i) => ({
+    columns: stored.columns.map(([, type, generated]) => ({
       // https://sqlite.org/datatype3.html#determination_of_column_affinity
       isReal: /real|floa|doub/i.test(type) && !/int|char|clob|text|blob/i.test(type),
       isVirtual: generated === 'virtual',
-      hasDefault: columns[i]![4] !== null,
     })),
     hasIndex: indexes.length > 0,
     rowidName: ['rowid', '_rowid_', 'oid'].find((alias) => !names.includes(alias)),

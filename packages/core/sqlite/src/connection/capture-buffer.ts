@@ -12,7 +12,6 @@ export interface CapturedColumn {
   /** True if the column has the affinity REAL. */
   readonly isReal: boolean
   readonly isVirtual: boolean
-  readonly hasDefault: boolean
 }
 
 const TRUST = { none: 0, rows: 1, schema: 2 } as const
@@ -87,7 +86,7 @@ export class CaptureBuffer {
    */
   addTable(name: string, columns: readonly CapturedColumn[], storesRowid: boolean): void {
     const { exports, heap } = this.#runtime
-    const flags = columns.map((it) => +it.isReal | (+it.isVirtual << 1) | (+it.hasDefault << 2))
+    const flags = columns.map((it) => +it.isReal | (+it.isVirtual << 1))
     const pointer = this.#pointer
     const table = heap.writeBytes(Buffer.concat([Buffer.from(name), Buffer.from([0, ...flags])]))
     const code = exports.ql_capture_add_table(pointer, table, columns.length, Number(storesRowid))
