@@ -68,26 +68,22 @@ test.each([
     'TOO_MANY_REQUESTS',
     (id) => client.transaction((tx) => tx.execute(INSERT, [id]), { concurrent: true }),
   ],
-])(
-  'excess %s are refused, the others succeed, and the cluster recovers',
-  async (kind, code, call) => {
-    // A concurrent transaction begins at once, so those of the onset cannot be shed.
-    const onset = await cluster.run(offer(call, 5, kind.startsWith('concurrent') ? 4500 : 2000))
-    const other = (id) => client.database('other').execute('insert into t values (?)', [id])
-    const renew = () => client.execute('delete from t where 0', [], { [NEVER_SHED]: true })
-    const [heavy, others, renewals] = await cluster.run(
-      Promise.all([offer(call, 5, 3000), offer(other, 0.2, 3000), offer(renew, 0.05, 3000)]),
-    )
-    const draining = await cluster.run(offer(call, 0.5, 2000))
-    const light = await cluster.run(offer(call, 0.5, 1000))
-    await expectExactOutcomes([...onset, ...heavy, ...draining, ...light])
-    expect(heavy.length - failures(heavy).length).toBeGreaterThan((0.7 * 3000) / SERVICE_MS)
-    expect(
-      new Set(failures([...onset, ...heavy]).map((error) => `${error.code} ${error.retryable}`)),
-    ).toEqual(new Set([`${code} true`]))
-    expect(failures([...others, ...renewals, ...light])).toEqual([])
-  },
-)
+])('excess %s are refused, the others succeed, and the cluster recovers', async (_, code, call) => {
+  const onset = await cluster.run(offer(call, 5, 2000))
+  const other = (id) => client.database('other').execute('insert into t values (?)', [id])
+  const renew = () => client.execute('delete from t where 0', [], { [NEVER_SHED]: true })
+  const [heavy, others, renewals] = await cluster.run(
+    Promise.all([offer(call, 5, 3000), offer(other, 0.2, 3000), offer(renew, 0.05, 3000)]),
+  )
+  const draining = await cluster.run(offer(call, 0.5, 2000))
+  const light = await cluster.run(offer(call, 0.5, 1000))
+  await expectExactOutcomes([...onset, ...heavy, ...draining, ...light])
+  expect(heavy.length - failures(heavy).length).toBeGreaterThan((0.7 * 3000) / SERVICE_MS)
+  expect(
+    new Set(failures([...onset, ...heavy]).map((error) => `${error.code} ${error.retryable}`)),
+  ).toEqual(new Set([`${code} true`]))
+  expect(failures([...others, ...renewals, ...light])).toEqual([])
+})
 
 test.each([
   ['writes', 'NOT_EXECUTED', (db, id) => db.execute(INSERT, [id])],

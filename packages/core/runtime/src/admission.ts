@@ -72,6 +72,15 @@ export class Admission {
     return this.#backlogOf(key, startMs).add(call) ? call : undefined
   }
 
+  /**
+   * Whether `enter` would refuse a call now, because of an overload that has begun. The call then counts
+   * as an arrival. This spares a caller the preparation of a call that would be refused.
+   */
+  refuses(key: string, timeoutMs: number): boolean {
+    const backlog = this.#backlogs.get(key)
+    return backlog?.isOverloaded === true && backlog.refuses(timeoutMs, this.#clock.nowMs())
+  }
+
   /** Takes a call out of its backlog while it waits for its caller instead of the database. */
   suspend(call: AdmittedCall): void {
     const backlog = this.#backlogs.get(call.key)
@@ -138,9 +147,19 @@ class Backlog {
     return this.#calls.size === 0 && this.#refusedTimeoutMs === 0
   }
 
+  get isOverloaded(): boolean {
+    return this.#refusedTimeoutMs > 0
+  }
+
+  refuses(timeoutMs: number, nowMs: number): boolean {
+    if (this.#admits(timeoutMs, NO_PATH, nowMs)) return false
+    this.#arrived++
+    return true
+  }
+
   add(call: AdmittedCall): boolean {
     this.#arrived += call.count
-    if (!call.isExempt && !this.#admits(call)) return false
+    if (!call.isExempt && !this.#admits(call.timeoutMs, call.path, call.startMs)) return false
     this.enqueue(call)
     return true
   }
@@ -183,7 +202,7 @@ class Backlog {
       this.#beginOverload(call.timeoutMs, nowMs)
   }
 
-  #admits({ timeoutMs, path, startMs: nowMs }: AdmittedCall): boolean {
+  #admits(timeoutMs: number, path: readonly unknown[], nowMs: number): boolean {
     if (this.#refusedTimeoutMs > 0 && this.#hasCalmed(nowMs))
       this.#refusedTimeoutMs = this.#growthMs = 0
     const hasGrown = this.#growthMs >= Math.max(GROWTH_MS_MIN, timeoutMs / 2)

@@ -87,7 +87,7 @@ export const STEPS_PER_TRANSACTION_MAX = 4
  */
 export const CONCURRENT_TRANSACTIONS_MAX = 64
 /**
- * The connections of one thread for concurrent transactions. Each may pin another version, of which a
+ * The connections of the calling thread for concurrent transactions. Each may pin another version, of which a
  * store shows at most 128 to other threads.
  */
 export const PRIVATE_CONNECTIONS_MAX = 64

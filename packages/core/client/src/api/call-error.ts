@@ -19,9 +19,21 @@ export function callError(
   if (!(error instanceof QuorumliteError)) return error
   // The error is copied because one error object can fail many calls, for example when the client
   // closes.
-  const own = error.copy()
+  const own = withoutStackTrace(() => error.copy())
   Error.captureStackTrace(own, callError)
   const given = typeof statement === 'string' ? { sql: statement } : statement
   if (typeof given?.sql !== 'string') return own
   return own.setStatement(given.sql, paramsInErrors ? (params ?? given.params) : undefined)
+}
+
+/** A stack trace is most of the cost of an error, which adds up when an overload fails many calls. */
+function withoutStackTrace<T>(create: () => T): T {
+  const limit = Error.stackTraceLimit
+  // With --frozen-intrinsics, an assignment would throw.
+  Reflect.set(Error, 'stackTraceLimit', 0)
+  try {
+    return create()
+  } finally {
+    Reflect.set(Error, 'stackTraceLimit', limit)
+  }
 }

@@ -15,6 +15,8 @@ export const NEVER_SHED: unique symbol = Symbol.for('quorumlite.neverShed')
 
 /** A refusal takes up to this long, so that a caller that retries at once cannot block the thread. */
 const REFUSAL_DELAY_MS = 10
+/** This many read-only transactions of a database may always run at once, and as many concurrent ones. */
+const SLOTS_MIN = 8
 /** The caller of a call that ends with one of these codes has stopped waiting. */
 const ABANDONED_CODES: ReadonlySet<ErrorCode | undefined> = new Set([
   'TIMEOUT',
@@ -24,6 +26,12 @@ const ABANDONED_CODES: ReadonlySet<ErrorCode | undefined> = new Set([
 
 /** A `begin` is a transaction that waits for the write lock, and then has the database to itself. */
 type CallKind = 'query' | 'write' | 'begin' | 'concurrent'
+
+interface TransactionMode {
+  readonly database: string
+  readonly readOnly: boolean
+  readonly concurrent?: boolean | undefined
+}
 
 interface CallTerms {
   /** How long the call can wait. Default: the remaining time of its deadline. */
@@ -37,13 +45,14 @@ interface CallTerms {
 /**
  * The admission of one transaction. Only its BEGIN can be refused, so that is where the excess has to
  * wait: for the write lock, or for a slot if the transaction is read-only or concurrent. Such a
- * transaction also waits later, and is in the backlog during each of its waits.
+ * transaction also waits later, and is in the backlog during each of its waits. After a conflict it
+ * begins again with the same admission, because only its last attempt is useful work.
  */
 export interface TransactionAdmission {
   begin<T>(deadline: Deadline, work: () => Promise<T>): Promise<T>
   onStatement(): void
   during<T>(wait: Promise<T>): Promise<T>
-  end(reason: QuorumliteError): void
+  end(reason: QuorumliteError | undefined): void
 }
 
 const DEFAULT_TERMS: CallTerms = {}
@@ -71,8 +80,8 @@ export class CallAdmission {
       concurrent: new Admission(clock),
     }
     this.#slots = {
-      query: new Slots(clock, CONCURRENT_TRANSACTIONS_MAX),
-      concurrent: new Slots(clock, CONCURRENT_TRANSACTIONS_MAX),
+      query: new Slots(clock, CONCURRENT_TRANSACTIONS_MAX, SLOTS_MIN),
+      concurrent: new Slots(clock, CONCURRENT_TRANSACTIONS_MAX, SLOTS_MIN),
     }
   }
 
@@ -116,20 +125,22 @@ export class CallAdmission {
     }
   }
 
-  /** @param isExempt whether an earlier attempt of the same transaction was admitted */
-  transaction(
-    mode: {
-      readonly database: string
-      readonly readOnly: boolean
-      readonly concurrent?: boolean | undefined
-    },
-    isExempt: boolean,
-  ): TransactionAdmission {
-    const kind = mode.readOnly ? 'query' : mode.concurrent ? 'concurrent' : 'begin'
-    const { database } = mode
+  /**
+   * Refuses a transaction before it is set up, which costs several times as much as this. Resolves
+   * with the error, or returns undefined if the transaction may try to begin.
+   */
+  refuseEarly(mode: TransactionMode, timeoutMs: number): Promise<QuorumliteError> | undefined {
+    const kind = kindOf(mode)
+    if (!this.#admissions[kind].refuses(mode.database, timeoutMs)) return undefined
+    const error = this.#refusal(kind, mode.database)
+    return this.#refusalDelay!.then(() => error)
+  }
+
+  transaction(mode: TransactionMode): TransactionAdmission {
+    const [kind, database] = [kindOf(mode), mode.database]
     if (kind === 'begin')
       return {
-        begin: (deadline, work) => this.run(kind, database, deadline, work, { isExempt }),
+        begin: (deadline, work) => this.run(kind, database, deadline, work),
         onStatement: () => undefined,
         during: (wait) => wait,
         end: () => undefined,
@@ -140,7 +151,7 @@ export class CallAdmission {
     let hasEnded = false
     const keep = (call: AdmittedCall): void => admission.suspend((kept = call))
     const inSlot = async <T>(deadline: Deadline, work: () => Promise<T>): Promise<T> => {
-      const taken = isExempt ? slots.takeNow(database) : slots.take(database, deadline)
+      const taken = slots.take(database, deadline)
       slot = taken instanceof Promise ? await taken : taken
       try {
         return await work()
@@ -149,25 +160,29 @@ export class CallAdmission {
         else slot.pause()
       }
     }
+    const during = <T>(wait: Promise<T>): Promise<T> => {
+      const call = kept
+      if (!call) return wait
+      admission.resume(call)
+      slot?.resume()
+      return wait.finally(() => {
+        admission.suspend(call)
+        slot?.pause()
+      })
+    }
     return {
       begin: (deadline, work) =>
-        this.run(kind, database, deadline, () => inSlot(deadline, work), { isExempt, keep }),
+        kept
+          ? during(work())
+          : this.run(kind, database, deadline, () => inSlot(deadline, work), { keep }),
       onStatement: () => slot?.pause(),
-      during(wait) {
-        const call = kept
-        if (!call) return wait
-        admission.resume(call)
-        slot?.resume()
-        return wait.finally(() => {
-          admission.suspend(call)
-          slot?.pause()
-        })
-      },
-      end({ code, cause }) {
+      during,
+      end(reason) {
         hasEnded = true
         slot?.release()
+        const code = reason?.code
         const why =
-          code === 'TRANSACTION_LOST' ? (cause as QuorumliteError | undefined)?.code : code
+          code === 'TRANSACTION_LOST' ? (reason?.cause as QuorumliteError | undefined)?.code : code
         const isGivenUp = ABANDONED_CODES.has(why)
         if (kept) admission.leave(kept, !isGivenUp && code !== 'TRANSACTION_LOST', isGivenUp)
       },
@@ -187,6 +202,10 @@ export class CallAdmission {
     this.#refusalDelay = undefined
     this.#refusals.clear()
   }
+}
+
+function kindOf({ readOnly, concurrent }: TransactionMode): Exclude<CallKind, 'write'> {
+  return readOnly ? 'query' : concurrent ? 'concurrent' : 'begin'
 }
 
 function isAbandoned({ reason }: Deadline): boolean {

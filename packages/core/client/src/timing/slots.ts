@@ -4,6 +4,9 @@
 // Unlike the permit of a `Semaphore`, a slot is held while the application's code runs, and that code
 // may wait for anything, including a transaction that has no slot yet. So a slot counts only while its
 // holder uses it, and a holder never waits for one again. The timing affects speed, never a result.
+//
+// The number of slots adapts as a congestion window does. Fast transactions need many to hide the
+// network's latency, while as many slow ones would all time out together.
 
 import { type Clock, FairQueue, type Timer } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -11,11 +14,23 @@ import { type Deadline, withCause } from './deadline.ts'
 
 /** A slot stops counting after a pause of this length. It is also the interval of the checks. */
 const PAUSE_MS = 20
+/** After pauses of this total length, a slot counts in no pause. Its holder may be polling. */
+const PAUSES_MS = 200
 /**
- * All slots stop counting if no holder makes progress during this many checks. The holders may be
+ * If no waiter gets a slot during this many checks, the pool grows by `GROWTH_RATIO`, because its
+ * holders may be long. If they have not made progress either, their slots stop counting: they may be
  * waiting for a write lock whose owner waits for a transaction in the queue.
  */
-const STALLED_CHECKS_MAX = 10
+const STALLED_CHECKS = 10
+const GROWTH_RATIO = 1.5
+/**
+ * A holder was delayed by the others if it has waited this long in total, and its average wait exceeds
+ * the shortest average by this factor.
+ */
+const DELAYED_MS = 200
+const DELAYED_RATIO = 2
+/** Beyond this many pools, an idle one is forgotten with its size. */
+const POOLS_KEPT_MAX = 256
 
 export interface Slot {
   /** The holder has made progress, and now waits for something other than the limited resource. */
@@ -27,13 +42,22 @@ export interface Slot {
 }
 
 interface Holder {
-  pausedAtMs: number | undefined
+  isPaused: boolean
+  /** When the present pause or wait began. */
+  sinceMs: number
+  waitCount: number
+  waitedMs: number
+  pausedMs: number
 }
 
 interface Pool {
   readonly counted: Set<Holder>
   readonly waiters: FairQueue<() => void>
-  stalledChecks: number
+  size: number
+  shortestWaitMs: number
+  /** The checks since a waiter has got a slot. The next field covers the same time. */
+  checkCount: number
+  hasProgress: boolean
   /** Set while the pool has waiters. */
   timer: Timer | undefined
 }
@@ -41,12 +65,14 @@ interface Pool {
 /** Keeps a pool of slots for each key, such as a database. */
 export class Slots {
   readonly #clock: Clock
-  readonly #countMax: number
+  readonly #sizeMin: number
+  readonly #sizeMax: number
   readonly #pools = new Map<string, Pool>()
 
-  constructor(clock: Clock, countMax: number) {
+  constructor(clock: Clock, sizeMax: number, sizeMin: number = sizeMax) {
     this.#clock = clock
-    this.#countMax = countMax
+    this.#sizeMax = sizeMax
+    this.#sizeMin = sizeMin
   }
 
   /**
@@ -56,13 +82,13 @@ export class Slots {
    */
   take(key: string, deadline: Deadline, account?: string): Slot | Promise<Slot> {
     const pool = this.#poolOf(key)
-    if (!pool.timer && pool.counted.size >= this.#countMax) this.#dropPaused(pool)
-    if (!pool.timer && pool.counted.size < this.#countMax) return this.takeNow(key)
+    if (!pool.timer && pool.counted.size >= pool.size) this.#dropPaused(pool)
+    if (!pool.timer && pool.counted.size < pool.size) return this.#hold(key, pool)
     return new Promise((resolve, reject) => {
       deadline.throwIfEnded()
       const place = pool.waiters.add(account === undefined ? [] : [account], () => {
         unsubscribe()
-        resolve(this.takeNow(key))
+        resolve(this.#hold(key, pool))
       })
       const unsubscribe = deadline.onEnd(() => {
         pool.waiters.remove(place)
@@ -74,63 +100,99 @@ export class Slots {
     })
   }
 
-  /** Takes a slot even beyond the limit. */
-  takeNow(key: string): Slot {
-    const holder: Holder = { pausedAtMs: undefined }
-    let pool = this.#poolOf(key)
+  #hold(key: string, pool: Pool): Slot {
+    const holder = {
+      isPaused: false,
+      sinceMs: this.#clock.nowMs(),
+      waitCount: 0,
+      waitedMs: 0,
+      pausedMs: 0,
+    }
     let isReleased = false
     pool.counted.add(holder)
-    const count = (pausedAtMs: number | undefined): void => {
-      holder.pausedAtMs = pausedAtMs
-      if (!isReleased && !pool.counted.has(holder)) (pool = this.#poolOf(key)).counted.add(holder)
+    pool.checkCount = 0
+    pool.hasProgress = false
+    const become = (isPaused: boolean): void => {
+      if (isReleased) return
+      const nowMs = this.#clock.nowMs()
+      if (holder.isPaused) holder.pausedMs += nowMs - holder.sinceMs
+      else {
+        holder.waitCount++
+        holder.waitedMs += nowMs - holder.sinceMs
+      }
+      holder.isPaused = isPaused
+      holder.sinceMs = nowMs
+      if (!pool.counted.has(holder)) (pool = this.#poolOf(key)).counted.add(holder)
+      if (isPaused) pool.hasProgress = true
     }
     return {
-      pause: () => {
-        count(this.#clock.nowMs())
-        pool.stalledChecks = 0
-      },
-      resume: () => count(undefined),
+      pause: () => become(true),
+      resume: () => become(false),
       release: () => {
         isReleased = true
-        if (pool.counted.delete(holder)) this.#advance(key, pool)
+        if (!pool.counted.delete(holder)) return
+        this.#resize(pool, holder)
+        this.#advance(key, pool)
       },
     }
   }
 
   #poolOf(key: string): Pool {
-    let pool = this.#pools.get(key)
-    if (pool) return pool
-    pool = { counted: new Set(), waiters: new FairQueue(false), stalledChecks: 0, timer: undefined }
+    const known = this.#pools.get(key)
+    if (known) return known
+    const pool = {
+      counted: new Set<Holder>(),
+      waiters: new FairQueue<() => void>(false),
+      size: this.#sizeMin,
+      shortestWaitMs: Infinity,
+      checkCount: 0,
+      hasProgress: false,
+      timer: undefined,
+    }
     this.#pools.set(key, pool)
     return pool
   }
 
+  #resize(pool: Pool, { waitCount, waitedMs }: Holder): void {
+    // A holder that has only begun says nothing about the time of a statement.
+    if (waitCount > 1) pool.shortestWaitMs = Math.min(pool.shortestWaitMs, waitedMs / waitCount)
+    const usualMs = DELAYED_RATIO * pool.shortestWaitMs * waitCount
+    if (waitedMs > Math.max(DELAYED_MS, usualMs)) pool.size = Math.max(this.#sizeMin, pool.size - 1)
+    else if (pool.waiters.size > 0) pool.size = Math.min(this.#sizeMax, pool.size + 1)
+  }
+
   #advance(key: string, pool: Pool): void {
     const { counted, waiters } = pool
-    while (waiters.size > 0 && counted.size < this.#countMax) {
-      pool.stalledChecks = 0
-      waiters.take()!()
-    }
+    while (waiters.size > 0 && counted.size < pool.size) waiters.take()!()
     if (waiters.size > 0) {
       pool.timer ??= this.#clock.setTimer(PAUSE_MS, () => this.#check(key, pool))
       return
     }
     pool.timer?.cancel()
     pool.timer = undefined
-    if (counted.size === 0) this.#pools.delete(key)
+    if (counted.size === 0 && this.#pools.size > POOLS_KEPT_MAX) this.#pools.delete(key)
   }
 
   #check(key: string, pool: Pool): void {
     pool.timer = undefined
-    if (++pool.stalledChecks > STALLED_CHECKS_MAX) pool.counted.clear()
-    else this.#dropPaused(pool)
+    this.#dropPaused(pool)
+    if (++pool.checkCount >= STALLED_CHECKS) {
+      if (!pool.hasProgress) pool.counted.clear()
+      pool.size = Math.min(this.#sizeMax, Math.ceil(GROWTH_RATIO * pool.size))
+      pool.checkCount = 0
+      pool.hasProgress = false
+    }
     this.#advance(key, pool)
   }
 
-  #dropPaused({ counted }: Pool): void {
+  #dropPaused(pool: Pool): void {
     const nowMs = this.#clock.nowMs()
-    for (const holder of counted)
-      if (nowMs - (holder.pausedAtMs ?? nowMs) >= PAUSE_MS) counted.delete(holder)
+    for (const holder of pool.counted) {
+      const { isPaused, sinceMs, pausedMs } = holder
+      if (!isPaused || (nowMs - sinceMs < PAUSE_MS && pausedMs < PAUSES_MS)) continue
+      pool.counted.delete(holder)
+      pool.size = Math.min(this.#sizeMax, pool.size + 1)
+    }
   }
 }
 

@@ -29,6 +29,7 @@ export class ExplicitTransaction extends InteractiveTransaction implements OpenT
     super(context)
     const { scope, readOnly, concurrent } = context
     this.#context = context
+    this.queue.onEnd(() => context.admission.end(this.ended))
     scope.onEnd(() => this.abandon(rolledBack(scope.reason as QuorumliteError)))
     if (!marksUser || readOnly || concurrent) return
     const guard = new TransactionGuard('wait')

@@ -53,7 +53,6 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   constructor(context: TransactionContext) {
     super(context)
     this.#context = context
-    this.queue.onEnd(() => context.admission.end(this.ended!))
   }
 
   get ticket(): WriteLockTicket | undefined {

@@ -4,7 +4,7 @@ import { callError } from '../api/call-error.ts'
 import type { BeginOptions, TransactionOptions } from '../api/options.ts'
 import type { OpenTransaction, Transaction } from '../api/transaction.ts'
 import { rolledBack } from '../api/write-error.ts'
-import type { CallAdmission } from '../connections/call-admission.ts'
+import type { CallAdmission, TransactionAdmission } from '../connections/call-admission.ts'
 import { toAttachments } from '../reads/attachments.ts'
 import type { ReadRequests } from '../reads/read-requests.ts'
 import { settingsIn } from '../sql-text/handle-settings.ts'
@@ -69,11 +69,18 @@ export class TransactionRunner {
     defaults: TransactionDefaults,
     scope: Deadline,
   ): Promise<T> {
-    const { retries = 0 } = options
+    const { retries = 0, readOnly = false } = options
+    const mode = { database, readOnly, concurrent: defaults.concurrent }
+    const refusal = this.#options.admission.refuseEarly(mode, defaults.timeoutMs)
+    if (refusal) throw callError(await refusal, defaults, 'BEGIN')
+    /** Set for the attempt after a conflict. */
+    let admitted: TransactionAdmission | undefined
     for (let losses = 0, conflicts = 0; ;) {
       const attempt = conflicts < CONFLICTS_MAX ? defaults : { ...defaults, concurrent: false }
-      const context = this.#contextOf(database, 'function', options, attempt, scope, conflicts > 0)
+      const context = this.#contextOf(database, 'function', options, attempt, scope, admitted)
       const tx = new InteractiveTransaction(context)
+      admitted = undefined
+      let loss: unknown
       try {
         return await runOnce(tx, work, context)
       } catch (error) {
@@ -82,10 +89,15 @@ export class TransactionRunner {
         // has to run again.
         const hasDeadlock = !tx.start || (attempt.concurrent && isDeadlock(tx.ended))
         const hasConflict = isConflict(error) && !hasDeadlock
-        if (hasConflict && attempt.concurrent) conflicts++
-        else if (losses >= retries || !(hasConflict || canRetry(error))) throw error
-        else await this.#options.router.pause(++losses, scope, error)
+        if (hasConflict && attempt.concurrent) {
+          conflicts++
+          admitted = context.admission
+        } else if (losses >= retries || !(hasConflict || canRetry(error))) throw error
+        else loss = error
+      } finally {
+        if (!admitted) context.admission.end(tx.ended)
       }
+      if (loss) await this.#options.router.pause(++losses, scope, loss)
     }
   }
 
@@ -138,7 +150,7 @@ export class TransactionRunner {
     options: InternalBeginOptions,
     defaults: TransactionDefaults,
     scope: Deadline,
-    isAdmitted: boolean = false,
+    admitted?: TransactionAdmission,
   ): TransactionContext {
     const { reads, clock } = this.#options
     const { readOnly = false, long = false } = options
@@ -151,7 +163,7 @@ export class TransactionRunner {
     const plan = planOf(database, kind, options, defaults)
     const { mode } = plan
     const begins = this.#begins
-    const admission = this.#options.admission.transaction(mode, isAdmitted)
+    const admission = admitted ?? this.#options.admission.transaction(mode)
     return {
       timeoutMs,
       format,
@@ -205,7 +217,8 @@ async function runOnce<T>(
 ): Promise<T> {
   const { scope, pragmas, readOnly } = context
   try {
-    await beginNow(tx, context)
+    // A concurrent transaction takes its snapshot with its first statement.
+    if (!context.concurrent) await tx.begin()
     scope.throwIfEnded()
     if (pragmas) await tx.execute(pragmas)
     const result = await (readOnly ? scope.race(callWork(work, tx)) : callGuarded(work, tx, scope))

@@ -1,5 +1,4 @@
 import type { Connection, EngineBase } from '@quorumlite/sqlite'
-import { PRIVATE_CONNECTIONS_MAX } from '@quorumlite/wire'
 
 /** A connection that keeps the changes of one concurrent transaction in its page cache. */
 export interface PrivateConnection {
@@ -18,13 +17,15 @@ export interface PrivateConnection {
  */
 export class PrivateConnections {
   readonly #engine: Pick<EngineBase, 'connectionBytes'>
+  readonly #countMax: number
   readonly #bytesMax: number
   /** In the order of their last use. */
   readonly #all = new Set<PrivateConnection>()
   #bytes = 0
 
-  constructor(engine: Pick<EngineBase, 'connectionBytes'>, bytesMax: number) {
+  constructor(engine: Pick<EngineBase, 'connectionBytes'>, countMax: number, bytesMax: number) {
     this.#engine = engine
+    this.#countMax = countMax
     this.#bytesMax = bytesMax
   }
 
@@ -70,7 +71,7 @@ export class PrivateConnections {
   }
 
   #makeRoom(owner: object): PrivateConnection {
-    if (this.#all.size >= PRIVATE_CONNECTIONS_MAX || this.#bytes > this.#bytesMax) {
+    if (this.#all.size >= this.#countMax || this.#bytes > this.#bytesMax) {
       const all = [...this.#all]
       const oldest = all.find(({ evict }) => !evict) ?? all[0]
       oldest?.evict?.()

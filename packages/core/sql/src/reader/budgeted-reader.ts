@@ -3,6 +3,7 @@ import {
   isSlowPath,
   type LocalSnapshot,
   type LocalWriter,
+  PRIVATE_CONNECTIONS_MAX,
   type SlowPath,
   type Statement,
   type UnlockedWriter,
@@ -44,7 +45,11 @@ export class BudgetedReader {
   constructor(options: BudgetedReaderOptions) {
     this.#options = options
     this.#budget = new ThreadBudget(options)
-    this.#private = new PrivateConnections(options.engine, PRIVATE_BYTES_MAX)
+    this.#private = new PrivateConnections(
+      options.engine,
+      PRIVATE_CONNECTIONS_MAX,
+      PRIVATE_BYTES_MAX,
+    )
   }
 
   get isDiskSlow(): boolean {

@@ -43,6 +43,9 @@ import { PageFetches } from './page-fetches.ts'
 import { ReadRouter } from './read-router.ts'
 import type { SqlServiceOptions } from './sql-options.ts'
 
+/** The private connections for the concurrent transactions of all clients and databases. */
+const LEADER_CONNECTIONS_MAX = 256
+
 /**
  * Runs the commands of the replica in their order, and reports results. It works the same in a
  * worker thread and in the thread of its caller. It never waits: work that cannot be done yet is
@@ -166,7 +169,11 @@ export class SqlService {
       running,
       memory,
       transactions,
-      privateConnections: new PrivateConnections(engine, limits.connectionMemoryBytes / 2),
+      privateConnections: new PrivateConnections(
+        engine,
+        LEADER_CONNECTIONS_MAX,
+        limits.connectionMemoryBytes / 2,
+      ),
       snapshots,
       limits,
       sizeLimits,
