@@ -14,6 +14,8 @@ export class OpenLoop {
   started = 0
   /** The calls that have failed with OUTCOME_UNKNOWN. */
   unknown = 0
+  /** The longest time until a call has succeeded or failed. */
+  longestCallMs = 0
   readonly #call: () => Promise<unknown>
   readonly #pending = new Set<Promise<unknown>>()
   readonly #beganMs = performance.now()
@@ -38,16 +40,20 @@ export class OpenLoop {
   #start(): void {
     const startMs = performance.now()
     this.started++
+    const onEnded = (): void => {
+      this.longestCallMs = Math.max(this.longestCallMs, performance.now() - startMs)
+      this.#pending.delete(ended)
+    }
     const onServed = (): void => {
       const second = this.#currentSecond()
       second.served++
       second.slowestMs = Math.max(second.slowestMs, performance.now() - startMs)
-      this.#pending.delete(ended)
+      onEnded()
     }
     const onFailed = (error: { readonly code?: unknown }): void => {
       this.#currentSecond().failed++
       if (error.code === 'OUTCOME_UNKNOWN') this.unknown++
-      this.#pending.delete(ended)
+      onEnded()
     }
     const ended = this.#call().then(onServed, onFailed)
     this.#pending.add(ended)

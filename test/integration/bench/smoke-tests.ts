@@ -94,8 +94,12 @@ export const SMOKE_TESTS: Readonly<Record<string, SmokeTest>> = {
     },
   },
   overload: {
-    only: ['writes, HTTP'],
-    results: { 'writes, HTTP': ['opsPerSecond', 'goodputAt5xPercent', 'recoverySeconds'] },
+    only: ['writes, HTTP', 'on one row, embedded', 'burst of 300, embedded'],
+    results: {
+      'writes, HTTP': ['opsPerSecond', 'goodputAt5xPercent', 'recoverySeconds'],
+      'concurrent transactions on one row, embedded': ['opsPerSecond', 'longestCallMs'],
+      'burst of 300, embedded': ['committed', 'cpuRelativeToGroups'],
+    },
   },
   peers: {
     requires: ['PostgreSQL', 'etcd'],
