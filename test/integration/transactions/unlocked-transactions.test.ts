@@ -279,6 +279,7 @@ test('there can be more concurrent transactions than connections', () =>
 test('transactions that wait for keys share a reservation', () =>
   run(embedded, async ({ cluster, db }) => {
     const all = await Promise.all(Array.from({ length: 30 }, () => db.begin(CONCURRENT)))
+    await Promise.all(all.map((tx) => tx.query('select 1')))
     const timeOf = async (some: typeof all): Promise<number> => {
       const startMs = cluster.clock.nowMs()
       await Promise.all(some.map((tx) => keyOf(tx)))

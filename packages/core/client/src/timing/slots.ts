@@ -14,14 +14,16 @@ import { type Deadline, withCause } from './deadline.ts'
 
 /** A slot stops counting after a pause of this length. It is also the interval of the checks. */
 const PAUSE_MS = 20
+/** The same for a pool that can still grow. */
+const SHORT_PAUSE_MS = 2
 /** After pauses of this total length, a slot counts in no pause. Its holder may be polling. */
 const PAUSES_MS = 200
 /**
- * If no waiter gets a slot during this many checks, the pool grows by `GROWTH_RATIO`, because its
+ * If no waiter gets a slot for this long, the pool grows by `GROWTH_RATIO`, because its
  * holders may be long. If they have not made progress either, their slots stop counting: they may be
  * waiting for a write lock whose owner waits for a transaction in the queue.
  */
-const STALLED_CHECKS = 10
+const STALLED_MS = 200
 const GROWTH_RATIO = 1.5
 /**
  * A holder was delayed by the others if it has waited this long in total, and its average wait exceeds
@@ -55,8 +57,9 @@ interface Pool {
   readonly waiters: FairQueue<() => void>
   size: number
   shortestWaitMs: number
-  /** The checks since a waiter has got a slot. The next field covers the same time. */
-  checkCount: number
+  /** The intervals of the checks since a waiter got a slot, which exclude a blocked event loop. */
+  checkedMs: number
+  /** Whether a holder has made progress in that time. */
   hasProgress: boolean
   /** Set while the pool has waiters. */
   timer: Timer | undefined
@@ -110,7 +113,7 @@ export class Slots {
     }
     let isReleased = false
     pool.counted.add(holder)
-    pool.checkCount = 0
+    pool.checkedMs = 0
     pool.hasProgress = false
     const become = (isPaused: boolean): void => {
       if (isReleased) return
@@ -145,7 +148,7 @@ export class Slots {
       waiters: new FairQueue<() => void>(false),
       size: this.#sizeMin,
       shortestWaitMs: Infinity,
-      checkCount: 0,
+      checkedMs: 0,
       hasProgress: false,
       timer: undefined,
     }
@@ -165,7 +168,8 @@ export class Slots {
     const { counted, waiters } = pool
     while (waiters.size > 0 && counted.size < pool.size) waiters.take()!()
     if (waiters.size > 0) {
-      pool.timer ??= this.#clock.setTimer(PAUSE_MS, () => this.#check(key, pool))
+      const intervalMs = this.#pauseMsOf(pool)
+      pool.timer ??= this.#clock.setTimer(intervalMs, () => this.#check(key, pool, intervalMs))
       return
     }
     pool.timer?.cancel()
@@ -173,23 +177,28 @@ export class Slots {
     if (counted.size === 0 && this.#pools.size > POOLS_KEPT_MAX) this.#pools.delete(key)
   }
 
-  #check(key: string, pool: Pool): void {
+  #check(key: string, pool: Pool, intervalMs: number): void {
     pool.timer = undefined
     this.#dropPaused(pool)
-    if (++pool.checkCount >= STALLED_CHECKS) {
+    pool.checkedMs += intervalMs
+    if (pool.checkedMs >= STALLED_MS) {
       if (!pool.hasProgress) pool.counted.clear()
       pool.size = Math.min(this.#sizeMax, Math.ceil(GROWTH_RATIO * pool.size))
-      pool.checkCount = 0
+      pool.checkedMs = 0
       pool.hasProgress = false
     }
     this.#advance(key, pool)
   }
 
+  #pauseMsOf({ size }: Pool): number {
+    return size < this.#sizeMax ? SHORT_PAUSE_MS : PAUSE_MS
+  }
+
   #dropPaused(pool: Pool): void {
-    const nowMs = this.#clock.nowMs()
+    const [nowMs, pauseMs] = [this.#clock.nowMs(), this.#pauseMsOf(pool)]
     for (const holder of pool.counted) {
       const { isPaused, sinceMs, pausedMs } = holder
-      if (!isPaused || (nowMs - sinceMs < PAUSE_MS && pausedMs < PAUSES_MS)) continue
+      if (!isPaused || (nowMs - sinceMs < pauseMs && pausedMs < PAUSES_MS)) continue
       pool.counted.delete(holder)
       pool.size = Math.min(this.#sizeMax, pool.size + 1)
     }
