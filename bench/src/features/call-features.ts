@@ -130,6 +130,19 @@ export const CALL_FEATURES: readonly Feature[] = sharing(withOrders(), [
     prepare: async (site, size) => () => concurrently(size, (i) => transact(site, i + 1, true)),
   },
   {
+    name: 'inserts in one concurrent transaction',
+    size: 1_000,
+    interfaces: DRIVERS,
+    prepare: async ({ client }, size) => {
+      await client.execute('CREATE TABLE IF NOT EXISTS event (id INTEGER PRIMARY KEY, number)')
+      const insert = 'INSERT INTO event (number) VALUES (?)'
+      return () =>
+        client.transaction((tx) => inSequence(size, (number) => tx.execute(insert, [number])), {
+          concurrent: true,
+        })
+    },
+  },
+  {
     name: 'reads with an attached database',
     size: CALLS,
     interfaces: [...DRIVERS, 'http'],

@@ -471,3 +471,35 @@ test('a full queue refuses a mutation, and is sent in several pushes', { tags: [
     expect(await ann.query('select * from sales')).toEqual([{ count: 134 * 250_000 }])
   }),
 )
+
+test('overlapping mutations that append to a ledger each start from the latest balance', () =>
+  run(async (context) => {
+    const [inserted, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    const mutations = defineMutations({
+      async pay(tx: MutationTransaction, { amount }: { amount: number }, { side }) {
+        if (side !== 'server') return
+        const sql =
+          'insert into ledger (balance) select balance - ? from ledger order by id desc limit 1'
+        await tx.execute(sql, [amount])
+        if (amount === 1) return
+        inserted.resolve()
+        await resumed.promise
+      },
+    })
+    const schema = `create table ledger (id integer primary key, balance); insert into ledger values (1, 100)`
+    await using service = await SyncService.start(context, {
+      schema,
+      tables: ['ledger'],
+      mutations,
+    })
+    const [ann, bob] = [await service.device('ann'), await service.device('bob')]
+    const slow = await ann.mutate.pay({ amount: 80 })
+    await inserted.promise
+    await (
+      await bob.mutate.pay({ amount: 1 })
+    ).settled
+    resumed.resolve()
+    expect(await slow.settled).toEqual({ status: 'applied' })
+    const rows = await service.db.query('select balance from ledger order by id')
+    expect(rows.map(({ balance }) => balance)).toEqual([100, 99, 19])
+  }))

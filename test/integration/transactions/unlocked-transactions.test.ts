@@ -91,9 +91,10 @@ describe.each([
         await tx.execute('update invoice set total = 1 where id = ?', [keys.at(-2)!])
         await tx.commit()
       }
-      expect(keys).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
+      // Each transaction has a block of 32 keys, and the next one follows the other insert.
+      expect(keys).toEqual([1, 33, 34, 66, 67, 99, 100, 132, 133, 165, 166, 198])
       expect(await valuesOf(other, 'select id from invoice where total = 1')).toEqual([
-        1, 3, 5, 7, 9, 11,
+        1, 34, 67, 100, 133, 166,
       ])
     }))
 
@@ -166,7 +167,7 @@ describe.each([
       const tx = await db.begin(CONCURRENT)
       await tx.execute('insert into invoice (id) values (9000)')
       expect([await keyOf(tx), await keyOf(tx)]).toEqual([9001, 9002])
-      expect(await keyOf(other)).toBeLessThan(10)
+      expect(await keyOf(other)).toBeLessThan(100)
       await tx.commit()
     }))
 
@@ -242,7 +243,7 @@ describe.each([
     }))
 
   test.each(seeds(scaled(1, { nightly: 40 })))(
-    'equals a serial order on plain SQLite (seed %i)',
+    'equals the order of the commits on plain SQLite, given its keys (seed %i)',
     (seed) =>
       run(connect, (context) => compareWithSqlite(context, new SeededRandom(seed + where.length))),
   )

@@ -8,6 +8,9 @@ const INPUTS = 'sql/src/execution/recorded-inputs.ts'
 const HANDLER = 'node/src/server/transaction-handler.ts'
 const BEGINS = 'node/src/server/begin-handler.ts'
 const DRIVER = 'client/src/transactions/interactive-transaction.ts'
+const ORDER = 'sql/src/writer/transactions/serial-order.ts'
+const KEY_ORDER = 'sql/src/writer/transactions/key-order.ts'
+const GRANT = 'client/src/transactions/write-lock-grant.ts'
 const ENGINE = 'sqlite/src/engine/engine-base.ts'
 
 export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
@@ -70,6 +73,72 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
       'a token reserves keys': [BEGINS, ' && !this.#stream.principal', ''],
     },
   }),
+  ...mutantsOfTests('test/integration/transactions/key-order.test.ts', {
+    'equal a serial order on plain SQLite with its own keys': {
+      'key order: a transaction may read what a later one writes': [
+        ORDER,
+        'writes.some((item) => read.has(item))',
+        'false',
+      ],
+      'key order: a later transaction may read what an earlier one writes': [
+        ORDER,
+        '!written.has(item) ||',
+        'true ||',
+      ],
+      'key order: only the overtaking commit has to commute': [
+        ORDER,
+        'slice(index))',
+        'slice(index, index + 1))',
+      ],
+    },
+    'conflicts if its keys are above and below those of another': {
+      'key order: a later transaction may have a lower key': [
+        ORDER,
+        'highest < other.lowest',
+        'true',
+      ],
+    },
+    'does not reuse an AUTOINCREMENT key after a failover': {
+      'key order: a key without a reservation may be overtaken': [
+        KEY_ORDER,
+        'since !== undefined &&',
+        'since === undefined ||',
+      ],
+    },
+    'reserves no keys of a table that is dropped': {
+      'key order: reservations outlast a schema change': [
+        KEY_ORDER,
+        'if (this.#changesSchema)',
+        'if (false)',
+      ],
+    },
+    'reserves no keys after its': {
+      'key order: reservations outlast their transaction': [
+        'client/src/transactions/transaction-state.ts',
+        'this.unlocked?.releaseKeys()',
+        'void 0',
+      ],
+    },
+    'costs the other transactions of a grant nothing': {
+      'key order: a transaction that was left out counts as committed': [
+        GRANT,
+        'group.conflicts = conflicts',
+        '',
+      ],
+      'key order: a default transaction follows one that may be left out': [
+        'client/src/transactions/grant-holder.ts',
+        'grant.mayConflict && !wanted.mayConflict',
+        'false',
+      ],
+    },
+    'is never reported as committed': {
+      'key order: a commit is repeated although a caller may ask for its outcome': [
+        GRANT,
+        'if (group.hasLostCaller)',
+        'if (false)',
+      ],
+    },
+  }),
   ...mutantsOfTests('test/integration/transactions/unlocked-transactions.test.ts', {
     'does not take the key of a transaction of its client': {
       'a reservation overtakes a transaction that resumes after a failover': [
@@ -85,24 +154,24 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
         'keySource = undefined',
       ],
       'a grant generates reserved keys': [
-        'client/src/transactions/write-lock-grant.ts',
+        GRANT,
         'withLowestKeys(statement, this.#freeKeys)',
         'statement',
       ],
       'a write thread generates reserved keys': [
         'sql/src/writer/long-writes/long-write.ts',
-        'host.reservedKeys.free',
+        'host.keyOrder.reserved.free',
         '[]',
       ],
       'a key is reserved twice': [
         'sql/src/writer/transactions/reserved-keys.ts',
-        'known && known.free > next ? known.free : next',
+        'known !== undefined && known > next ? known : next',
         'next',
       ],
     },
     'gets keys above those that were committed before it began': {
       'a spare key is below a committed one': [
-        'sql/src/execution/key-ranges.ts',
+        'sql/src/execution/spare-keys.ts',
         'spare.next < lowest && spare.next < spare.end',
         'false',
       ],
@@ -124,7 +193,7 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
         'false',
       ],
     },
-    'equals a serial order on plain SQLite': {
+    'equals the order of the commits on plain SQLite': {
       'the commit in a grant ignores that results have changed': [
         'client/src/transactions/replay.ts',
         'if (hasSameOutcome(logged, again)) continue',

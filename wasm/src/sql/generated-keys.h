@@ -8,9 +8,10 @@ struct VdbeOp;
 struct VdbeCursor;
 
 /* The flags of ql_import_new_key. */
-#define QL_KEY_DECLARED 1  /* the table has an INTEGER PRIMARY KEY */
-#define QL_KEY_OUTERMOST 2 /* the row is not inserted by a trigger or a virtual table */
-#define QL_KEY_TAKEN 4     /* the previous answer is the key of an existing row */
+#define QL_KEY_DECLARED 1   /* the table has an INTEGER PRIMARY KEY */
+#define QL_KEY_OUTERMOST 2  /* the row is not inserted by a trigger or a virtual table */
+#define QL_KEY_TAKEN 4      /* the previous answer is the key of an existing row */
+#define QL_KEY_NEW_SCHEMA 8 /* the open transaction has changed the schema */
 
 /* P5 of an OP_NewRowid that follows the OP_MakeRecord of a row of RETURNING (patches/14-mark-returning-rows.patch). */
 #define QL_RETURNING_ROW 1

@@ -28,6 +28,7 @@ static i64 choose_key(Vdbe *program, const VdbeOp *op, VdbeCursor *cursor, i64 k
   const Table *table = op->p4.pTab;
   int flags = table->iPKey >= 0 ? QL_KEY_DECLARED : 0;
   if (!program->pFrame && db->nVdbeExec == 1) flags |= QL_KEY_OUTERMOST;
+  if (db->mDbFlags & DBFLAG_SchemaChange) flags |= QL_KEY_NEW_SCHEMA;
   i64 chosen = ql_ask_for_key(db, table->zName, flags, key);
   if (chosen >= key) return chosen;
   int comparison = 0;
@@ -53,9 +54,9 @@ static void count_returning_row(Vdbe *program, const VdbeOp *make_record, VdbeCu
 
 i64 ql_choose_key(Vdbe *program, const VdbeOp *op, VdbeCursor *cursor, i64 key) {
   if (op->p5 == QL_RETURNING_ROW) count_returning_row(program, op - 1, cursor);
-  key = choose_key(program, op, cursor, key);
-  footprint_new_key(cursor, key);
-  return key;
+  const i64 chosen = choose_key(program, op, cursor, key);
+  footprint_new_key(op, cursor, chosen, chosen < key);
+  return chosen;
 }
 
 int ql_has_statistics(sqlite3 *db) {

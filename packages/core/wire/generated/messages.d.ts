@@ -461,6 +461,11 @@ export interface TransactionLog {
   readonly statements: readonly LoggedStatement[]
   /** Its outcomes are only compared, and its changes are undone. */
   readonly rollsBack: boolean
+  /**
+   * A concurrent transaction whose keys were overtaken, or one that follows it. If it conflicts, the
+   * leader leaves it out: see GrantCommit.
+   */
+  readonly mayConflict?: boolean | undefined
 }
 
 export declare const TransactionLog: MessageCodec<TransactionLog>
@@ -933,6 +938,11 @@ export interface GrantCommit {
   readonly predecessors: number
   /** The client keeps the write lock, as if it had sent BEGIN again. */
   readonly keepsWriteLock: boolean
+  /**
+   * Some of the logs have `mayConflict`. If any of those conflicts, the leader refuses the request
+   * with `Failure.conflicts`, but keeps the write lock. The same request then commits the other logs.
+   */
+  readonly mayConflict?: boolean | undefined
 }
 
 export declare const GrantCommit: MessageCodec<GrantCommit>
@@ -965,9 +975,20 @@ export interface RollbackRequest {
    * metrics.
    */
   readonly isMismatch?: boolean | undefined
+  /** Releases these keys, whose transactions have ended. `transaction` is 0. */
+  readonly reservation?: Reservation | undefined
 }
 
 export declare const RollbackRequest: MessageCodec<RollbackRequest>
+
+/** Identifies the keys that one BeginRequest has reserved. */
+export interface Reservation {
+  /** The id of the database. */
+  readonly database: number
+  readonly number: number
+}
+
+export declare const Reservation: MessageCodec<Reservation>
 
 /** Asks for the result of a write. If there is none, the write is recorded as not executed. */
 export interface OutcomeRequest {
@@ -1237,6 +1258,8 @@ export interface Failure {
    * rejoin automatically.
    */
   readonly mayRejoin?: boolean | undefined
+  /** For a GrantCommit: the indexes of the logs that were left out. */
+  readonly conflicts?: readonly number[] | undefined
 }
 
 export declare const Failure: MessageCodec<Failure>
@@ -1389,6 +1412,7 @@ export interface Begun {
   readonly grant?: GrantInfo | undefined
   /** The answer to `reserve`. It lacks a table whose keys cannot be reserved. */
   readonly reserved?: readonly KeyRange[] | undefined
+  readonly reservation?: Reservation | undefined
 }
 
 export declare const Begun: MessageCodec<Begun>

@@ -2338,6 +2338,7 @@ export const TransactionLog = {
         LoggedStatement.encode(m.statements[i], w.uint32(10).fork(), q + 1).ldelim()
     }
     if (m.rollsBack != null && m.rollsBack !== false) w.uint32(16).bool(m.rollsBack)
+    if (m.mayConflict != null && m.mayConflict !== false) w.uint32(24).bool(m.mayConflict)
 
     return w
   },
@@ -2368,6 +2369,12 @@ export const TransactionLog = {
           if (u !== 0) break
           if ((v = r.bool())) m.rollsBack = v
           else m.rollsBack = false
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.mayConflict = v
+          else delete m.mayConflict
           continue
         }
       }
@@ -5103,6 +5110,7 @@ export const GrantCommit = {
     if (m.count != null && m.count !== 0) w.uint32(16).uint32(m.count)
     if (m.predecessors != null && m.predecessors !== 0) w.uint32(24).uint32(m.predecessors)
     if (m.keepsWriteLock != null && m.keepsWriteLock !== false) w.uint32(32).bool(m.keepsWriteLock)
+    if (m.mayConflict != null && m.mayConflict !== false) w.uint32(40).bool(m.mayConflict)
 
     return w
   },
@@ -5145,6 +5153,12 @@ export const GrantCommit = {
           if (u !== 0) break
           if ((v = r.bool())) m.keepsWriteLock = v
           else m.keepsWriteLock = false
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.mayConflict = v
+          else delete m.mayConflict
           continue
         }
       }
@@ -5232,6 +5246,8 @@ export const RollbackRequest = {
     if (m.transaction != null && m.transaction !== 0) w.uint32(8).uint64(m.transaction)
     if (m.confirms != null && m.confirms !== false) w.uint32(16).bool(m.confirms)
     if (m.isMismatch != null && m.isMismatch !== false) w.uint32(24).bool(m.isMismatch)
+    if (m.reservation != null)
+      Reservation.encode(m.reservation, w.uint32(34).fork(), q + 1).ldelim()
 
     return w
   },
@@ -5268,6 +5284,62 @@ export const RollbackRequest = {
           if (u !== 0) break
           if ((v = r.bool())) m.isMismatch = v
           else delete m.isMismatch
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          m.reservation = Reservation.decode(r, r.size(), undefined, q + 1, m.reservation)
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const Reservation = {
+  create: () => ({ database: 0, number: 0 }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== 0) w.uint32(8).uint64(m.database)
+    if (m.number != null && m.number !== 0) w.uint32(16).uint64(m.number)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || Reservation.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.database = v
+          else m.database = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.number = v
+          else m.number = 0
           continue
         }
       }
@@ -6819,6 +6891,9 @@ export const Failure = {
     if (m.rowIndex != null) w.uint32(80).uint32(m.rowIndex)
     if (m.cluster != null && m.cluster !== '') w.uint32(90).string(m.cluster)
     if (m.mayRejoin != null && m.mayRejoin !== false) w.uint32(96).bool(m.mayRejoin)
+    if (m.conflicts != null && m.conflicts.length) {
+      w.uint32(106).uint32s(m.conflicts)
+    }
 
     return w
   },
@@ -6909,6 +6984,17 @@ export const Failure = {
           if (u !== 0) break
           if ((v = r.bool())) m.mayRejoin = v
           else delete m.mayRejoin
+          continue
+        }
+        case 13: {
+          if (u === 2) {
+            if (!(m.conflicts && m.conflicts.length)) m.conflicts = []
+            r.uint32s(m.conflicts)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.conflicts && m.conflicts.length)) m.conflicts = []
+          m.conflicts.push(r.uint32())
           continue
         }
       }
@@ -7726,6 +7812,8 @@ export const Begun = {
       for (var i = 0; i < m.reserved.length; ++i)
         KeyRange.encode(m.reserved[i], w.uint32(42).fork(), q + 1).ldelim()
     }
+    if (m.reservation != null)
+      Reservation.encode(m.reservation, w.uint32(50).fork(), q + 1).ldelim()
 
     return w
   },
@@ -7773,6 +7861,11 @@ export const Begun = {
           if (u !== 2) break
           if (!(m.reserved && m.reserved.length)) m.reserved = []
           m.reserved.push(KeyRange.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          m.reservation = Reservation.decode(r, r.size(), undefined, q + 1, m.reservation)
           continue
         }
       }

@@ -38,6 +38,8 @@ export interface ErrorDetails {
    * automatically the next time it starts.
    */
   readonly mayRejoin?: boolean
+  /** @internal The transactions of a shared commit that have a conflict, by their indexes. */
+  readonly conflicts?: readonly number[]
 }
 
 export interface QuorumliteErrorOptions {

@@ -51,6 +51,7 @@ export function errorToFailure(error: unknown): Failure {
     rowIndex: details.rowIndex,
     ...(details.cluster && { cluster: details.cluster }),
     ...(details.mayRejoin && { mayRejoin: true }),
+    ...(details.conflicts && { conflicts: details.conflicts }),
   }
 }
 
@@ -78,6 +79,7 @@ export function failureToError(failure: Failure): QuorumliteError {
     ...(failure.rowIndex !== undefined && { rowIndex: failure.rowIndex }),
     ...(failure.cluster && { cluster: failure.cluster }),
     ...(failure.mayRejoin && { mayRejoin: true }),
+    ...(failure.conflicts?.length && { conflicts: failure.conflicts }),
     ...(failure.leaderId !== 0 && { leaderId: failure.leaderId }),
     ...(failure.leaderAddresses.length > 0 && { leaderAddresses: failure.leaderAddresses }),
   }

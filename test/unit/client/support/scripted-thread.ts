@@ -70,6 +70,7 @@ export class ScriptedThread implements LocalTransactions {
       attempt: (statement: Statement) => connection.run(statement),
       keysToReserve: () => [],
       addKeys: () => true,
+      releaseKeys: () => undefined,
       release: () => connection.release(),
     }
     return { writer, database: 1, index: 100 }

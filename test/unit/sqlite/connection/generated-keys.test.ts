@@ -21,8 +21,22 @@ test('replaces the keys that SQLite generates', async () => {
   expect(values('select id from a order by v')).toEqual([10, 5, 12, 7])
   expect(values('select seq from sqlite_sequence')).toEqual([12])
   expect(asked.slice(0, 2)).toEqual([
-    { table: 'a', key: 1n, isDeclared: true, isOutermost: true, isTaken: false },
-    { table: 'log', key: 1n, isDeclared: false, isOutermost: false, isTaken: false },
+    {
+      table: 'a',
+      key: 1n,
+      isDeclared: true,
+      isOutermost: true,
+      isTaken: false,
+      hasNewSchema: false,
+    },
+    {
+      table: 'log',
+      key: 1n,
+      isDeclared: false,
+      isOutermost: false,
+      isTaken: false,
+      hasNewSchema: false,
+    },
   ])
   expect(asked.filter(({ isTaken }) => isTaken)).toHaveLength(1)
 

@@ -9,7 +9,7 @@ import type { ReadRequests, ReadRequirement } from '../reads/read-requests.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import type { ExactlyOnceRequests } from '../writes/exactly-once-requests.ts'
 import type { WriteSessions } from '../writes/write-sessions.ts'
-import { type NodeTransaction, rollBack } from './transaction-sites.ts'
+import { type NodeTransaction, releaseKeys, rollBack } from './transaction-sites.ts'
 import type { WriteLockQueues } from './write-lock-queue.ts'
 
 type BeginRequest = Extract<ClientRequestBody, { kind: 'begin' }>['value']
@@ -70,7 +70,8 @@ export async function beginOnNode(
       // Transactions may have lost the write lock while this one was waiting for it.
       replays = afterReplays()
       if (!replays) return node
-      rollBack(node)
+      if (node.begun.transaction === 0) releaseKeys(to, node.begun)
+      else rollBack(node)
     }
   })
 }
@@ -94,7 +95,8 @@ async function sendBegin(
     onLate: (late) => {
       if (late.kind !== 'begun') return
       const { transaction } = late.value
-      connection.send({ kind: 'rollback', value: { transaction } })
+      if (transaction === 0) releaseKeys(connection, late.value)
+      else connection.send({ kind: 'rollback', value: { transaction } })
     },
   })
   const observe = (position: LogPosition | undefined): void => void reads.observe(position)

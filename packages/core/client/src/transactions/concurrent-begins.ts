@@ -14,7 +14,7 @@ import { Deadline } from '../timing/deadline.ts'
 import { Semaphore } from '../timing/semaphore.ts'
 import { type Slot, Slots } from '../timing/slots.ts'
 import type { BeginAttempt, BeginMode } from './begin-requests.ts'
-import { type NodeTransaction, rollBack } from './transaction-sites.ts'
+import { type NodeTransaction, releaseKeys, rollBack } from './transaction-sites.ts'
 import { UnlockedTransaction } from './unlocked-transaction.ts'
 import type { WriteLockQueues } from './write-lock-queue.ts'
 
@@ -102,7 +102,11 @@ export class ConcurrentBegins {
       const node = await send({ mode: { ...mode, reserve }, deadline, isMove: true })
       const { transaction, reserved = [] } = node.begun
       // The spare keys must be added before the next transaction has its turn.
-      if (transaction === 0) return writer()?.addKeys(reserved) ? undefined : 'unsuitable_sql'
+      if (transaction === 0) {
+        const [taker, release] = [writer(), (): void => releaseKeys(node.connection, node.begun)]
+        if (!taker) release()
+        return taker?.addKeys(reserved, release) ? undefined : 'unsuitable_sql'
+      }
       // Until the cluster is upgraded, the leader begins a transaction instead.
       rollBack(node)
       return 'other_release'

@@ -12,6 +12,8 @@ export interface GrantTerms {
   readonly isDefaultDuration: boolean | undefined
   /** Whether the transaction may begin on top of others that are not committed yet. */
   readonly pipelined: boolean
+  /** Whether this is the commit of a concurrent transaction, which runs none of the caller's code. */
+  readonly mayConflict: boolean
 }
 
 /** The databases of a client whose last grant has failed a moment ago. */
@@ -109,6 +111,7 @@ export class GrantHolder {
   #grantFor(wanted: GrantTerms): WriteLockGrant | undefined {
     if (!this.#current) return undefined
     const { grant, terms } = this.#current
+    if (grant.mayConflict && !wanted.mayConflict) return undefined
     return grant.isOpen && grant.hasTimeLeft && hasSameDuration(terms, wanted) ? grant : undefined
   }
 }

@@ -20,6 +20,11 @@ export class LogGroup implements Changes {
   bytes = 0
   /** Whether the commit is counted in `NodeTransaction.ownSequence`. */
   isCounted = false
+  /** Whether the leader may leave out some of the logs, and the indexes of those that it has. */
+  mayConflict = false
+  conflicts: readonly number[] = []
+  /** Whether a caller has stopped waiting. It may ask later whether the group was committed. */
+  hasLostCaller = false
   /** The encoded logs that were sent ahead. Concatenated protobuf messages decode as one. */
   readonly #ahead: Uint8Array[] = []
   #aheadCount = 0
@@ -36,6 +41,7 @@ export class LogGroup implements Changes {
 
   add(log: TransactionLog, bytes: number): void {
     this.logs.push(log)
+    this.mayConflict ||= log.mayConflict === true
     this.bytes += bytes
     this.#statementCount += log.statements.length
   }

@@ -111,6 +111,9 @@ export class MovingTransaction implements StateOwner {
       sendStatement(node, encoded, tx.isReadOnly, deadline)
     return this.#inTurn(async () => {
       try {
+        // The leader would replay the log twice: without the write lock, and then with it.
+        if (tx.current.name === 'local' && tx.isWithoutLock && !tx.log.hasRoomFor(statement))
+          await moveTransaction(tx, 'lock', deadline)
         const result = await this.#onNode(step, deadline)
         tx.log.add(statement, result)
         return decodeStatementResult(result)

@@ -56,7 +56,8 @@ export class TransactionBegins {
       const onLeader = (): Promise<NodeTransaction> =>
         this.onNode(plan, { mode: cache ? withCacheState(mode, cache) : mode, deadline })
       const { durationMs, isDefaultDuration } = mode
-      const terms = { durationMs, isDefaultDuration, pipelined: defaults.pipelined }
+      const { pipelined } = defaults
+      const terms = { durationMs, isDefaultDuration, pipelined, mayConflict: kind === 'commit' }
       const { site, slowPath } = await queue.grantHolder.begin(terms, local, deadline, onLeader)
       if ('begun' in site && site.begun.grant?.allowsCache) defaults.optionalCache?.onTransaction()
       return { site, slowPath: local ? slowPath : forcedByOption(defaults), ticket }

@@ -64,6 +64,11 @@ export function rollBack({ connection, begun }: NodeTransaction, isMismatch = fa
   connection.send({ kind: 'rollback', value: { transaction: begun.transaction, isMismatch } })
 }
 
+/** Releases the keys that a BEGIN has reserved, without waiting for the answer. */
+export function releaseKeys(connection: NodeConnection, { reservation }: Begun): void {
+  if (reservation) connection.send({ kind: 'rollback', value: { transaction: 0, reservation } })
+}
+
 export function isOnNode(site: FirstSite['site']): site is NodeTransaction {
   return 'connection' in site
 }

@@ -197,6 +197,7 @@ export class TransactionState {
       this.#countPath()
     }
     if (previous.name === 'onNode') previous.hold?.[Symbol.dispose]()
+    if (next.name === 'ended') this.unlocked?.releaseKeys()
     this.#current = next
     return previous
   }

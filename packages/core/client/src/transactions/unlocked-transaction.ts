@@ -39,6 +39,8 @@ export class UnlockedTransaction implements LocalTransaction {
   readonly nodeId: number
   /** The ID of the database. */
   readonly database: number
+  /** To be called when the transaction has ended, wherever that was. */
+  readonly releaseKeys: () => void
   readonly #thread: LocalTransactions
   readonly #leader: UnlockedLeader
   /** The transaction's share of the thread's private connections. */
@@ -55,6 +57,7 @@ export class UnlockedTransaction implements LocalTransaction {
   ) {
     this.#thread = thread
     this.#writer = writer
+    this.releaseKeys = () => writer.releaseKeys()
     this.database = database
     this.position = position
     this.nodeId = nodeId

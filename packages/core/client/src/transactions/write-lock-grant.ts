@@ -7,6 +7,7 @@ import { type Clock, type Timer } from '@quorumlite/runtime'
 import {
   type GrantWriter,
   isSlowPath,
+  KEY_CONFLICT_MESSAGE,
   type KeyRange,
   type LocalOutcome,
   type LogPosition,
@@ -46,7 +47,7 @@ export class WriteLockGrant {
   /** Why the leader has not committed a group, or may not have. No later group is sent then. */
   failure: QuorumliteError | undefined
   readonly #options: GrantOptions
-  readonly #endsAtMs: number
+  #endsAtMs: number
   readonly #freeKeys: readonly KeyRange[]
   readonly #committed: CommittedView
   /** Undefined once the grant takes no more transactions. */
@@ -54,6 +55,8 @@ export class WriteLockGrant {
   #running: GrantTransaction | undefined
   /** Whether a statement has run since the timer of the unsent group was set. */
   #hasRun = false
+  /** Whether the running transaction has used a reserved key below a committed one. */
+  #isOvertaken = false
   #unsent: LogGroup | undefined
   #sentCount = 0
   /** The answers that the groups in flight wait for. They never reject. */
@@ -79,15 +82,25 @@ export class WriteLockGrant {
     return this.#options.clock.nowMs() < this.#endsAtMs
   }
 
+  /**
+   * Whether the grant has a transaction with overtaken keys, which only the leader can check. Only
+   * concurrent transactions may follow it, and their group is the last one of the grant.
+   */
+  get mayConflict(): boolean {
+    return this.#unsent?.mayConflict === true
+  }
+
   /** Resolves when all transactions so far are committed, or the grant has failed. */
   whenAnswered(): Promise<unknown> {
     this.flush()
-    return Promise.all(this.#unanswered)
+    const answers = (): Promise<unknown> => Promise.all(this.#unanswered)
+    return this.#unsent?.sent.then(answers) ?? answers()
   }
 
   begin(): GrantTransaction {
     assert(this.isOpen && !this.#running, 'a grant runs one transaction at a time')
     this.#unsent?.sendAhead(this.node, this.#sentCount)
+    this.#isOvertaken = false
     return (this.#running = new GrantTransaction(this))
   }
 
@@ -99,6 +112,7 @@ export class WriteLockGrant {
       if (isSlowPath(attempt) || this.#running !== transaction)
         return isSlowPath(attempt) ? attempt : 'error'
       this.#committed.record(attempt)
+      this.#isOvertaken ||= attempt.footprint?.isOvertaken === true
       if (isSeen || !this.#committed.isBehind || !this.#committed.mayDiffer(attempt)) return attempt
       if (this.isOpen && this.#unanswered.size === 0) this.#committed.refresh()
       return this.#committed.confirms(attempt) ? attempt : this.#afterEarlier(transaction, attempt)
@@ -144,10 +158,12 @@ export class WriteLockGrant {
     this.#unsettled.add(settled)
     void settled.then(() => this.#unsettled.delete(settled))
     const group = (this.#unsent ??= new LogGroup(this.#flushOnPause()))
-    group.add({ statements, rollsBack }, bytes)
+    const mayConflict = this.#isOvertaken || group.mayConflict
+    const index = group.logs.length
+    group.add({ statements, rollsBack, mayConflict }, bytes)
     this.#committed.endTransaction(rollsBack ? undefined : group)
     if (group.bytes > STATEMENT_LOG_BYTES_MAX || !writer.mayShareCommit) this.flush()
-    return this.#awaitOutcome(group, deadline)
+    return this.#awaitOutcome(group, index, deadline)
   }
 
   /**
@@ -178,9 +194,11 @@ export class WriteLockGrant {
     return Promise.all([...this.#unanswered, ...this.#unsettled])
   }
 
-  /** Sends the logs that wait, and keeps the write lock. */
+  /** Sends the logs that wait, and keeps the write lock unless they have to be the last ones. */
   flush(): void {
-    this.#send(true)
+    if (!this.mayConflict || !this.isOpen) this.#send(true)
+    else if (this.#running) this.#endsAtMs = -Infinity
+    else this.giveBack()
   }
 
   /** Sends the logs that wait, and frees the write lock. */
@@ -245,17 +263,19 @@ export class WriteLockGrant {
       this.#committed.refresh()
     const { connection, begun, commits } = this.node
     const { transaction } = begun
-    const send: SendWrite = (to, number, until) => {
+    const sendOnce: SendWrite = (to, number, until) => {
       const logs = group.encode()
       const grant = {
         logs,
         count: group.logs.length,
         predecessors: this.#sentCount++,
         keepsWriteLock,
+        mayConflict: group.mayConflict,
       }
       const request = number.keyToSend(to, { database: this.#options.database, statements: logs })
       return to.requestOutcome({ kind: 'commit', value: { transaction, request, grant } }, until)
     }
+    const send = group.mayConflict ? withoutConflicts(group, sendOnce) : sendOnce
     // The request has no timeout, because each of its transactions has its own.
     const unlimited = new Deadline({ clock: this.#options.clock })
     const sent = this.failure ? undefined : commits.sendShared(connection, send, unlimited)
@@ -274,16 +294,26 @@ export class WriteLockGrant {
     this.#unanswered.add(answered)
   }
 
-  async #awaitOutcome(group: LogGroup, deadline: Deadline): Promise<void> {
-    const unsubscribe = deadline.onEnd(() => this.flush())
-    const sent = await group.sent
-    unsubscribe()
-    if (!sent) {
-      const cause = this.failure
-      assert(cause, 'only a failed grant leaves a group unsent')
-      throw new WriteError('NOT_EXECUTED', 'not-executed', cause.message, { cause })
+  async #awaitOutcome(group: LogGroup, index: number, deadline: Deadline): Promise<void> {
+    const unsubscribe = deadline.onEnd(() => {
+      group.hasLostCaller = true
+      this.flush()
+    })
+    try {
+      const sent = await group.sent
+      if (!sent) {
+        const cause = this.failure
+        assert(cause, 'only a failed grant leaves a group unsent')
+        throw new WriteError('NOT_EXECUTED', 'not-executed', cause.message, { cause })
+      }
+      this.#count(group, (await this.node.commits.awaitShared(sent, deadline)).hasChanged)
+    } catch (error) {
+      if (!group.conflicts.includes(index)) throw error
+    } finally {
+      unsubscribe()
     }
-    this.#count(group, (await this.node.commits.awaitShared(sent, deadline)).hasChanged)
+    if (group.conflicts.includes(index))
+      throw new QuorumliteError('TRANSACTION_CONFLICT', KEY_CONFLICT_MESSAGE)
   }
 
   #count(group: LogGroup, hasChanged: boolean | undefined): void {
@@ -348,6 +378,19 @@ export class GrantTransaction implements LocalTransaction {
   abandon(): void {
     this.grant.abandon()
   }
+}
+
+/** Sends a group a second time if the leader reports that it has to leave out some of the logs. */
+function withoutConflicts(group: LogGroup, send: SendWrite): SendWrite {
+  return (...request) =>
+    send(...request).catch((error: QuorumliteError) => {
+      const { conflicts } = error.details
+      if (!conflicts) throw error
+      group.conflicts = conflicts
+      // The outcome of the request would no longer be that of the lost caller's transaction.
+      if (group.hasLostCaller) throw notCommitted('a transaction in the same commit was abandoned')
+      return send(...request)
+    })
 }
 
 function notCommitted(why: string): QuorumliteError {

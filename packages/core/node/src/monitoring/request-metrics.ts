@@ -138,7 +138,7 @@ export class RequestMetrics {
       if (body?.kind === 'writeResult' && !decodeRecordedFailure(body.value.result))
         this.#localTransactions.add(transactions)
       else if (body?.kind === 'failure' && body.value.code === 'TRANSACTION_CONFLICT')
-        this.#mismatches.add()
+        this.#mismatches.add(body.value.conflicts?.length ? 0 : 1)
     })
   }
 

@@ -174,10 +174,11 @@ export class BeginHandler {
           const position = reads.positionAt(report.index ?? state.appliedIndex)
           if (reserve) {
             this.#transactions.forget(transaction)
-            const { reserved } = report
+            const { number, reserved } = report.reservation!
+            const reservation = { database, number }
             return responder.send({
               kind: 'begun',
-              value: { transaction: 0, position, nodeId, reserved },
+              value: { transaction: 0, position, nodeId, reserved, reservation },
             })
           }
           this.#transactions.becomeIdle(open)

@@ -239,12 +239,20 @@ export class TransactionHandler {
     if (open)
       this.#stream.attribute(responder, open.name, grant && 'writes', grant?.logs.length ?? 0)
     if (open && grant) this.#transactions.endIdleTime(open, () => peekLogs(grant.logs))
-    if (open && grant?.keepsWriteLock) {
+    if (open && (grant?.keepsWriteLock || grant?.mayConflict)) {
       open.grantCommits++
       open.aheadBytes = 0
-      this.#transactions.becomeIdle(open)
+      if (grant.keepsWriteLock) this.#transactions.becomeIdle(open)
     } else this.#transactions.forget(transaction)
-    const willRun = writes.submit(request, operation, respondWith(this.#replica, responder))
+    const respond = respondWith(this.#replica, responder)
+    // After a report of conflicts, the driver sends the request again.
+    const endAndRespond: typeof respond = (outcome, position) => {
+      const hasConflicts = outcome.kind === 'failure' && outcome.error.details.conflicts
+      if (!hasConflicts) this.#transactions.forget(transaction)
+      respond(outcome, position)
+    }
+    const endsLater = grant?.mayConflict && !grant.keepsWriteLock && open
+    const willRun = writes.submit(request, operation, endsLater ? endAndRespond : respond)
     // If the commit will not run, the transaction is rolled back. Otherwise it would keep holding
     // the write lock.
     if (!open || willRun) return
@@ -252,8 +260,13 @@ export class TransactionHandler {
     sql.ask({ kind: 'rollback', transaction }, () => undefined)
   }
 
-  #rollback({ transaction, confirms }: RollbackRequest, responder: Responder): void {
+  #rollback({ transaction, confirms, reservation }: RollbackRequest, responder: Responder): void {
     const { sql, writes, reads } = this.#replica
+    // Only a client with the cluster secret reserves keys.
+    if (reservation && !this.#stream.principal) {
+      const { database, number } = reservation
+      sql.send({ kind: 'releaseKeys', database, reservation: number })
+    }
     const open = this.#transactions.open.get(transaction)
     const basis = this.#transactions.takeBasis(transaction)
     const done = (index?: number): void => {

@@ -15,8 +15,11 @@ import { KeyQueue, parseKey } from './key-ranges.ts'
 export interface FirstRun {
   /** Replaces the clock of the engine. */
   readonly clock?: (() => number) | undefined
-  /** Set without the write lock. Returns a key that no other insert takes, given SQLite's choice. */
-  readonly takeKey?: ((table: string, lowest: bigint) => bigint) | undefined
+  /**
+   * Set without the write lock. Returns a key that no other insert takes, given SQLite's choice and
+   * the key of an earlier run.
+   */
+  readonly takeKey?: ((table: string, lowest: bigint, given?: bigint) => bigint) | undefined
 }
 
 /** The inputs of one run of a statement. */
@@ -97,10 +100,9 @@ export class RecordedInputs {
   #choose(generated: NewKey, outer: KeySource | undefined): bigint {
     const { table, isDeclared, isOutermost, isTaken } = generated
     const natural = outer ? outer(generated) : generated.key
-    const reserved =
-      isDeclared && !isTaken
-        ? (this.#given?.take(table) ?? this.#takeKey?.(table, natural))
-        : undefined
+    const mayReserve = isDeclared && !isTaken
+    const given = mayReserve ? this.#given?.take(table) : undefined
+    const reserved = mayReserve && this.#takeKey ? this.#takeKey(table, natural, given) : given
     if (reserved !== undefined) {
       ;(this.#used ??= new KeyQueue()).add(table, reserved, 1)
       return reserved

@@ -15,10 +15,11 @@ import {
   type Statement,
   type UnlockedWriter,
 } from '@quorumlite/wire'
-import { KeyQueue, parseKey, type SpareKeys } from './key-ranges.ts'
 import type { PrivateConnection, PrivateConnections } from './private-connections.ts'
 import type { FirstRun } from './recorded-inputs.ts'
+import type { SpareKeys } from './spare-keys.ts'
 import type { StatementRecorder } from './statement-recorder.ts'
+import { TransactionKeys } from './transaction-keys.ts'
 
 /**
  * A transaction goes on elsewhere once its replays have filled this much of SQLite's page cache. Large
@@ -57,17 +58,11 @@ export class UnlockedTransaction implements UnlockedWriter {
   readonly #host: UnlockedHost
   #attached: Attached | undefined
   #replayedBytes = 0
-  /** The keys that are set aside for the next run of the present statement. */
-  #keys = new KeyQueue()
-  readonly #missing = new Map<string, { readonly lowest: bigint; count: number }>()
-  /**
-   * The tables into which the transaction has inserted an explicit key above all others. Its further
-   * keys follow that one, and are not reserved: other inserts would reveal it by skipping them.
-   */
-  readonly #unreserved = new Set<string>()
+  readonly #keys: TransactionKeys
 
   constructor(host: UnlockedHost) {
     this.#host = host
+    this.#keys = new TransactionKeys(host.spareKeys)
   }
 
   attempt(
@@ -93,34 +88,22 @@ export class UnlockedTransaction implements UnlockedWriter {
   }
 
   keysToReserve(): readonly KeyRequest[] {
-    const { spareKeys } = this.#host
-    for (const [table, { lowest, count }] of this.#missing) {
-      const first = spareKeys.take(table, lowest, count)
-      if (first === undefined) continue
-      spareKeys.addLacking(table, -count)
-      this.#keys.add(table, first, count)
-      this.#missing.delete(table)
-    }
-    return spareKeys.request([...this.#missing].map(([table, { count }]) => ({ table, count })))
+    return this.#keys.toReserve()
   }
 
-  addKeys(reserved: readonly KeyRange[]): boolean {
-    for (const { table, first: text, count } of reserved) {
-      const missing = this.#missing.get(table)
-      const first = parseKey(text, count)
-      const taken = !missing || missing.lowest > first ? 0 : Math.min(count, missing.count)
-      if (taken > 0) this.#keys.add(table, first, taken)
-      else if (missing) this.#unreserved.add(table)
-      this.#host.spareKeys.replace(table, first + BigInt(taken), count - taken)
-      this.#missing.delete(table)
-    }
-    return this.#missing.size === 0
+  addKeys(reserved: readonly KeyRange[], release: () => void): boolean {
+    return this.#keys.add(reserved, release)
+  }
+
+  releaseKeys(): void {
+    this.#keys.release()
   }
 
   /** Gives up the connection. The transaction can still go on. */
   release(): void {
     const attached = this.#attached
     this.#attached = undefined
+    this.#keys.onNewSnapshot()
     if (attached) this.#host.connections.putBack(attached.slot, () => attached.writer?.reset())
   }
 
@@ -136,7 +119,7 @@ export class UnlockedTransaction implements UnlockedWriter {
     if (isNew && log.length > 0) return 'again'
     const logged = log[attached.applied++]
     if (!logged) return this.#runFirst(writer, statement)
-    const again = writer.run(logged.statement, (_, lowest) => lowest)
+    const again = writer.run(logged.statement, this.#keys.repeat)
     if (isSlowPath(again)) return again
     // The conflict is reported by the replay that follows.
     return hasSameOutcome(logged, outcomeOf(again)) ? 'again' : 'error'
@@ -144,23 +127,9 @@ export class UnlockedTransaction implements UnlockedWriter {
 
   /** SQLite cannot wait for a key. A statement that lacks one runs to its end to count them all. */
   #runFirst(writer: PrivateWriter, statement: Statement): LocalOutcome | 'needs_keys' | SlowPath {
-    const [given, taken] = [this.#keys, new KeyQueue()]
-    this.#missing.clear()
-    const outcome = writer.run(statement, (table, lowest) => {
-      if (this.#unreserved.has(table)) return lowest
-      const missing = this.#missing.get(table)
-      const key = missing
-        ? undefined
-        : (given.take(table) ?? this.#host.spareKeys.take(table, lowest, 1))
-      if (key !== undefined) taken.add(table, key, 1)
-      else if (missing) missing.count++
-      else this.#missing.set(table, { lowest, count: 1 })
-      return key ?? lowest
-    })
-    const needsKeys = this.#missing.size > 0 && !isSlowPath(outcome)
-    this.#keys = needsKeys ? taken : new KeyQueue()
-    if (!needsKeys) return outcome
-    for (const [table, { count }] of this.#missing) this.#host.spareKeys.addLacking(table, count)
-    return 'needs_keys'
+    this.#keys.beginStatement()
+    const outcome = writer.run(statement, this.#keys.take)
+    if (isSlowPath(outcome)) return outcome
+    return this.#keys.endStatement() ? outcome : 'needs_keys'
   }
 }

@@ -81,6 +81,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         writer.number(command.transaction)
         if (grant) writer.bytes(grant.logs)
         if (grant) writer.flag(grant.keepsWriteLock)
+        if (grant) writer.flag(grant.mayConflict === true)
         return true
       }
       case 'query': {
@@ -140,7 +141,11 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
           kind: 'commit',
           requestId: reader.number(),
           transaction: reader.number(),
-          grant: { logs: reader.bytes(), keepsWriteLock: reader.flag() },
+          grant: {
+            logs: reader.bytes(),
+            keepsWriteLock: reader.flag(),
+            mayConflict: reader.flag(),
+          },
         }
       default: {
         assert(tag === Tag.query, 'unknown command tag')

@@ -35,6 +35,7 @@ export type RequestCommand =
   | WithdrawStreamCommand
   | WithdrawBlockedCommand
   | TouchTransactionCommand
+  | ReleaseKeysCommand
   | ReplayAheadCommand
 
 export type RequestReport =
@@ -249,7 +250,7 @@ export interface CommitCommand {
   /** The transactions to run first, if the client has acquired the write lock. */
   readonly grant?: GrantLogs | undefined
 }
-export type GrantLogs = Pick<GrantCommit, 'logs' | 'keepsWriteLock'>
+export type GrantLogs = Pick<GrantCommit, 'logs' | 'keepsWriteLock' | 'mayConflict'>
 /**
  * Rolls a transaction back. Answer: `rolledBack`, even if it has already ended. If its `begin` is
  * still queued, that is refused with ABORTED.
@@ -333,6 +334,12 @@ export interface WithdrawBlockedCommand {
   readonly kind: 'withdrawBlocked'
   readonly blocked: number
 }
+/** Ends a reservation that a `begin` with `reserve` has made. No answer. */
+export interface ReleaseKeysCommand {
+  readonly kind: 'releaseKeys'
+  readonly database: number
+  readonly reservation: number
+}
 /** Restarts the idle timeout of a transaction. No answer. */
 export interface TouchTransactionCommand {
   readonly kind: 'touchTransaction'
@@ -359,7 +366,7 @@ export interface Begun {
   readonly cacheUpdate?: CacheUpdate
   /** For the holder of the write lock: see `GrantInfo`. */
   readonly freeKeys?: readonly KeyRange[]
-  readonly reserved?: readonly KeyRange[]
+  readonly reservation?: { readonly number: number; readonly reserved: readonly KeyRange[] }
   readonly requestId: number
   readonly transaction: number
   /** For a read-only transaction: the log index of its snapshot. */

@@ -23,7 +23,6 @@ import {
 } from '@quorumlite/wire'
 import { LRUCache } from 'lru-cache'
 import { RowError, toStatementFailure } from '../execution/errors.ts'
-import { SpareKeys } from '../execution/key-ranges.ts'
 import type { PrivateConnections } from '../execution/private-connections.ts'
 import { type FirstRun, RecordedInputs } from '../execution/recorded-inputs.ts'
 import { isRepeatable } from '../execution/repeatable-statements.ts'
@@ -34,6 +33,7 @@ import {
   mayHaveVirtualTables,
   schemaMayShare,
 } from '../execution/shared-transactions.ts'
+import { SpareKeys } from '../execution/spare-keys.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
 import { type UnlockedHost, UnlockedTransaction } from '../execution/unlocked-transaction.ts'
 import { INTEGRITY_CHECK } from './query-runner.ts'
@@ -131,7 +131,8 @@ export class BudgetedTransactions {
     return {
       attempt: (statement, log) => transaction.attempt(statement, log),
       keysToReserve: () => transaction.keysToReserve(),
-      addKeys: (reserved) => transaction.addKeys(reserved),
+      addKeys: (reserved, release) => transaction.addKeys(reserved, release),
+      releaseKeys: () => transaction.releaseKeys(),
       release: () => {
         this.#otherWriters--
         transaction.release()

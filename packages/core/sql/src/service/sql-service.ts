@@ -360,6 +360,8 @@ export class SqlService {
         return this.#transactions.replayAhead(command)
       case 'touchTransaction':
         return this.#transactions.touch(command.transaction, command.isKeepAlive)
+      case 'releaseKeys':
+        return databases.find(command.database)?.writer.keyOrder.release(command.reservation)
       case 'publishCommit':
         return databases.beginChange(command.database).writer.publish(command.speculation)
       case 'applyCommit':

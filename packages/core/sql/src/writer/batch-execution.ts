@@ -1,7 +1,7 @@
 // Runs one write request (a batch, a script or a migration) as one transaction. The SQL worker and
 // the write threads both use this code.
 
-import type { Connection, OverlayChanges, Statement } from '@quorumlite/sqlite'
+import type { Connection, Footprint, OverlayChanges, Statement } from '@quorumlite/sqlite'
 import {
   errorToFailure,
   firstWord,
@@ -64,9 +64,9 @@ export interface WriteOutcome {
   readonly draft?: OverlayChanges
   /**
    * The written tables, if the write ran in a write thread. The writer's own connection does not
-   * know them then.
+   * know them then. The footprint is recorded only while keys are reserved.
    */
-  readonly written?: { readonly tables: TableList }
+  readonly written?: { readonly tables: TableList; readonly footprint?: Footprint | undefined }
   /**
    * Set if the request is refused instead of answered, so that the log does not record the failure.
    * For a cancelled request, the replica knows whether it may be sent again.

@@ -15,9 +15,9 @@ import {
   isTrap,
   toStatementFailure,
 } from '../execution/errors.ts'
-import { SpareKeys } from '../execution/key-ranges.ts'
 import { RequestTimer } from '../execution/request-timer.ts'
 import { transferable } from '../execution/result-encoding.ts'
+import { SpareKeys } from '../execution/spare-keys.ts'
 import type { EncodeFragmentCommand } from '../protocol/replication-messages.ts'
 import type { BeginCommand, ExecuteCommand, ExecutedAnswer } from '../protocol/request-messages.ts'
 import { executeBatch, failedOutcome, type WriteOutcome } from './batch-execution.ts'
@@ -29,7 +29,7 @@ import { SharedWrites } from './shared-writes.ts'
 import { SpeculativeCommits } from './speculative-commits.ts'
 import { ImportChecks } from './long-writes/import-checks.ts'
 import { LongWrite, startsInThread, type LongWriteHost } from './long-writes/long-write.ts'
-import { ReservedKeys } from './transactions/reserved-keys.ts'
+import { KeyOrder } from './transactions/key-order.ts'
 import { ShortExecutor } from './transactions/short-executor.ts'
 import { UnlockedExecutor, type UnlockedExecutorHost } from './transactions/unlocked-executor.ts'
 import {
@@ -49,7 +49,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
   readonly store: PageStore
   readonly growth: GrowthLimits
   readonly cacheUpdates: CacheUpdates
-  readonly reservedKeys: ReservedKeys = new ReservedKeys()
+  readonly keyOrder: KeyOrder
   readonly spareKeys: SpareKeys
   readonly importChecks: ImportChecks = new ImportChecks(this, (task) => this.enqueue(task))
   readonly #queue: WriterQueue
@@ -90,7 +90,8 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     this.name = database.name
     this.store = store
     this.spareKeys = new SpareKeys(services.scheduler.clock)
-    this.#writer = new WriterConnection(store, this.reservedKeys)
+    this.keyOrder = new KeyOrder(services)
+    this.#writer = new WriterConnection(store, this.keyOrder.reserved)
     this.#queue = new WriterQueue(services.scheduler, services.deficits, database.id, () =>
       this.run(),
     )
@@ -208,7 +209,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
       if (this.#dropIfExpired(task)) continue
       // The write has to wait for a checkpoint. The queue runs again after that.
       if (!this.growth.apply(task.kind === 'execute')) return
-      if (this.reservedKeys.source) this.reservedKeys.expire(this.services.scheduler.clock.nowMs())
+      this.keyOrder.begin()
       const { traps } = this.services.engine
       this.#isRunning = true
       if (task.kind === 'putCommit') this.#runFirst()
@@ -328,7 +329,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
       kind: 'begun',
       requestId,
       transaction,
-      freeKeys: this.reservedKeys.free,
+      freeKeys: this.keyOrder.reserved.free,
     } as const
     if (cached === undefined) return this.services.report(begun)
     const cacheUpdate = this.cacheUpdates.since(cached)
@@ -381,6 +382,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     }
     assert(!(written && outcome.failed), 'a failed request leaves nothing behind')
     if (outcome.refusal) return this.#refuse({ requestId }, outcome.refusal)
+    if (!outcome.failed) this.keyOrder.onCommitted(outcome.written)
     const { draft } = outcome
     const result = (written && outcome.resultIfChanged) ?? outcome.result
     const pages = written?.commit.bytes ?? NO_PAGES
@@ -432,8 +434,8 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     const run = (writer: Connection): void => {
       const endsAtMs = scheduler.clock.nowMs() + (time?.durationMs ?? limits.transactionTotalMs)
       try {
-        const reserved = this.reservedKeys.reserve(writer, wanted, endsAtMs)
-        report({ kind: 'begun', requestId, transaction, reserved })
+        const reservation = this.keyOrder.reserve(writer, wanted, endsAtMs)
+        report({ kind: 'begun', requestId, transaction, reservation })
       } catch (error) {
         refuse(toStatementFailure(error, {}))
       }
@@ -471,8 +473,10 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     if (running.signals.isCancelled(task.requestId))
       return this.#refuse(task, errorToFailure(cancelled()))
     if (task.kind === 'turn') return task.run(this.#writer.connection)
-    if (task.kind === 'putCommit')
+    if (task.kind === 'putCommit') {
+      this.keyOrder.reserved.clear()
       return this.reportExecuted(task.requestId, putCommit(this.store, this.services.memory, task))
+    }
     if (startsInThread(this, task)) return this.#move(task)
     const startedMs = scheduler.clock.nowMs()
     running.begin(task.requestId, this.database, task.principal)
@@ -489,7 +493,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
         const { limits, scheduler, running, unsentResults, shortWrites } = this.services
         const batch = task.writes[0]!
         running.statements.beginAttempt()
-        const outcome = shortWrites.limit(startedMs, (ms) =>
+        const run = (ms: number): WriteOutcome =>
           executeBatch(connection, batch, {
             budget: unsentResults.budgetFor(task, batch.statements[0]),
             temporaryBytesMax: limits.temporaryBytesMax,
@@ -499,8 +503,8 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
             capacity: this.growth,
             beforeSoleStatement: (statement) =>
               shortWrites.limitScan(() => estimateScan(connection, statement, this.store)),
-          }),
-        )
+          })
+        const outcome = this.keyOrder.record(() => shortWrites.limit(startedMs, run))
         running.protect()
         running.statements.endAttempt(!outcome.needsThread, scheduler.clock.nowMs() - startedMs)
         if (!outcome.needsThread) this.conclude(task, outcome)

@@ -6,8 +6,10 @@ import {
   beginInOrder,
   executeShared,
   SHARED_REQUESTS_MAX,
+  type SharedOutcome,
   soleStatement,
 } from './group-commit.ts'
+import type { KeyOrder } from './transactions/key-order.ts'
 import type { WriterConnection } from './writer-connection.ts'
 import type { WriterQueue, WriterTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'
@@ -15,6 +17,7 @@ import type { WriterServices } from './writer-services.ts'
 interface SharingHost {
   readonly services: WriterServices
   readonly database: number
+  readonly keyOrder: KeyOrder
   reportExecuted(requestId: number, outcome: WriteOutcome, others: readonly ExecutedAnswer[]): void
   conclude(task: WriterTask, outcome: WriteOutcome): void
 }
@@ -43,12 +46,14 @@ export class SharedWrites {
     if (requests.length < 2) return false
     const startedMs = scheduler.clock.nowMs()
     running.statements.beginAttempt()
-    const { results, failedAt, isLong, stopped } = shortWrites.limit(startedMs, () =>
+    const run = (): SharedOutcome =>
       executeShared(this.#writer.connection, requests, {
         isOver: () => scheduler.isSliceOver,
         beginNext: beginInOrder(tasks, this.#host.database, running),
         protect: () => running.protect(),
-      }),
+      })
+    const { results, failedAt, isLong, stopped } = this.#host.keyOrder.record(() =>
+      shortWrites.limit(startedMs, run),
     )
     running.end()
     running.statements.endAttempt(failedAt === undefined, scheduler.clock.nowMs() - startedMs)

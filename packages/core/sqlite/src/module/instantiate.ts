@@ -209,7 +209,7 @@ const INITIAL_BYTES = 16 << 20
  * The WebAssembly pages that the module needs for its static data and stack, as linked by
  * wasm/build.sh.
  */
-const MEMORY_PAGES_MIN = 19
+const MEMORY_PAGES_MIN = 27
 const MEMORY_PAGES_MAX = 65_536
 
 function fillRandomly(into: Uint8Array): void {

@@ -9,6 +9,8 @@ export interface NewKey {
   readonly isOutermost: boolean
   /** Set if the previous answer for this row is the key of another row. */
   readonly isTaken: boolean
+  /** True if the open transaction has changed the schema, so the table may be a new one. */
+  readonly hasNewSchema: boolean
 }
 
 /** Returns the key to use instead. It must not throw, or use the engine. */
@@ -18,6 +20,7 @@ export type KeySource = (generated: NewKey) => bigint
 const KEY_DECLARED = 1
 const KEY_OUTERMOST = 2
 const KEY_TAKEN = 4
+const KEY_NEW_SCHEMA = 8
 
 export function toNewKey(table: string, flags: number, key: bigint): NewKey {
   return {
@@ -26,5 +29,6 @@ export function toNewKey(table: string, flags: number, key: bigint): NewKey {
     isDeclared: (flags & KEY_DECLARED) !== 0,
     isOutermost: (flags & KEY_OUTERMOST) !== 0,
     isTaken: (flags & KEY_TAKEN) !== 0,
+    hasNewSchema: (flags & KEY_NEW_SCHEMA) !== 0,
   }
 }

@@ -96,6 +96,10 @@ export function conflictMessage(index: number): string {
   return `the transaction was rolled back because another transaction changed the outcome of statement ${index + 1}`
 }
 
+/** Describes the conflict of a concurrent transaction whose keys have no place in a serial order. */
+export const KEY_CONFLICT_MESSAGE: string =
+  'the transaction was rolled back because another transaction committed a higher key first, and the two cannot be reordered'
+
 export function outcomeOf(
   outcome: { readonly encoded: Uint8Array } | { readonly failure: Failure },
 ): StatementOutcome {

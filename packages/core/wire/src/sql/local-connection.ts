@@ -20,7 +20,10 @@ export type LocalOutcome = {
   readonly generated?: readonly GeneratedKeys[] | undefined
   /** As `Footprint` in @quorumlite/sqlite. If it is absent, the statement may have used any row. */
   readonly footprint?:
-    | (Record<'reads' | 'writes', readonly number[] | undefined> & { generated: readonly number[] })
+    | (Record<'reads' | 'writes', readonly number[] | undefined> & {
+        readonly generated: readonly number[]
+        readonly isOvertaken: boolean
+      })
     | undefined
 } & (
   | { readonly result: StatementResult; readonly encoded: Uint8Array }
@@ -100,9 +103,15 @@ export interface UnlockedWriter {
   ): LocalOutcome | 'again' | 'needs_keys' | SlowPath
   /** The keys to reserve. Empty if another transaction has reserved enough of them meanwhile. */
   keysToReserve(): readonly KeyRequest[]
-  /** Takes the answer to `keysToReserve`. Returns false if it lacks a table. */
-  addKeys(reserved: readonly KeyRange[]): boolean
+  /**
+   * Takes the answer to `keysToReserve`. Returns false if it lacks a table. `release` is called when
+   * no transaction needs the reservation any more.
+   */
+  addKeys(reserved: readonly KeyRange[], release: () => void): boolean
+  /** Gives up the connection. The keys stay reserved, because the commit needs them. */
   release(): void
+  /** To be called when the transaction has ended. */
+  releaseKeys(): void
 }
 
 /** An `UnlockedWriter` in the calling thread, with the ID of its database. */

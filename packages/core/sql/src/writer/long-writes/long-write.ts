@@ -18,7 +18,6 @@ import type {
 } from '../../protocol/replication-messages.ts'
 import { failedOutcome, isMaintenance, type WriteOutcome } from '../batch-execution.ts'
 import type { StepOutcome } from '../step-outcome.ts'
-import type { ReservedKeys } from '../transactions/reserved-keys.ts'
 import type { TransactionHost, TransactionExecutor } from '../transactions/write-transaction.ts'
 import type { BeginTask, WriterTask, WriteTask } from '../writer-queue.ts'
 import type { Concluded, LongWriteSetup } from '../write-thread-messages.ts'
@@ -27,7 +26,6 @@ import type { ThreadUser, WriteThread } from '../write-threads.ts'
 /** The database writer that a long write holds. */
 export interface LongWriteHost extends TransactionHost {
   readonly name: string
-  readonly reservedKeys: Pick<ReservedKeys, 'free'>
   /** The number of the database's last speculative commit or draft. */
   readonly speculation: number
   /** Called when an interactive transaction has begun in its write thread. */
@@ -76,7 +74,7 @@ export function setupOf(host: LongWriteHost, task: WriteTask): LongWriteSetup {
     owner: { database, principal: task.principal ?? 0 },
     pagesMax: sizeLimits.of(database),
     pageCount: store.pageCount,
-    freeKeys: host.reservedKeys.free,
+    freeKeys: host.keyOrder.reserved.free,
     timeLimit: timeLimitOf(task, limits.longWriteTimeLimitMs),
   }
 }

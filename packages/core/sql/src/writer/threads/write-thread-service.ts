@@ -23,6 +23,7 @@ import { adoptCaptureState, readCaptureState } from '../../capture/capture-state
 import { failure, toStatementFailure, type CapacityErrors } from '../../execution/errors.ts'
 import { carryCatalog } from '../../execution/grant-catalog.ts'
 import { skippingTo } from '../../execution/key-ranges.ts'
+import { TransactionFootprint } from '../../execution/transaction-footprint.ts'
 import { RequestTimer } from '../../execution/request-timer.ts'
 import { encodeDone, ResultBudget, transferable } from '../../execution/result-encoding.ts'
 import { RunningRequest } from '../../execution/running-request.ts'
@@ -97,6 +98,8 @@ export class WriteThreadService implements CapacityErrors {
    * that were sent meanwhile do not run.
    */
   #transaction: TransactionStatements | undefined
+  /** What the write has read and written, if keys are reserved. */
+  #footprint: TransactionFootprint | undefined
 
   constructor(options: WriteThreadServiceOptions) {
     const { port, engine, clock, limits, reader, signals } = options
@@ -144,6 +147,7 @@ export class WriteThreadService implements CapacityErrors {
     const { limits, scratch } = this.#options
     if ('setup' in command) {
       this.#setup = command.setup
+      this.#footprint = command.setup.freeKeys.length > 0 ? new TransactionFootprint() : undefined
       scratch.begin(command.setup)
     }
     const { owner, timeLimit } = this.#setup!
@@ -161,7 +165,7 @@ export class WriteThreadService implements CapacityErrors {
         const options = { hasJournal: needsJournal(batch), cacheBytes }
         const failure = this.#attempt(() => this.#open(command.setup, options))
         if (failure) return { outcome: failedOutcome(failure) }
-        const outcome = executeBatch(this.#overlay!.connection, batch, {
+        const rules = {
           budget: budgetFor(batch.statements[0]),
           temporaryBytesMax: TEMPORARY_BYTES_MAX,
           timer,
@@ -169,8 +173,9 @@ export class WriteThreadService implements CapacityErrors {
           running: this.#running,
           capacity: this,
           isInThread: true,
-        })
-        return this.#conclude(outcome)
+        }
+        const { connection } = this.#overlay!
+        return this.#conclude(this.#record(() => executeBatch(connection, batch, rules)))
       }
       case 'check': {
         const failure = this.#attempt(() => this.#check(command.setup, command.file))
@@ -194,7 +199,9 @@ export class WriteThreadService implements CapacityErrors {
       }
       case 'step': {
         const { statement } = command
-        const outcome = this.#transaction?.step(statement, budgetFor(statement), timer)
+        const outcome = this.#record(() =>
+          this.#transaction?.step(statement, budgetFor(statement), timer),
+        )
         if (!outcome || ('failure' in outcome && outcome.endsTransaction))
           this.#transaction = undefined
         return outcome ?? { failure: ENDED, endsTransaction: true }
@@ -209,6 +216,10 @@ export class WriteThreadService implements CapacityErrors {
         return failure ? { failure } : { pages }
       }
     }
+  }
+
+  #record<T>(run: () => T): T {
+    return this.#footprint ? this.#footprint.record(this.#options.engine, run) : run()
   }
 
   #open(setup: LongWriteSetup, options: Omit<OverlayOptions, 'pagesMax'>): Overlay {
@@ -293,7 +304,12 @@ export class WriteThreadService implements CapacityErrors {
     // The overlay is checked even after a success, because SQLite ignores some file errors.
     if (scratchFailure !== undefined || exceeded)
       return { outcome: failedOutcome(errorToFailure(this.fullError())) }
-    const written = { tables: isLoad ? undefined : this.#overlay!.connection.takeWrittenTables() }
+    const written = isLoad
+      ? { tables: undefined }
+      : {
+          tables: this.#overlay!.connection.takeWrittenTables(),
+          footprint: this.#footprint?.join(),
+        }
     return { outcome: { ...outcome, written }, changes: changes.pages > 0 ? changes : undefined }
   }
 
@@ -301,7 +317,7 @@ export class WriteThreadService implements CapacityErrors {
     const { engine } = this.#options
     this.#overlay?.[Symbol.dispose]()
     this.#store?.[Symbol.dispose]()
-    this.#overlay = this.#store = this.#transaction = undefined
+    this.#overlay = this.#store = this.#transaction = this.#footprint = undefined
     const isSound = !engine.closed && engine.traps === 0
     return { isReusable: isSound && engine.memoryUsage().memoryBytes <= WORKING_MEMORY_BYTES }
   }

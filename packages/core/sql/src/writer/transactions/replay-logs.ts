@@ -16,6 +16,7 @@ import type { RequestTimer } from '../../execution/request-timer.ts'
 import { ResultBudget } from '../../execution/result-encoding.ts'
 import { beginInner, endInner } from '../../execution/shared-transactions.ts'
 import type { WriterServices } from '../writer-services.ts'
+import type { KeyOrder } from './key-order.ts'
 import type { AroundStatement, TransactionStatements } from './transaction-statements.ts'
 
 /** The open transaction in which logs run. */
@@ -23,12 +24,15 @@ export interface ReplayTarget {
   readonly services: WriterServices
   readonly writer: Connection
   readonly statements: TransactionStatements
+  readonly keyOrder: KeyOrder
 }
 
 /** What has run in a transaction so far. */
 export interface Replayed {
   logs: number
   statements: number
+  /** The indexes of the logs that were left out because of a conflict. */
+  readonly conflicts: number[]
 }
 
 /**
@@ -41,20 +45,25 @@ export function replayLogs(
   timer: RequestTimer,
   replayed: Replayed,
 ): Failure | undefined {
-  const { writer, statements } = target
+  const { writer, statements, keyOrder } = target
   try {
     for (const log of decodeTransactionLogs(encoded)) {
       // The deferred constraints of the last transaction are checked by COMMIT.
       if (replayed.logs++ > 0) writer.nextRequest()
       statements.beginNext()
       beginInner(writer)
-      const why = replayLog(log.statements, target, timer, (index) => ({
+      const mismatch = replayLog(log.statements, target, timer, (index) => ({
         ...failure('TRANSACTION_CONFLICT', MISMATCH),
         statementIndex: replayed.statements + index,
       }))
-      if (why) return why
+      const why = mismatch ?? (log.rollsBack ? undefined : keyOrder.endTransaction())
+      const isLeftOut =
+        why?.code === 'TRANSACTION_CONFLICT' && log.mayConflict && !writer.autocommit
+      if (isLeftOut) replayed.conflicts.push(replayed.logs - 1)
+      else if (why) return why
       replayed.statements += log.statements.length
-      endInner(writer, log.rollsBack)
+      keyOrder.discardTransaction()
+      endInner(writer, log.rollsBack || why !== undefined)
       timer.check()
     }
     return undefined
@@ -90,13 +99,17 @@ export function replayLog(
   return undefined
 }
 
-/** Gives a statement the inputs of its earlier run. */
+/** Gives a statement that holds the write lock the inputs of its earlier run, if it has any. */
 export function withInputsOf(
   statement: Statement,
-  { services, writer }: ReplayTarget,
+  { services, writer, keyOrder }: ReplayTarget,
 ): AroundStatement {
-  return (run) =>
-    statement.inputs ? new RecordedInputs(statement).apply(services.engine, writer, run) : run()
+  const { inputs } = statement
+  if (!inputs) return (run) => keyOrder.record(run)
+  return (run) => {
+    const recorded = new RecordedInputs(statement)
+    return keyOrder.record(() => recorded.apply(services.engine, writer, run), inputs.keys)
+  }
 }
 
 const MISMATCH = 'a statement had a different outcome on the leader than in the calling thread'

@@ -1,7 +1,8 @@
 import type { Connection, KeySource } from '@quorumlite/sqlite'
 import { type KeyRange, type KeyRequest, quoteName } from '@quorumlite/wire'
 import { isOrdinarySqlError } from '../../execution/errors.ts'
-import { skippingTo, SPARE_KEYS_MS } from '../../execution/key-ranges.ts'
+import { skippingTo } from '../../execution/key-ranges.ts'
+import { SPARE_KEYS_MS } from '../../execution/spare-keys.ts'
 
 /** Near the largest rowid, SQLite chooses keys at random, or fails. Both need the write lock. */
 const KEY_MAX = 2n ** 63n - 2n ** 33n
@@ -10,17 +11,51 @@ const HAS_SEQUENCES = "select 1 from temp.pragma_table_info('sqlite_sequence')"
 const SEQUENCE =
   'select cast(cast(seq as integer) as text) from main.sqlite_sequence where name = ?'
 
+/** The answer to one request for keys. */
+export interface Reservation {
+  readonly number: number
+  readonly reserved: readonly KeyRange[]
+}
+
+interface Held {
+  readonly blocks: readonly { readonly table: string; first: bigint; end: bigint }[]
+  readonly untilMs: number
+  /** `SerialOrder.next` at the time of the reservation. */
+  readonly since: number
+}
+
 /**
  * The keys of one database that the leader has reserved for concurrent transactions. All other inserts
- * skip them. They are kept only in memory: after a failover, a collision is an ordinary conflict.
+ * skip them. They are kept only in memory: a lost reservation causes at most a conflict.
  *
- * They change only while the write lock is free, so its holder never generates a reserved key.
+ * They are added only while the write lock is free, so its holder never generates a reserved key.
  */
 export class ReservedKeys {
+  /** The oldest is first. */
+  readonly #held = new Map<number, Held>()
+  #lastNumber = 0
+  /** No reservation expires before this time. */
+  #firstExpiryMs = Infinity
+  /** Undefined if it has to be derived again. */
+  #skipped: { readonly free: readonly KeyRange[]; readonly source?: KeySource } | undefined
+
+  get isEmpty(): boolean {
+    return this.#held.size === 0
+  }
+
   /** The lowest key that is not reserved, for each table that has reserved keys. */
-  free: readonly KeyRange[] = []
-  source: KeySource | undefined
-  readonly #byTable = new Map<string, { readonly free: bigint; readonly untilMs: number }>()
+  get free(): readonly KeyRange[] {
+    return (this.#skipped ??= this.#findSkipped()).free
+  }
+
+  get source(): KeySource | undefined {
+    return (this.#skipped ??= this.#findSkipped()).source
+  }
+
+  /** The `since` of the oldest reservation. */
+  get oldest(): number {
+    return this.#held.values().next().value?.since ?? Infinity
+  }
 
   /**
    * Reserves keys above all existing ones, for a transaction that ends by `endsAtMs`. `writer` must see
@@ -28,40 +63,75 @@ export class ReservedKeys {
    *
    * @throws errors that `toStatementFailure` converts
    */
-  reserve(writer: Connection, requests: readonly KeyRequest[], endsAtMs: number): KeyRange[] {
+  reserve(
+    writer: Connection,
+    requests: readonly KeyRequest[],
+    endsAtMs: number,
+    since: number,
+  ): Reservation {
+    const free = new Map(this.free.map(({ table, first }) => [table, BigInt(first)]))
+    const blocks: Held['blocks'][number][] = []
     const reserved: KeyRange[] = []
-    try {
-      for (const { table, count } of requests) {
-        const known = this.#byTable.get(table)
-        const next = nextKeyOf(writer, table)
-        if (next === undefined) continue
-        const first = known && known.free > next ? known.free : next
-        const free = first + BigInt(count)
-        if (free > KEY_MAX) continue
-        const untilMs = Math.max(known?.untilMs ?? 0, endsAtMs + SPARE_KEYS_MS)
-        this.#byTable.set(table, { free, untilMs })
-        reserved.push({ table, first: String(first), count })
-      }
-    } finally {
-      this.#update()
+    for (const { table, count } of requests) {
+      const next = nextKeyOf(writer, table)
+      if (next === undefined) continue
+      const known = free.get(table)
+      const first = known !== undefined && known > next ? known : next
+      const end = first + BigInt(count)
+      if (end > KEY_MAX) continue
+      free.set(table, end)
+      blocks.push({ table, first, end })
+      reserved.push({ table, first: String(first), count })
     }
-    return reserved
+    const untilMs = endsAtMs + SPARE_KEYS_MS
+    this.#held.set(++this.#lastNumber, { blocks, untilMs, since })
+    this.#firstExpiryMs = Math.min(this.#firstExpiryMs, untilMs)
+    this.#skipped = undefined
+    return { number: this.#lastNumber, reserved }
   }
 
-  /** Forgets the tables whose reservations no transaction can use any more. */
+  /** The lowest `since` of the reservations that have these keys. Undefined if any key has none. */
+  since(keys: readonly KeyRange[]): number | undefined {
+    let lowest: number | undefined
+    for (const { table, first: text } of keys) {
+      const key = BigInt(text)
+      const held = this.#held
+        .values()
+        .find(({ blocks }) =>
+          blocks.some((it) => it.table === table && it.first <= key && key < it.end),
+        )
+      if (!held) return undefined
+      lowest = Math.min(held.since, lowest ?? Infinity)
+    }
+    return lowest
+  }
+
+  release(number: number): void {
+    if (this.#held.delete(number)) this.#skipped = undefined
+  }
+
+  clear(): void {
+    for (const number of this.#held.keys()) this.release(number)
+  }
+
+  /** Releases the reservations that no transaction can use any more, such as those of a lost client. */
   expire(nowMs: number): void {
-    for (const [table, { untilMs }] of this.#byTable)
-      if (nowMs > untilMs) this.#byTable.delete(table)
-    if (this.#byTable.size < this.free.length) this.#update()
+    if (nowMs <= this.#firstExpiryMs) return
+    this.#firstExpiryMs = Infinity
+    for (const [number, { untilMs }] of this.#held) {
+      if (nowMs > untilMs) this.release(number)
+      else this.#firstExpiryMs = Math.min(this.#firstExpiryMs, untilMs)
+    }
   }
 
-  #update(): void {
-    this.free = [...this.#byTable].map(([table, { free }]) => ({
-      table,
-      first: String(free),
-      count: 0,
-    }))
-    this.source = skippingTo(this.free)
+  /** A later reservation is above all earlier ones of its table. */
+  #findSkipped(): { free: KeyRange[]; source?: KeySource } {
+    const ends = new Map<string, bigint>()
+    for (const { blocks } of this.#held.values())
+      for (const { table, end } of blocks) ends.set(table, end)
+    const free = [...ends].map(([table, end]) => ({ table, first: String(end), count: 0 }))
+    const source = skippingTo(free)
+    return source ? { free, source } : { free }
   }
 }
 

@@ -13,9 +13,15 @@ import { type FirstRun, RecordedInputs } from '../../execution/recorded-inputs.t
 import { isRepeatableScript } from '../../execution/repeatable-statements.ts'
 import { RequestTimer } from '../../execution/request-timer.ts'
 import { EMPTY_RESULT } from '../../execution/result-encoding.ts'
-import { needsThread, type WriteOutcome } from '../batch-execution.ts'
+import { failedOutcome, needsThread, type WriteOutcome } from '../batch-execution.ts'
 import type { StepOutcome } from '../step-outcome.ts'
-import { replayLog, replayLogs, type ReplayTarget, withInputsOf } from './replay-logs.ts'
+import {
+  type Replayed,
+  replayLog,
+  replayLogs,
+  type ReplayTarget,
+  withInputsOf,
+} from './replay-logs.ts'
 import { TransactionStatements } from './transaction-statements.ts'
 import type { TransactionHost, TransactionExecutor, TransactionOwner } from './write-transaction.ts'
 
@@ -30,12 +36,20 @@ export function mayChooseInputs({ principal, cache }: TransactionOwner): boolean
   return !principal || cache !== undefined
 }
 
+/**
+ * A conflict needs no log entry: the transaction is not open any more, so no copy of the request can
+ * run.
+ */
+export function conflictOutcome(conflict: Failure): WriteOutcome {
+  return { ...failedOutcome(conflict), refusal: conflict }
+}
+
 /** A transaction that is open on a connection of the SQL worker. */
 export class ShortExecutor implements TransactionExecutor {
   readonly #target: ReplayTarget
   readonly #host: TransactionHost
   readonly #owner: TransactionOwner
-  readonly #replayed = { logs: 0, statements: 0 }
+  readonly #replayed: Replayed = { logs: 0, statements: 0, conflicts: [] }
 
   /** Begins the transaction. */
   constructor(host: TransactionHost, owner: TransactionOwner, writer: Connection) {
@@ -45,7 +59,7 @@ export class ShortExecutor implements TransactionExecutor {
       capacity: host.growth,
     }
     const statements = new TransactionStatements(writer, running, rules)
-    this.#target = { services: host.services, writer, statements }
+    this.#target = { services: host.services, writer, statements, keyOrder: host.keyOrder }
     this.#host = host
     this.#owner = owner
   }
@@ -53,7 +67,8 @@ export class ShortExecutor implements TransactionExecutor {
   step(requestId: number, statement: Statement, done: (outcome: StepOutcome) => void): void {
     const target = this.#target
     const budget = target.services.unsentResults.budgetFor(this.#owner, statement)
-    const around = mayChooseInputs(this.#owner) ? withInputsOf(statement, target) : undefined
+    const isAllowed = !statement.inputs || mayChooseInputs(this.#owner)
+    const around = withInputsOf(isAllowed ? statement : { ...statement, inputs: undefined }, target)
     done(this.#run(requestId, (timer) => target.statements.step(statement, budget, timer, around)))
   }
 
@@ -97,6 +112,10 @@ export class ShortExecutor implements TransactionExecutor {
     return this.#replay(requestId, (timer) => replayLogs(logs, this.#target, timer, this.#replayed))
   }
 
+  takeConflicts(): number[] {
+    return this.#replayed.conflicts.splice(0)
+  }
+
   #replay(
     requestId: number,
     work: (timer: RequestTimer) => Failure | undefined,
@@ -130,7 +149,12 @@ export class ShortExecutor implements TransactionExecutor {
   }
 
   commit(requestId: number, done: (outcome: WriteOutcome) => void): void {
-    const { services, database } = this.#host
+    const { services, database, keyOrder } = this.#host
+    const conflict = keyOrder.endTransaction()
+    if (conflict) {
+      this.rollback()
+      return done(conflictOutcome(conflict))
+    }
     services.running.begin(requestId, database, this.#owner.principal)
     services.running.protect()
     done(this.#target.statements.commit())

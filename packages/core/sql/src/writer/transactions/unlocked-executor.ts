@@ -13,15 +13,14 @@ import {
   StatementLog,
 } from '@quorumlite/wire'
 import { connectOrRefuse, failure, toStatementFailure, wasStopped } from '../../execution/errors.ts'
-import type { SpareKeys } from '../../execution/key-ranges.ts'
+import type { SpareKeys } from '../../execution/spare-keys.ts'
 import { type PrivateWriter, UnlockedTransaction } from '../../execution/unlocked-transaction.ts'
 import type { BeginCommand } from '../../protocol/request-messages.ts'
 import { failedOutcome, type WriteOutcome } from '../batch-execution.ts'
 import type { StepOutcome } from '../step-outcome.ts'
 import type { TurnTask, WriterTask } from '../writer-queue.ts'
 import { resetForNextRequest, WRITER_STATEMENTS } from '../writer-connection.ts'
-import type { ReservedKeys } from './reserved-keys.ts'
-import { mayChooseInputs, ShortExecutor } from './short-executor.ts'
+import { conflictOutcome, mayChooseInputs, ShortExecutor } from './short-executor.ts'
 import {
   type TransactionExecutor,
   type TransactionHost,
@@ -29,7 +28,6 @@ import {
 } from './write-transaction.ts'
 
 export interface UnlockedExecutorHost extends TransactionHost {
-  readonly reservedKeys: ReservedKeys
   readonly spareKeys: SpareKeys
   enqueue(task: WriterTask): void
   withdraw(matches: (task: WriterTask) => boolean, why: Failure): boolean
@@ -94,23 +92,25 @@ export class UnlockedExecutor implements TransactionExecutor {
   }
 
   /** Nothing reaches the client before the commit is replicated, so it can follow speculative ones. */
-  commit(requestId: number, done: (outcome: WriteOutcome) => void): void {
+  commit(requestId: number, report: (outcome: WriteOutcome) => void): void {
+    const done = (outcome: WriteOutcome): void => {
+      report(outcome)
+      this.#unlocked.releaseKeys()
+    }
     if (this.#locked) return this.#locked.commit(requestId, done)
     if (!this.#admit(requestId)) return
     this.#lock(true, (executor, why) => {
       this.#pending = undefined
       if (!why) return executor.commit(requestId, done)
       executor.rollback()
-      const outcome = failedOutcome(why)
-      // A conflict needs no log entry: the transaction is not open any more, so no copy of the
-      // request can run.
-      done(why.code === 'TRANSACTION_CONFLICT' ? { ...outcome, refusal: why } : outcome)
+      done(why.code === 'TRANSACTION_CONFLICT' ? conflictOutcome(why) : failedOutcome(why))
     })
   }
 
   rollback(): void {
     this.#isEnded = true
     this.#unlocked.release()
+    this.#unlocked.releaseKeys()
     this.#locked?.rollback()
     const pending = this.#pending
     pending?.timer?.cancel()
@@ -176,12 +176,12 @@ export class UnlockedExecutor implements TransactionExecutor {
 
   #reserve(statement: Statement, answer: (outcome: StepOutcome) => void): void {
     this.#awaitTurn(false, (writer) => {
+      const { keyOrder } = this.#host
       const wanted = this.#unlocked.keysToReserve()
       let hasKeys: boolean
       try {
-        hasKeys = this.#unlocked.addKeys(
-          this.#host.reservedKeys.reserve(writer, wanted, this.#endsAtMs),
-        )
+        const { number, reserved } = keyOrder.reserve(writer, wanted, this.#endsAtMs)
+        hasKeys = this.#unlocked.addKeys(reserved, () => keyOrder.release(number))
       } catch (error) {
         return answer({ failure: toStatementFailure(error, {}), endsTransaction: true })
       }

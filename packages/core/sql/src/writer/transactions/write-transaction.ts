@@ -1,5 +1,10 @@
 import type { PageStore } from '@quorumlite/sqlite'
-import { decodeRecordedFailure, type Failure, type Statement } from '@quorumlite/wire'
+import {
+  decodeRecordedFailure,
+  type Failure,
+  KEY_CONFLICT_MESSAGE,
+  type Statement,
+} from '@quorumlite/wire'
 import { failure } from '../../execution/errors.ts'
 import type { OpenTransaction } from '../../execution/open-transactions.ts'
 import { transferable } from '../../execution/result-encoding.ts'
@@ -11,6 +16,7 @@ import type { GrowthLimits } from '../growth-limits.ts'
 import type { StepOutcome } from '../step-outcome.ts'
 import type { BeginTask } from '../writer-queue.ts'
 import type { WriterServices } from '../writer-services.ts'
+import type { KeyOrder } from './key-order.ts'
 import { LogsAhead } from './logs-ahead.ts'
 import { WriteLockTime } from './write-lock-time.ts'
 
@@ -28,6 +34,7 @@ export interface TransactionHost {
   readonly database: number
   readonly store: PageStore
   readonly growth: GrowthLimits
+  readonly keyOrder: KeyOrder
   readonly contention: Contention
   /** The transaction that holds the write lock. */
   readonly holder: WriteTransaction | undefined
@@ -50,6 +57,8 @@ export interface TransactionExecutor {
   step(requestId: number, statement: Statement, done: (outcome: StepOutcome) => void): void
   /** See replay-logs.ts. Only an executor that keeps the write lock in the SQL worker has this. */
   runLogs?(requestId: number, logs: Uint8Array): Failure | undefined
+  /** Returns the indexes of the logs that were left out because of a conflict, and forgets them. */
+  takeConflicts?(): number[]
   commit(requestId: number, done: (outcome: WriteOutcome) => void): void
   rollback(): void
 }
@@ -59,6 +68,7 @@ const OTHER_LOGS = failure(
   'TRANSACTION_LOST',
   'the statement logs that were sent ahead were not committed',
 )
+const KEY_CONFLICTS = failure('TRANSACTION_CONFLICT', KEY_CONFLICT_MESSAGE)
 const NOT_GRANTABLE = failure(
   'INVALID_ARGUMENT',
   'the write lock cannot be granted to a client in this kind of transaction',
@@ -171,8 +181,11 @@ export class WriteTransaction implements OpenTransaction {
   /**
    * A failure is not recorded in the log: it ends the grant, so no copy of the request can run. The
    * driver then runs each transaction by itself, and so learns which one fails, and why.
+   *
+   * A commit has one outcome for all its transactions. So if some are left out, the driver is told
+   * first, and sends the request again to commit the others.
    */
-  #commitLogs(requestId: number, { logs, keepsWriteLock }: GrantLogs): void {
+  #commitLogs(requestId: number, { logs, keepsWriteLock, mayConflict }: GrantLogs): void {
     const { transactions, report, scheduler, running } = this.#host.services
     running.statements.beginAttempt()
     const refuse = (why: Failure): void => {
@@ -191,6 +204,14 @@ export class WriteTransaction implements OpenTransaction {
     const executor = this.#executor
     const why = executor.runLogs ? executor.runLogs(requestId, rest) : NOT_GRANTABLE
     if (why) return refuse(why)
+    const conflicts = executor.takeConflicts?.() ?? []
+    if (conflicts.length > 0) {
+      if (!mayConflict) return refuse(KEY_CONFLICTS)
+      this.#ahead = new LogsAhead()
+      this.#ahead.add(logs, running.statements.suspendAttempt())
+      this.#logsMs += scheduler.clock.nowMs() - startedMs
+      return report({ kind: 'refused', requestId, failure: { ...KEY_CONFLICTS, conflicts } })
+    }
     executor.commit(requestId, (outcome) => {
       if (outcome.failed) return refuse(decodeRecordedFailure(outcome.result)!)
       this.#lockTime.afterLogs(true)
