@@ -3,7 +3,9 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
+import { until } from '@quorumlite/harness/wait'
 import { systemClock } from '@quorumlite/runtime'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { ChangeWatcher } from '../../../../packages/extensions/run/src/directory/change-watcher.ts'
@@ -226,15 +228,24 @@ describe('the scrubber', () => {
     return missed
   }
 
-  test.runIf(hasPython)('reports and mends a write through mmap', async () => {
-    const { primary, expectReplicated } = await start()
-    primary.write('deep/mapped')
-    await primary.commit()
-    const script = "import mmap, os; mmap.mmap(os.open('deep/mapped', os.O_RDWR), 0)[0] = 1"
-    execFileSync('python3', ['-c', script], { cwd: primary.directory })
-    expect(await findMissed(primary)).toEqual(['deep/mapped'])
-    await expectReplicated()
-  })
+  test.runIf(hasPython)(
+    'reports and mends a write through a mapping of a hidden process',
+    async () => {
+      const { primary, expectReplicated } = await start()
+      primary.write('deep/mapped')
+      await primary.commit()
+      const script = `import mmap, os, sys
+mapping = mmap.mmap(os.open('deep/mapped', os.O_RDWR), 0); mapping[0] = 1
+print('written', flush=True); sys.stdin.read()`
+      await using python = new Subprocess(['python3', '-c', script], {
+        cwd: primary.directory,
+        stdin: true,
+      })
+      await until(() => python.stdout.includes('written'))
+      expect(await findMissed(primary)).toEqual(['deep/mapped'])
+      await expectReplicated()
+    },
+  )
 
   test('finds a write through a hard link outside, which is watched from then on', async () => {
     const writers = { pause: vi.fn(), resume: vi.fn(), listUnlinked: () => new Set<string>() }

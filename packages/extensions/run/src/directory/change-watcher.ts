@@ -2,6 +2,7 @@ import { existsSync, type FSWatcher, readFileSync, watch } from 'node:fs'
 import { join } from 'node:path/posix'
 import { nextTurn, systemClock, Wakeup } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
+import { CloseWatcher } from './close-watcher.ts'
 import { type Path, ROOT } from './records.ts'
 import type { Tree } from './tree.ts'
 
@@ -17,6 +18,8 @@ export type ListUnlinked = () => ReadonlySet<string> | undefined
 
 /** Collects the paths that inotify(7) names. */
 export class ChangeWatcher implements Disposable {
+  /** Watches the same directories and hard links. */
+  readonly closes: CloseWatcher = new CloseWatcher()
   readonly #tree: Tree
   readonly #queueLength = Number(readFileSync(QUEUE_LENGTH_FILE, 'utf8'))
   readonly #watchers = new Map<Path, FSWatcher>()
@@ -41,6 +44,11 @@ export class ChangeWatcher implements Disposable {
 
   /** Watches the children of a directory, or a file under all its names. */
   watch(path: Path, kind: 'directory' | 'file'): void {
+    this.#watchChanges(path, kind)
+    this.closes.watch(path, this.#tree.locate(path))
+  }
+
+  #watchChanges(path: Path, kind: 'directory' | 'file'): void {
     const onEvent = (type: string, name: string | null): void => {
       this.#eventCount++
       if (this.#watchers.get(path) !== watcher) return
@@ -54,7 +62,7 @@ export class ChangeWatcher implements Disposable {
     }
     const watcher = startWatcher(this.#tree.locate(path), onEvent)
     watcher.on('error', () => this.mark(path))
-    this.unwatch(path)
+    this.#retire(path)
     this.#watchers.set(path, watcher)
   }
 
@@ -64,7 +72,7 @@ export class ChangeWatcher implements Disposable {
    * is known that no such descriptor exists.
    */
   async watchNewFile(path: Path, inode: string): Promise<void> {
-    this.watch(path, 'file')
+    this.#watchChanges(path, 'file')
     this.#newFiles.set(path, inode)
     if (this.#newFiles.size % NEW_FILES_MAX === 0) await this.releaseNewFiles()
   }
@@ -98,6 +106,11 @@ export class ChangeWatcher implements Disposable {
   }
 
   unwatch(path: Path): void {
+    this.#retire(path)
+    this.closes.unwatch(path)
+  }
+
+  #retire(path: Path): void {
     this.#newFiles.delete(path)
     const watcher = this.#watchers.get(path)
     if (watcher) this.#retired.push(watcher)
@@ -125,7 +138,8 @@ export class ChangeWatcher implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const path of this.#watchers.keys()) this.unwatch(path)
+    for (const path of this.#watchers.keys()) this.#retire(path)
+    this.closes[Symbol.dispose]()
     this.#closeRetired(Infinity)
   }
 

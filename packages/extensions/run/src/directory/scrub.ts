@@ -1,5 +1,5 @@
-// The slow scan, which finds the changes that inotify does not report: writes through mmap, and
-// through a hard link that was made outside the directory.
+// The slow scan, which finds the changes that a snapshot cannot see: writes through a hard link that
+// was made outside the directory, and through the mappings of processes that cannot be inspected.
 
 import { closeSync, openSync } from 'node:fs'
 import { hasVanished, isInaccessible, READ_FLAGS, readBlocks, stampOf } from './file-system.ts'

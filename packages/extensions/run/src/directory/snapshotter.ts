@@ -2,6 +2,7 @@ import { closeSync, openSync } from 'node:fs'
 import { retry, systemClock } from '@quorumlite/runtime'
 import { ChangeWatcher, type ListUnlinked } from './change-watcher.ts'
 import { InaccessibleFilesError } from './inaccessible-files.ts'
+import { MappedWrites } from './mapped-writes.ts'
 import { type ChangeSink, type Path, ROOT } from './records.ts'
 import { Scan, type ScanOptions } from './scan.ts'
 import type { Tree } from './tree.ts'
@@ -12,8 +13,14 @@ export interface Writers {
   pause(changing: ReadonlySet<Path>): void
   resume(): void
   readonly listUnlinked?: ListUnlinked
-  /** Returns the files that they can write through mmap, which inotify does not report. */
-  readonly listMapped?: () => readonly Path[]
+  readonly listWritable?: () => WritableFiles
+}
+
+/** The files that can be written through mmap, which inotify does not report. */
+export interface WritableFiles {
+  readonly mapped: readonly Path[]
+  /** The inodes that are open for writing. */
+  readonly open: readonly string[]
 }
 
 /** The writers are paused if files still change after this many scans, or after this time. */
@@ -28,6 +35,7 @@ export class Snapshotter implements Disposable {
   readonly tree: Tree
   readonly #writers: Writers
   readonly #watcher: ChangeWatcher
+  readonly #mappedWrites: MappedWrites
   readonly #options: ScanOptions
   /** While the directory is open, a new one in its place cannot get the same inode. */
   readonly #rootFd: number
@@ -38,6 +46,7 @@ export class Snapshotter implements Disposable {
     this.tree = tree
     this.#writers = writers
     this.#watcher = new ChangeWatcher(tree, () => writers.listUnlinked?.())
+    this.#mappedWrites = new MappedWrites(tree, this.#watcher.closes)
     this.#options = { ...options, watcher: this.#watcher }
     this.#rootFd = openSync(tree.directory, 'r')
     this.#watcher.mark(ROOT)
@@ -75,7 +84,9 @@ export class Snapshotter implements Disposable {
 
   async #scanUntilQuiet(sink: ChangeSink): Promise<void> {
     const startMs = systemClock.nowMs()
-    const mapped = this.#writers.listMapped?.() ?? []
+    const startWallMs = systemClock.wallMs()
+    const { mapped = [], open = [] } = this.#writers.listWritable?.() ?? {}
+    this.#mappedWrites.begin(startWallMs, open)
     for (const path of [...this.#mapped, ...mapped]) this.suspect(path)
     this.#mapped = mapped
     let isPaused = mapped.length > 0
@@ -83,6 +94,7 @@ export class Snapshotter implements Disposable {
       for (let scans = 0; ; scans++) {
         const changed = await this.#watcher.takeChanged()
         this.tree.assertVolumes()
+        for (const path of this.#mappedWrites.takeSuspects()) changed.add(path)
         if (changed.size === 0) break
         const isSlow = scans > 0 && systemClock.nowMs() - startMs > UNPAUSED_MS_MAX
         isPaused ||= isSlow || scans >= UNPAUSED_SCANS_MAX

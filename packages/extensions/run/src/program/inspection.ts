@@ -44,6 +44,18 @@ export function listUnlinkedFiles(pids: readonly number[]): Set<string> {
   return new Set(pids.flatMap(descriptorsOf).flatMap((it) => ifReadable(() => identify(it)) ?? []))
 }
 
+/** Returns `DEVICE:INODE` of each file that is open for writing. */
+export function listWritableFiles(pids: readonly number[]): string[] {
+  const identify = (link: string): string | undefined => {
+    // The link of a socket or a pipe is no path, and the permissions of a link show how it was opened.
+    if (!readlinkSync(link).startsWith('/')) return undefined
+    if ((lstatSync(link).mode & constants.S_IWUSR) === 0) return undefined
+    const { dev, ino } = statSync(link, { bigint: true })
+    return `${dev}:${ino}`
+  }
+  return pids.flatMap(descriptorsOf).flatMap((link) => ifReadable(() => identify(link)) ?? [])
+}
+
 /** Whether this process lacks the right to see the open files of another one. */
 export function isHidden(pid: number): boolean {
   try {

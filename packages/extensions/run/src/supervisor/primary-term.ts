@@ -3,8 +3,8 @@ import type { Channel } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { Exclusions } from '../directory/exclusions.ts'
 import { describePaths, DiscardingSink, type Path, ROOT } from '../directory/records.ts'
-import { Snapshotter, type Writers } from '../directory/snapshotter.ts'
-import { isHidden, listUnlinkedFiles } from '../program/inspection.ts'
+import { Snapshotter, type WritableFiles, type Writers } from '../directory/snapshotter.ts'
+import { isHidden, listUnlinkedFiles, listWritableFiles } from '../program/inspection.ts'
 import { replacedError, SnapshotWriter } from '../store/snapshot-writer.ts'
 import type { StoreState } from '../store/store.ts'
 import { type Context, describeError } from './context.ts'
@@ -107,8 +107,11 @@ export class PrimaryTerm implements Writers {
     return this.#sideCommands.isEmpty && !pids.some(isHidden) ? listUnlinkedFiles(pids) : undefined
   }
 
-  listMapped(): Path[] {
-    return this.#run?.setup.findMapped(this.#run.program?.pids() ?? []) ?? []
+  listWritable(): WritableFiles {
+    const pids = this.#run?.program?.pids() ?? []
+    // A file that is mapped and then closed in between is in the second list.
+    const open = listWritableFiles(pids)
+    return { open, mapped: this.#run?.setup.findMapped(pids) ?? [] }
   }
 
   /** Returns a snapshotter of the directory, which has exactly the files of the claim. */
