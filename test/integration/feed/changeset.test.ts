@@ -11,6 +11,7 @@ import {
   toChangeset,
 } from 'quorumlite/changes'
 import { expect, test } from 'vitest'
+import { COLLATED_SCHEMA, randomCollatedWrites } from '../../support/key-collations.ts'
 import { RandomSql } from '../../support/random-sql.ts'
 import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
@@ -270,4 +271,14 @@ test('batches that may have lost a storage class are refused', () =>
     for await (const batch of changes(db, { after: 'snapshot', follow: false }))
       expect(() => toChangeset(batch)).toThrow(/lossless/)
     expect.hasAssertions()
+  }))
+
+test('a change reaches only its row if a key has another collation than its columns', () =>
+  run(async ({ db }) => {
+    const random = createSeededRandom(SEED)
+    const copies = await copiesOf(db, COLLATED_SCHEMA)
+    for (let round = 0; round < ROUNDS; round++) {
+      for (let i = 0; i < 3; i++) await db.execute(randomCollatedWrites(random))
+      await copies.catchUp(random.next() < 0.5)
+    }
   }))

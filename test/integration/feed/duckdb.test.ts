@@ -8,6 +8,7 @@ import { type Client, connect, type Database, open, type Quorumlite } from 'quor
 import { disableChanges, enableChanges } from 'quorumlite/changes'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { SyncState } from '../../../packages/extensions/duckdb/src/sync-state.ts'
+import { COLLATED_SCHEMA, randomCollatedWrites } from '../../support/key-collations.ts'
 import { RandomSql } from '../../support/random-sql.ts'
 import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
@@ -160,6 +161,16 @@ describe('values and names', () => {
     ]) {
       for (const table of ['keyed', 'plain', 'folded'])
         await db.execute(sql.replaceAll('TABLE', table))
+      await syncToDuckDB(client, duckdb, { ...MIXED, databases })
+      await expectCopied(db)
+    }
+  })
+
+  test('a change reaches only its row if a key has another collation than its columns', async () => {
+    const random = createSeededRandom(SEED)
+    const db = await create('a', COLLATED_SCHEMA)
+    for (let round = 0; round < 4; round++) {
+      for (let i = 0; i < 10; i++) await db.execute(randomCollatedWrites(random))
       await syncToDuckDB(client, duckdb, { ...MIXED, databases })
       await expectCopied(db)
     }

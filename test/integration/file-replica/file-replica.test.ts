@@ -6,6 +6,7 @@ import { READABLE_COLUMNS_SQL } from '@quorumlite/wire'
 import { disableChanges, enableChanges, trimChanges } from 'quorumlite/changes'
 import { beforeEach, expect, test } from 'vitest'
 import { directoryForTest } from '../../support/directories.ts'
+import { COLLATED_SCHEMA, randomCollatedWrites } from '../../support/key-collations.ts'
 import { quote, RandomSql, TABLES_SQL } from '../../support/random-sql.ts'
 import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
@@ -391,4 +392,18 @@ test('with table grants, the file equals the readable columns after random SQL',
         .warned('reload')
         .filter((it) => !/may read have changed|redefined a granted|grants or the/.test(it)),
     ).toEqual([])
+  }))
+
+test('a change reaches only its row if a key has another collation than its columns', () =>
+  run(async ({ db }) => {
+    const random = createSeededRandom(SEED)
+    await db.execute(COLLATED_SCHEMA)
+    await enableChanges(db)
+    await using replica = await replicate(db, path)
+    for (let round = 0; round < scaled(25, { nightly: 500 }); round++) {
+      for (let i = 0; i < 2; i++) await db.execute(randomCollatedWrites(random))
+      await replica.catchUp()
+      expect(await contentsOf(path)).toEqual(await contentsOf(db))
+    }
+    expect([...replica.warned('reload'), ...replica.warned('failed')]).toEqual([])
   }))

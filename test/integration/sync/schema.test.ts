@@ -1,6 +1,12 @@
 import { disableChanges, enableChanges, changeSettings, trimChanges } from '@quorumlite/feed'
+import { createSeededRandom } from '@quorumlite/runtime'
 import { defineMutations, type SyncStatus } from '@quorumlite/sync'
 import { describe, expect, test } from 'vitest'
+import {
+  COLLATED_SCHEMA,
+  COLLATED_TABLES,
+  randomCollatedWrites,
+} from '../../support/key-collations.ts'
 import { SEED } from '../../support/seed.ts'
 import { useSharedCluster } from '../../support/shared-cluster.ts'
 import { countSnapshots, SyncService } from './sync-service.ts'
@@ -355,3 +361,15 @@ describe('values', () => {
       expect(countSnapshots(ann)).toBe(1)
     }))
 })
+
+test('a change reaches only its row if a key has another collation than its columns', () =>
+  run(async (context) => {
+    const random = createSeededRandom(SEED)
+    const setup = { ...THEATRE, schema: COLLATED_SCHEMA, tables: COLLATED_TABLES }
+    await using service = await SyncService.start(context, setup)
+    const device = await service.device('ann')
+    for (let i = 0; i < 60; i++) await service.db.execute(randomCollatedWrites(random))
+    for (const table of COLLATED_TABLES)
+      await service.untilEqual(device, `select * from ${table} order by hex(k), hex(u)`)
+    expect(countSnapshots(device)).toBe(1)
+  }))

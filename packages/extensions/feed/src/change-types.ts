@@ -154,6 +154,11 @@ export interface TableInfo {
   readonly withoutRowid: boolean
   /** Whether the table has a unique index besides its primary key. */
   readonly unique: boolean
+  /**
+   * Set if the PRIMARY KEY clause has its own COLLATE. Comparing the key columns with `=` can then
+   * match several rows, so compare them with `COLLATE BINARY` as well.
+   */
+  readonly keyCollation?: true
 }
 
 export interface ColumnInfo {

@@ -185,7 +185,7 @@ export class CapturedSchema {
     const known = earlier?.tables.get(id)
     const same = known?.sql === sql ? known.captured : undefined
     const captured = this.#captures(name)
-      ? (same ?? describe(this.#own, name, !!withoutRowid))
+      ? (same ?? describe(this.#own, name, object.texts[0]!, !!withoutRowid))
       : undefined
     const table = { name, ...object, sql, captured }
     this.#tables.set(id, table)
@@ -229,7 +229,12 @@ function pairTables(before: CapturedSchema['tables'], after: CapturedSchema['tab
   return [...pairs, ...[...gone.values()].map((old): Pair => [old, undefined])]
 }
 
-function describe(own: OwnStatements, name: string, isWithoutRowid: boolean): CapturedTable {
+function describe(
+  own: OwnStatements,
+  name: string,
+  sql: string,
+  isWithoutRowid: boolean,
+): CapturedTable {
   const columns = own.once(`PRAGMA main.table_xinfo(${quoteName(name)})`)
   if (columns.length === 0) {
     const message = `the change feed cannot capture table ${quoteName(name)}: its name is not UTF-8`
@@ -238,7 +243,7 @@ function describe(own: OwnStatements, name: string, isWithoutRowid: boolean): Ca
     })
   }
   const indexes = own.once(`PRAGMA main.index_list(${quoteName(name)})`)
-  const stored = toStoredTable(name, isWithoutRowid, columns, indexes)
+  const stored = toStoredTable(name, sql, isWithoutRowid, columns, indexes)
   const names = stored.columns.map(([column]) => foldName(column))
   return {
     id: foldName(name),

@@ -2,6 +2,7 @@
 // docs/internals/formats.md.
 
 import type * as pb from '../../generated/messages.js'
+import { tokenize } from '../browser/tokenizer.ts'
 import type { SqlValue } from './sql-value.ts'
 import { integer } from '../options/option-rules.ts'
 import { foldName } from '../browser/quoting.ts'
@@ -64,6 +65,8 @@ export interface StoredTable {
   readonly rowid: 'none' | 'key' | 'own'
   /** Set if the table has a unique index besides its primary key. */
   readonly unique?: true
+  /** Set if the PRIMARY KEY clause has a COLLATE. Releases before 0.9 never set it. */
+  readonly keyCollation?: true
 }
 
 /** The payload of a record `schema`, as JSON. */
@@ -83,10 +86,12 @@ export interface StoredSchemaChange {
 type Rows = readonly (readonly SqlValue[])[]
 
 /**
- * Builds the description of a table from the rows of `PRAGMA table_xinfo` and `PRAGMA index_list`.
+ * Builds the description of a table from its CREATE TABLE statement, and the rows of
+ * `PRAGMA table_xinfo` and `PRAGMA index_list`.
  */
 export function toStoredTable(
   name: string,
+  sql: string,
   isWithoutRowid: boolean,
   columns: Rows,
   indexes: Rows,
@@ -106,7 +111,26 @@ export function toStoredTable(
     key,
     rowid: isWithoutRowid ? 'none' : isKeyRowid ? 'key' : 'own',
     ...(indexes.some((index) => index[2] === 1 && index[3] !== 'pk') && { unique: true }),
+    ...(!isKeyRowid && hasKeyCollation(sql) && { keyCollation: true }),
   }
+}
+
+/** Only `PRIMARY KEY (a COLLATE b)` can give a key another collation than its column has. */
+function hasKeyCollation(sql: string): boolean {
+  if (!/collate/i.test(sql)) return false
+  const words = [...tokenize(sql)]
+    .filter(({ kind }) => kind !== 'blank')
+    .map(({ text }) => text.toLowerCase())
+  // PRIMARY is a reserved word, and a table has only one key.
+  const start = words.indexOf('primary') + 2
+  if (start === 1 || words[start] !== '(') return false
+  let depth = 0
+  for (const word of words.slice(start)) {
+    if (word === 'collate') return true
+    depth += Number(word === '(') - Number(word === ')')
+    if (depth === 0) break
+  }
+  return false
 }
 
 export function isCaptureSettings(value: unknown): value is pb.CaptureSettings {

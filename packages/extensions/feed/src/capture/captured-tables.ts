@@ -4,11 +4,12 @@ import {
   FEED_FILTER_SQL,
   type FilteredFeed,
   QuorumliteError,
+  SCHEMA_OBJECTS_SQL,
   type SqlValue,
   TABLE_SHAPES_SQL,
   toStoredTable,
 } from '@quorumlite/wire'
-import type { TableInfo } from '../change-types.ts'
+import type { SchemaObject, TableInfo } from '../change-types.ts'
 import { toTableInfo } from './decode-changes.ts'
 import { readSettings } from './stored-cursors.ts'
 
@@ -37,8 +38,22 @@ export async function readCapturedTables(
   const rows = await tx.query<{ name: string; wr: number; columns: string; indexes: string }>(
     TABLE_SHAPES_SQL,
   )
+  const objects = await tx.query<SchemaObject>(SCHEMA_OBJECTS_SQL)
+  const definitions = new Map(
+    objects.filter(({ type }) => type === 'table').map(({ name, sql }) => [name, sql]),
+  )
   const tables = rows
     .filter(({ name }) => captures(name))
-    .map((it) => toTableInfo(toStoredTable(it.name, !!it.wr, parse(it.columns), parse(it.indexes))))
+    .map((it) =>
+      toTableInfo(
+        toStoredTable(
+          it.name,
+          definitions.get(it.name) ?? '',
+          !!it.wr,
+          parse(it.columns),
+          parse(it.indexes),
+        ),
+      ),
+    )
   return { tables }
 }

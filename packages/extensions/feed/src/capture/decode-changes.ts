@@ -68,7 +68,14 @@ export function* iterateChanges(
   }
 }
 
-export function toTableInfo({ name, columns, key, rowid, unique }: StoredTable): TableInfo {
+export function toTableInfo({
+  name,
+  columns,
+  key,
+  rowid,
+  unique,
+  keyCollation,
+}: StoredTable): TableInfo {
   return {
     name,
     columns: columns.map(([column, type, kind]) => ({
@@ -79,6 +86,7 @@ export function toTableInfo({ name, columns, key, rowid, unique }: StoredTable):
     primaryKey: key.map((index) => columns[index]![0]),
     withoutRowid: rowid === 'none',
     unique: unique ?? false,
+    ...(keyCollation && { keyCollation }),
   }
 }
 

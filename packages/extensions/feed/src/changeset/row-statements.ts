@@ -1,11 +1,12 @@
-// SQL for the rows that a changeset cannot have: those without a primary key, or with NULL in it.
+// SQL for the rows that a changeset cannot identify: those without a primary key, with NULL in it, or
+// in a table whose key has its own collation.
 
 import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
 import { quoteName, quoteText, type SqlValue, toHex } from '@quorumlite/wire'
 import type { TableInfo } from '../change-types.ts'
 import { InvalidText } from '../invalid-text.ts'
-import { rowidName } from '../row-identity.ts'
+import { hasKey, rowidName } from '../row-identity.ts'
 import { writableColumns } from './changeset-writer.ts'
 
 type Rowid = number | bigint | undefined
@@ -28,7 +29,13 @@ export function insertStatement(table: TableInfo, row: Row, rowid: Rowid): strin
 }
 
 export function deleteStatement(table: TableInfo, row: Row, rowid: Rowid): string {
-  const [name, id] = [quoteName(table.name), rowidName(table)]
+  const name = quoteName(table.name)
+  if (hasKey(table, row)) {
+    // The first comparison lets SQLite use a key that has the column's collation.
+    const terms = table.primaryKey.map((it) => `${quoteName(it)} = ${toLiteral(row[it]!)}`)
+    return `delete from ${name} where ${terms.map((it) => `${it} and ${it} collate binary`).join(' and ')};`
+  }
+  const id = rowidName(table)
   if (table.primaryKey.length === 0) return `delete from ${name} where ${id} = ${rowid};`
   // The conditions compare type and bytes, because IS alone takes 2 for 2.0, and 'a' for 'A' under
   // NOCASE. Of several equal rows, any one is deleted.

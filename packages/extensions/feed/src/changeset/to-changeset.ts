@@ -10,7 +10,8 @@ import { deleteStatement, insertStatement } from './row-statements.ts'
  * and triggers must not fire during `changeset` and `sql` steps, because the feed already includes
  * their effects.
  * - `changeset`: pass the changeset to `sqlite3changeset_apply`.
- * - `sql`: run these statements, which clear a table for a reload or modify rows that have no key.
+ * - `sql`: run these statements, which clear a table for a reload or modify rows that a changeset
+ *   cannot identify: those without a key, or whose key has its own collation.
  * - `schema`: run this single CREATE, ALTER or DROP statement.
  * - `reset`: drop all tables and views. A snapshot follows.
  */
@@ -141,7 +142,8 @@ function toRowSteps(tables: readonly MergedTable[]): ChangesetStep[] {
     const inserted: Row[] = []
     for (const row of table.changedRows()) {
       const { before, after, rowid } = row
-      if (!hasKey(info, (before ?? after)!)) {
+      // SQLite finds the row of a change by the collations of the columns, not by those of the key.
+      if (info.keyCollation || !hasKey(info, (before ?? after)!)) {
         if (before) deletes.push(deleteStatement(info, before, rowid))
         if (after) inserts.push(insertStatement(info, after, rowid))
       } else if (!after) main.delete(info, before!)

@@ -289,7 +289,10 @@ function toStatement({ op, table, columns, key }: RowChanges): string {
   const [name, names] = [quoteName(table), columns.map(quoteName)]
   if (op === 'insert')
     return `insert or abort into ${name} (${names.join()}) values (${names.map(() => '?').join()})`
-  const where = `where ${key.map((it) => `${quoteName(it)} = ?`).join(' and ')}`
+  // A column's collation can equate values that its key tells apart. The first comparison lets SQLite
+  // use a key that has the column's collation.
+  const terms = key.map((it, i) => `${quoteName(it)} = ?${columns.length + i + 1}`)
+  const where = `where ${terms.map((it) => `${it} and ${it} collate binary`).join(' and ')}`
   if (op === 'delete') return `delete from ${name} ${where}`
   return `update or abort ${name} set ${names.map((it) => `${it} = ?`).join()} ${where}`
 }

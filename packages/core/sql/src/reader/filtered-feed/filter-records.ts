@@ -107,7 +107,8 @@ export class RecordFilter {
       const columns = (granted.get(before?.name ?? '') ?? granted.get(after?.name ?? ''))?.columns
       if (!columns) continue
       const [old, now] = [before, after].map((it) => it && narrowTable(it, columns))
-      const shape = (table: StoredTable): string => JSON.stringify({ ...table, unique: undefined })
+      const shape = (table: StoredTable): string =>
+        JSON.stringify({ ...table, unique: undefined, keyCollation: undefined })
       if (!old || !now || shape(old) !== shape(now)) return undefined
     }
     const [sql] = splitSchemaChange(script) ?? []

@@ -138,7 +138,13 @@ function toCandidate(
   const pragma = (what: string): SqlValue[][] =>
     once(connection, `PRAGMA main.${what}(${quoteName(name)})`)
   const isWithoutRowid = !!pragma('table_list')[0]![4]
-  const whole = toStoredTable(name, isWithoutRowid, pragma('table_xinfo'), pragma('index_list'))
+  const whole = toStoredTable(
+    name,
+    sql,
+    isWithoutRowid,
+    pragma('table_xinfo'),
+    pragma('index_list'),
+  )
   const all = whole.columns.map(([column]) => column)
   const hidden = all.filter((column) => !readable.has(column))
   const { columns } = projectTable(name, sql, { hidden })
