@@ -103,3 +103,32 @@ test('raft_index reports a position that includes the write', async () => {
 test('/status accepts the options that rqlite-js sends', async () => {
   expect((await request('/status?q%5BuseLeader%5D=true')).status).toBe(200)
 })
+
+const UNIQUE = 'UNIQUE constraint failed: t.v'
+const V1 = { error: UNIQUE }
+const V2 = { error_v2: { message: UNIQUE, sqlite: { code: 19, extended_code: 2067 } } }
+
+test.each([
+  ['', { ...V1, ...V2 }],
+  ['errors=v1', V1],
+  ['errors=V2', V2],
+  ['errors=v2&associative&transaction', V2],
+  ['errors=other', { ...V1, ...V2 }],
+])('errors chooses the fields of a failed statement: %s', async (query, expected) => {
+  for (const endpoint of ['execute', 'request']) {
+    const response = await request(`/db/${endpoint}?${query}`, ['insert into t values (1), (1)'])
+    expect(await response.json()).toEqual({ results: [expected] })
+  }
+})
+
+test('error_v2 has result codes only for an error of SQLite', async () => {
+  const missing = await request('/db/query?errors=v2&q=select+*+from+missing')
+  const sqlite = { code: 1, extended_code: 1 }
+  expect(await missing.json()).toEqual({
+    results: [{ error_v2: { message: 'no such table: missing', sqlite } }],
+  })
+  const refused = await request('/db/execute?errors=v2', ["attach 'other.db' as other"])
+  expect(await refused.json()).toEqual({
+    results: [{ error_v2: { message: expect.stringContaining('STATEMENT_REFUSED') } }],
+  })
+})

@@ -127,7 +127,7 @@ test.each([
   'pragma user_version = 1',
 ])('a query cannot write: %s', async (sql) => {
   expect(await json(`/db/query?q=${encodeURIComponent(sql)}`)).toEqual({
-    results: [{ error: expect.any(String) }],
+    results: [{ error: expect.any(String), error_v2: expect.any(Object) }],
   })
   expect(await count('child')).toBe(1)
 })
@@ -140,7 +140,7 @@ test.each([
   'a request that is rolled back for %s has an error in its last result',
   async (_, flags, body) => {
     const { results } = (await json(`/db/execute${flags}`, body)) as { results: object[] }
-    expect(results.at(-1)).toEqual({ error: expect.any(String) })
+    expect(results.at(-1)).toEqual({ error: expect.any(String), error_v2: expect.any(Object) })
     expect(await count('child')).toBe(1)
   },
 )

@@ -15,7 +15,7 @@ import { locateError } from '../sql/locate-error.ts'
 import { RequestScope } from '../sql/request-scope.ts'
 import { toScriptSteps } from '../sql/step-runner.ts'
 import { runSteps, throwIfNothingRan } from './execute-and-query.ts'
-import { errorText } from './encode.ts'
+import { encodeError } from './encode.ts'
 import { limitMs } from './query-parameters.ts'
 
 const MAGIC = 'SQLite format 3\0'
@@ -85,5 +85,5 @@ export async function answerLoad(c: RequestContext, context: GatewayContext): Pr
   const error = ran.error ?? (await exchange.run(locateError(steps, ran.outcomes)))
   throwIfNothingRan(error, scope)
   if (error && mayBeCommitted(error)) throw error
-  return respondJson(c, JSON.stringify({ results: [error ? { error: errorText(error) } : {}] }))
+  return respondJson(c, `{"results":[${error ? encodeError(error, { errors: undefined }) : '{}'}]}`)
 }

@@ -13,6 +13,8 @@ export interface ResultFormat {
   readonly associative: boolean
   /** Whether blobs are arrays of bytes instead of base64. */
   readonly blobArray: boolean
+  /** `v1` leaves out `error_v2`, and `v2` leaves out `error`. As in rqlite, any other value keeps both. */
+  readonly errors: string | undefined
 }
 
 /**
@@ -85,6 +87,17 @@ export function* encodeResult(
  */
 export function errorText(error: SqlError): string {
   return sqliteCodeOf(error) === undefined ? `${codeOf(error)}: ${messageOf(error)}` : error.message
+}
+
+/** Encodes the result of a statement that has failed. */
+export function encodeError(error: SqlError, { errors }: Pick<ResultFormat, 'errors'>): string {
+  const message = errorText(error)
+  const extended = sqliteCodeOf(error)
+  const sqlite = extended ? { code: extended & 0xff, extended_code: extended } : undefined
+  return JSON.stringify({
+    error: errors === 'v2' ? undefined : message,
+    error_v2: errors === 'v1' ? undefined : { message, sqlite },
+  })
 }
 
 function typeOf(value: SqlValue | undefined): string {

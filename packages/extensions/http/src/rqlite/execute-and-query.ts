@@ -24,7 +24,7 @@ import { GatewaySession } from '../sql/gateway-session.ts'
 import { parseSqlInSteps } from '../sql/parse-in-steps.ts'
 import { RequestScope } from '../sql/request-scope.ts'
 import { type Outcome, type Step, StepRunner, toSqlError } from '../sql/step-runner.ts'
-import { encodeChanges, encodeResult, errorText, type ResultFormat } from './encode.ts'
+import { encodeChanges, encodeError, encodeResult, errorText, type ResultFormat } from './encode.ts'
 import { parseStatements } from './parse-statements.ts'
 import { isSet } from '../routing/check-query.ts'
 import { allowQuotedValues, mayHaveQuotedValues } from './quoted-values.ts'
@@ -63,7 +63,11 @@ export async function answerStatements(
   }
   // `atomic` is the name in older releases of rqlite, which `rqlite-js` still offers.
   const isAtomic = isSet(c, 'transaction') || isSet(c, 'atomic')
-  const format = { associative: isSet(c, 'associative'), blobArray: isSet(c, 'blob_array') }
+  const format = {
+    associative: isSet(c, 'associative'),
+    blobArray: isSet(c, 'blob_array'),
+    errors: c.req.query('errors')?.toLowerCase(),
+  }
   // All flags are read first, so that an invalid one fails the request before anything is written.
   const wants = {
     timings: isSet(c, 'timings'),
@@ -126,7 +130,7 @@ function* encodeResponse(
   for (const [i, outcome] of outcomes.entries()) {
     if (!outcome) continue
     const { result, error } = outcome
-    if (error) yield separator + JSON.stringify({ error: errorText(error) })
+    if (error) yield separator + encodeError(error, format)
     else if (!steps[i]!.wantsRows) yield `${separator}{}`
     else if (result.columns.length === 0) yield separator + encodeChanges(result, format)
     else {

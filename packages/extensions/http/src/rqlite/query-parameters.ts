@@ -12,7 +12,7 @@ import { badRequest } from '../exchange/http-error.ts'
 const ALWAYS_MET = ['redirect', 'retries', 'noparse', 'norwrandom', 'norwtime', 'wait', 'noleader']
 const OF_WRITES = ['transaction', 'atomic', 'queue', 'hex_strings', 'timeout', 'db_timeout']
 const OF_READS = ['level', 'freshness', 'freshness_strict', 'linearizable_timeout', 'attach']
-const OF_RESULTS = ['associative', 'blob_array', 'pretty', 'timings', 'raft_index']
+const OF_RESULTS = ['associative', 'blob_array', 'pretty', 'timings', 'raft_index', 'errors']
 const OF_STATEMENTS = [...OF_WRITES, ...OF_READS, ...OF_RESULTS]
 
 const SUPPORTED = {
