@@ -83,7 +83,7 @@ process.on('exit', (code) => {
   for (const { child } of machines.filter(isRunning)) child.kill('SIGKILL')
   if (code === 0) rmSync(scratch, { recursive: true, maxRetries: 5 })
 })
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(0))
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(0))
 
 await Promise.all(machines.map(start))
 const lost = await findPrimary()

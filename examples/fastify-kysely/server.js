@@ -43,5 +43,5 @@ app.addHook('onClose', () => node.close())
 await app.register(routes, { db: kyselyWith('linearizable'), localDb: kyselyWith('stale') })
 
 const url = await app.listen({ host: '127.0.0.1', port: Number(PORT) })
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void app.close())
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => void app.close())
 console.log(`process ${process.pid} listening on ${url}`)

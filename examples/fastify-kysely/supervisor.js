@@ -22,7 +22,7 @@ if (!existsSync(SECRET_FILE)) writeFileSync(SECRET_FILE, generateSecret(), { mod
 const children = []
 let isStopping = false
 
-for (const signal of ['SIGINT', 'SIGTERM']) {
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
   process.on(signal, () => {
     isStopping = true
     for (const child of children) child.kill()

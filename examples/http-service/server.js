@@ -70,7 +70,7 @@ async function shutDown() {
   await ql.close()
 }
 
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void shutDown())
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => void shutDown())
 
 // A failed node cannot continue: exit, so that the process manager restarts the service.
 void ql.failed.then((cause) => {

@@ -36,7 +36,7 @@ const server = serve(
   },
 )
 
-for (const signal of ['SIGINT', 'SIGTERM']) {
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
   process.on(signal, async () => {
     server.close()
     await sync.close()

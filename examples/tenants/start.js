@@ -19,5 +19,5 @@ for (const [i, LISTEN] of PEERS.split(',').entries()) {
   const own = { DATA_DIR: join(DATA_DIR, `process-${i}`), LISTEN, PORT: PORTS.split(',')[i] }
   const env = { ...process.env, PEERS, SECRET_FILE, ...own }
   const child = fork(join(import.meta.dirname, 'server.js'), { env })
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill())
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill())
 }

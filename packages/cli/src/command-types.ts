@@ -19,7 +19,7 @@ export interface CommandIo {
   readonly progress: ProgressLine
   /** The raw streams, for commands that read standard input or need the terminal. */
   readonly streams?: CommandStreams
-  /** Aborts on SIGINT and SIGTERM. */
+  /** Aborts on SIGINT, SIGTERM and SIGHUP. */
   readonly signal: AbortSignal
 }
 

@@ -4,6 +4,7 @@ import { checkEnvironment } from './check-environment.ts'
 import { checkPaths } from './check-paths.ts'
 import { usage, type CommandIo } from './command-types.ts'
 import { COMMANDS } from './commands/index.ts'
+import { OutputErrors } from './output-errors.ts'
 import { toJson } from './output.ts'
 
 const EXIT_FAILURE = 1
@@ -16,6 +17,16 @@ const CREDENTIAL = /(ql[stj]_)[\w-]{16,}/g
 
 /** Runs a command line and prints its error, if any. Resolves with the exit code. */
 export async function runCommand(args: readonly string[], io: CommandIo): Promise<number> {
+  const output = new OutputErrors(io)
+  const exitCode = await parseAndRun(args, io, output)
+  return (await output.hasFailed()) ? exitCode || EXIT_FAILURE : exitCode
+}
+
+async function parseAndRun(
+  args: readonly string[],
+  io: CommandIo,
+  output: OutputErrors,
+): Promise<number> {
   let exitCode = 0
   // `help COMMAND` is rewritten, because only the chosen command is loaded.
   const words = args[0] === 'help' ? [...args.slice(1), '--help'] : args
@@ -40,6 +51,7 @@ export async function runCommand(args: readonly string[], io: CommandIo): Promis
     await program.enablePositionalOptions().parseAsync(words, { from: 'user' })
     return exitCode
   } catch (error) {
+    if (await output.includes(error)) return exitCode
     const json = args.includes('--json')
     if (!(error instanceof CommanderError)) return report(error, json, io)
     if (error.code === 'commander.help') return EXIT_USAGE

@@ -14,7 +14,7 @@ export class ShellOutput {
   constructor(stream: CommandStreams['output'], err: (line: string) => void) {
     this.#err = err
     this.#stream = stream
-    // An error usually means that the reader has closed the pipe, as `head` and pagers do.
+    // `OutputErrors` reports the error.
     stream.on('error', (error: Error) => {
       this.#failure = error
       this.#onDrained()
@@ -35,7 +35,7 @@ export class ShellOutput {
       await new Promise<void>((resolve) => (this.#onDrained = resolve))
     }
     if (this.#failure) {
-      throw new QuorumliteError('CLOSED', 'the output was closed by its reader', {
+      throw new QuorumliteError('CLOSED', 'the output cannot be written', {
         cause: this.#failure,
       })
     }

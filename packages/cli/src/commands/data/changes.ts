@@ -214,8 +214,7 @@ async function print(
       else await writeLine(output, pieces)
     }
   } catch (error) {
-    const isStopped = follow && io.signal.aborted
-    if (!isStopped && (error as NodeJS.ErrnoException).code !== 'EPIPE') throw error
+    if (!follow || !io.signal.aborted) throw error
   }
 }
 

@@ -113,15 +113,13 @@ async function executeStatement(
 ): Promise<void> {
   await using client = await connect({ ...target, database: options.db })
   const { signal } = io
-  // CSV is printed by `ShellOutput`, which handles the errors of the stream.
-  if (!options.mode.startsWith('csv')) io.streams?.output.on('error', unlessPipeClosed)
   const attach = attachOf(options)
   const call = { values: true, integers: integersFor(options.mode), signal } as const
   const read = { ...call, consistency: options.consistency, attach }
   const found = isQuery(sql) && (await client.query(sql, undefined, read).catch(unlessRefused))
   if (found) {
     const { columns, nodeId, position } = found
-    if (!options.json) return printRows(columns, found, options.mode, io)
+    if (!options.json) return await printRows(columns, found, options.mode, io)
     return io.out(toJson({ columns, rows: toJsonRows(found), nodeId, index: position.index }))
   }
   if (attach) throw writeWithAttachments()
@@ -180,11 +178,6 @@ function isQuery(sql: string): boolean {
 /** Only the node knows whether a pragma writes. It refuses a query that does. */
 function unlessRefused(error: unknown): undefined {
   if (!(error instanceof QuorumliteError) || error.code !== 'STATEMENT_REFUSED') throw error
-}
-
-/** `head` and pagers close the pipe when they have read enough. */
-function unlessPipeClosed(error: NodeJS.ErrnoException): void {
-  if (error.code !== 'EPIPE') throw error
 }
 
 function openShell(target: ConnectOptions, options: SqlFlags, io: CommandIo): Promise<number> {

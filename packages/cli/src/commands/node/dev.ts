@@ -21,7 +21,8 @@ export const define: DefineCommand = (command, io) => {
     .description(`Runs a single development node with the HTTP gateway, the web console, and a
 continuous backup with one week of retention. The node is reachable only from this machine. On
 startup, it prints a sign-in link for the console and the connection settings for clients. The data
-and token persist in DIR between runs; delete DIR to start over. SIGINT or SIGTERM stops the node.`)
+and token persist in DIR between runs; delete DIR to start over. SIGINT, SIGTERM or SIGHUP stops
+the node.`)
     .option('-d, --data <DIR>', 'data directory; created if it does not exist', '.quorumlite')
     .option(
       '--port <N>',

@@ -16,7 +16,8 @@ export const define: DefineCommand = (command, io) => {
     .description(`Runs a standalone HTTP gateway, without a node, for curl, libSQL and rqlite
 clients, and the web console. The gateway stores no data and requires no secret or token, because
 each request carries its own credentials. Once it is listening, it prints one line of JSON:
-{"started":true,"url":..,"pid":..}. On SIGINT or SIGTERM, it finishes in-flight requests and exits.
+{"started":true,"url":..,"pid":..}. On SIGINT, SIGTERM or SIGHUP, it finishes in-flight requests
+and exits.
 See docs/guides/http.md.`)
     .option('-c, --connect <ADDRESS>', CONNECT_HELP, commaSeparated)
     .option('-d, --data <DIR>', DATA_HELP)

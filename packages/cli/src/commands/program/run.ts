@@ -104,6 +104,8 @@ the program, set QUORUMLITE_APP_ENV_NAME.`)
         monitor: createMonitor(registry, options.exposeUsage === true),
         log: (level, message) => options.logger[level]({ event: 'run' }, message),
       })
+      // From here on, SIGHUP is meant for the program, which may reload its configuration.
+      process.removeAllListeners('SIGHUP')
       for (const name of PASSED_SIGNALS) process.on(name, () => supervisor.signal(name))
 
       const { limits } = options
