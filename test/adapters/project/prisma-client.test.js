@@ -54,6 +54,24 @@ await test("migrations of Prisma's engine run once for three processes, and keep
   ])
 })
 
+await check('an error says whether the write was committed', async () => {
+  const failureOf = (call) => call.then(assert.fail, ({ code, outcome }) => [code, outcome])
+  await client.execute("insert into Cargo (id, crates, label) values (1, 0, x'01')")
+  const update = (db, crates, more) =>
+    db.cargo.update({ where: { id: 1 }, data: { crates, ...more } })
+  const crates = async () => (await client.query('select crates from Cargo'))[0].crates
+  assert.deepEqual([await failureOf(update(prisma, 1)), await crates()], [['P2023', 'executed'], 1])
+  const ships = { create: { name: 'Fram', home: { create: { name: 'Oslo' } } } }
+  const rolledBack = [
+    () => prisma.$transaction((tx) => update(tx, 2)),
+    () => prisma.$transaction([update(prisma, 3)]),
+    () => update(prisma, 4, { ships }),
+    () => prisma.cargo.findMany(),
+  ]
+  for (const call of rolledBack)
+    assert.deepEqual([await failureOf(call()), await crates()], [['P2023', undefined], 1])
+})
+
 await check('creates, reads, updates and deletes', async () => {
   const oslo = await addPort(embedded[0], 'Oslo')
   const where = { name: 'Oslo' }

@@ -31,6 +31,8 @@ export interface WriteErrorDetails extends ErrorDetails {
  */
 export class WriteError extends QuorumliteError {
   declare readonly details: WriteErrorDetails
+  /** An own property, so that it survives in the errors to which ORMs copy properties. */
+  readonly outcome: KnownOutcome
 
   constructor(
     code: ErrorCode,
@@ -39,10 +41,7 @@ export class WriteError extends QuorumliteError {
     options: QuorumliteErrorOptions = {},
   ) {
     super(code, message, { ...options, details: { ...options.details, outcome } as ErrorDetails })
-  }
-
-  get outcome(): KnownOutcome {
-    return this.details.outcome
+    this.outcome = outcome
   }
 }
 

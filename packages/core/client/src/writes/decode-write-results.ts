@@ -35,9 +35,12 @@ export function decodeWriteResults(
 }
 
 function throwExecuted(cause: unknown): never {
-  if (!(cause instanceof QuorumliteError)) throw cause
-  const { code, message, hint } = cause
+  const { message } = cause as Error
   const text = `the write was committed, but its result could not be returned: ${message}`
+  // For example, there was no memory for the rows.
+  if (!(cause instanceof QuorumliteError))
+    throw new WriteError('RESULT_NOT_KEPT', 'executed', text, { cause })
+  const { code, hint } = cause
   // These are the refusals of a gateway's meter.
   if (code === 'RESULT_TOO_LARGE' || code === 'TOO_MANY_REQUESTS')
     throw new WriteError('RESULT_NOT_KEPT', 'executed', text, { cause })

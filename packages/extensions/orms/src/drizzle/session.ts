@@ -24,7 +24,8 @@ import type {
 } from 'drizzle-orm/sqlite-core'
 import * as proxy from 'drizzle-orm/sqlite-proxy'
 import { fromDriverRows, toDriverParameters } from '../shared/adapter-values.ts'
-import { type AdapterOptions, runStatement } from '../shared/run-statement.ts'
+import { type AdapterOptions, isRead, runStatement } from '../shared/run-statement.ts'
+import { afterCommit } from '../shared/with-outcome.ts'
 import { drizzle1, installed, type Mapper, type PreparedQuery1, type RowMode } from './drizzle-1.ts'
 import { withExactIntegers } from './nested-rows.ts'
 
@@ -100,7 +101,7 @@ export class QuorumliteSession<S extends Schema> extends Session<
       const values = !isRaw || called === 'values' || called === 'run'
       return runStatement(this.#target, sql, params, { ...options, values })
     }
-    return new PreparedQuery(
+    const prepared = new PreparedQuery(
       run,
       query,
       logger,
@@ -113,6 +114,15 @@ export class QuorumliteSession<S extends Schema> extends Session<
       isArrayMode,
       mapper && withExactIntegers(mapper, options.integers ?? RemoteDatabase.integersOf(database)),
     )
+    if (!this.#commits(query)) return prepared
+    prepared.mapAllResult = afterCommit(prepared.mapAllResult.bind(prepared))
+    prepared.mapGetResult = afterCommit(prepared.mapGetResult.bind(prepared))
+    return prepared
+  }
+
+  /** Whether a query is committed before Drizzle converts its rows, which can fail. */
+  #commits({ sql }: Query): boolean {
+    return this.#target === this.#context.database && !isRead(sql)
   }
 
   #prepareQuery1(...[query, mode, , method, mapper]: PrepareParameters1): PreparedQuery1 {
@@ -125,7 +135,8 @@ export class QuorumliteSession<S extends Schema> extends Session<
       get: async (params: unknown[]) => (await run(params)).rows[0],
     }
     const Prepared = drizzle1!.SQLiteAsyncPreparedQuery
-    return new Prepared('async', method, executors, query, mapper, mode, logger, paramsInErrors)
+    const map = mapper && this.#commits(query) ? afterCommit(mapper) : mapper
+    return new Prepared('async', method, executors, query, map, mode, logger, paramsInErrors)
   }
 
   /** Runs `work` in a transaction. Inside another transaction it uses a savepoint. */
@@ -165,13 +176,14 @@ export class QuorumliteSession<S extends Schema> extends Session<
       params: toDriverParameters(params),
     }))
     const results = await database.batch(statements, { ...options, values: true })
-    return results.map((given, i) => {
+    const map = (given: QuorumliteRunResult, i: number): unknown => {
       const result = { ...given, rows: fromDriverRows(given.rows) }
       const query = prepared[i]!
       return drizzle1
         ? mapResult1(query as unknown as PreparedQuery1, result)
         : query.mapResult(result, true)
-    })
+    }
+    return results.map(queries.some((query) => this.#commits(query)) ? afterCommit(map) : map)
   }
 
   // Drizzle calls these three methods for `db.all()`, `db.get()` and `db.values()` in a batch.

@@ -7,6 +7,7 @@ import { fromDriverRows, toDriverParameters } from '../shared/adapter-values.ts'
 import { MigrationScope } from '../shared/migration-scope.ts'
 import { MigratorRun } from '../shared/migrator-run.ts'
 import { type AdapterOptions, isRead, runStatement } from '../shared/run-statement.ts'
+import { markAbortReason } from './aborted-writes.ts'
 import type { TableRebuilds } from './table-rebuilds.ts'
 
 // These queries mark the start and end of transactions and of migrations. They are passed through
@@ -68,7 +69,7 @@ export class QuorumliteConnection implements DatabaseConnection {
   ): AsyncIterableIterator<QueryResult<R>> {
     const { sql, parameters } = query
     if (this.#transaction || this.#scope || !isRead(sql))
-      return yield await this.#run(query, undefined)
+      return yield await this.#run(query, signal)
     const stream = this.#database.stream<R & object>(
       sql,
       toDriverParameters(parameters),
@@ -134,7 +135,9 @@ export class QuorumliteConnection implements DatabaseConnection {
     // strategy decides whether the query is cancelled too, by calling `cancelQuery`.
     this.#cancellation = signal && new AbortController()
     const options = this.#optionsWith(this.#cancellation?.signal)
-    const { rows, columns, changes, lastInsertRowid } = await this.#send(sql, parameters, options)
+    const sent = this.#send(sql, parameters, options)
+    if (signal && !this.#transaction && !this.#scope && !isRead(sql)) markAbortReason(sent, signal)
+    const { rows, columns, changes, lastInsertRowid } = await sent
     if (columns.length > 0) return { rows: rows as R[] }
     const insertId = lastInsertRowid !== undefined && { insertId: BigInt(lastInsertRowid) }
     return { rows: [], numAffectedRows: BigInt(changes), ...insertId }

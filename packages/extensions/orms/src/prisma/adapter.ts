@@ -19,11 +19,13 @@ import { QuorumliteError, rule, type SqlValue } from '@quorumlite/wire'
 import {
   type AdapterOptions,
   checkAdapterOptions,
+  isRead,
   mayWrite,
   runStatement,
   toCallOptions,
 } from '../shared/run-statement.ts'
 import { throwForPrisma } from './errors.ts'
+import { observeOperations, recordOutcome } from './operation-outcomes.ts'
 import { type TimestampFormat, toParameter, toResultSet } from './values.ts'
 
 /** Options for `PrismaQuorumlite`. They apply to every query on the Prisma client. */
@@ -46,7 +48,8 @@ const ADAPTER_NAME = 'quorumlite/orms/prisma'
 /**
  * The Prisma driver adapter for quorumlite. Prisma's `$disconnect()` does not close the database.
  * Errors that have a Prisma equivalent use the Prisma code, such as P2002. Other errors keep their
- * quorumlite code, and the original QuorumliteError is in `error.meta.cause`.
+ * quorumlite code, and the original QuorumliteError is in `error.meta.cause`. If a write was or
+ * may have been committed, the error has the `outcome` of a WriteError.
  *
  * @example
  * const prisma = new PrismaClient({ adapter: new PrismaQuorumlite(node.db) })
@@ -78,6 +81,7 @@ export class PrismaQuorumlite implements SqlDriverAdapterFactory {
       ...options,
       integers: 'bigint',
     })
+    observeOperations()
     this.#database = database
     this.#settings = { options: callOptions, timestampFormat }
   }
@@ -115,6 +119,11 @@ class Queryable<Target extends Database | OpenTransaction> implements SqlQueryab
     await this.#run({ sql, args: [], argTypes: [] })
   }
 
+  /** Whether a statement is committed by itself. */
+  protected commits(_sql: string): boolean {
+    return false
+  }
+
   #run({ sql, args, argTypes }: SqlQuery): Promise<RunResult<SqlValue[]>> {
     if (this.settings.options.readOnly && mayWrite(parseSql(sql)))
       throwForPrisma(new QuorumliteError('STATEMENT_REFUSED', 'this Prisma client is read-only'))
@@ -123,7 +132,9 @@ class Queryable<Target extends Database | OpenTransaction> implements SqlQueryab
     )
     // A PRAGMA that only reads also goes through `execute`, which rejects `readOnly`.
     const options = { ...this.settings.options, readOnly: false, values: true, columnTypes: true }
-    return runStatement<SqlValue[]>(this.target, sql, params, options).catch(throwForPrisma)
+    const running = runStatement<SqlValue[]>(this.target, sql, params, options)
+    observeOperations()
+    return (this.commits(sql) ? recordOutcome(running) : running).catch(throwForPrisma)
   }
 }
 
@@ -148,6 +159,10 @@ class Adapter extends Queryable<Database> implements SqlDriverAdapter {
     }
   }
 
+  protected override commits(sql: string): boolean {
+    return !isRead(sql)
+  }
+
   async dispose(): Promise<void> {}
 }
 
@@ -163,7 +178,10 @@ class AdapterTransaction extends Queryable<OpenTransaction> implements Transacti
 
   commit(): Promise<void> {
     this.#guard.release()
-    return this.target.commit().catch(throwForPrisma)
+    const committing = this.target.commit()
+    return (this.settings.options.readOnly ? committing : recordOutcome(committing)).catch(
+      throwForPrisma,
+    )
   }
 
   /**
