@@ -292,6 +292,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
   '@quorumlite/storage': {
     'packages/core/storage/src/journal/directory-files.ts': ['node:fs', 'node:fs/promises'],
     'packages/core/storage/src/leveldb/leveldb-directory.ts': ['node:fs', 'node:fs/promises'],
+    'packages/core/storage/src/leveldb/keep-logs.ts': ['node:fs'],
     'packages/core/storage/src/directory-lock.ts': ['node:fs', 'node:fs/promises', 'systemClock'],
     'packages/core/storage/src/drive-cache.ts': ['node:fs/promises'],
     'packages/core/storage/src/file-checks/file-reader.ts': ['node:fs/promises'],
@@ -374,6 +375,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
     'packages/extensions/sqlite-files/src/temporary-file.ts': ['node:fs', 'node:os', 'randomUUID'],
   },
   '@quorumlite/orms': {
+    'packages/extensions/orms/src/kysely/aborted-writes.ts': ['systemClock'],
     'packages/extensions/orms/src/kysely/connection.ts': ['node:timers/promises', 'setImmediate'],
     'packages/extensions/orms/src/shared/migration-scope.ts': ['systemClock'],
     'packages/extensions/orms/src/sqlite3/emulated-database.ts': ['systemClock'],

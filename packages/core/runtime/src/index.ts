@@ -8,6 +8,13 @@ export { Budget, type Holding, UNAUTHENTICATED } from './budget/budget.ts'
 export type { ThreadScheduler } from './budget/thread-scheduler.ts'
 export { collectBuffers, startBufferCollector } from './buffer-collector.ts'
 export { nextTurn, queueMicrotask, systemClock, type Clock, type Timer } from './clock.ts'
+export {
+  blockDuringShortage,
+  DESCRIPTOR_HINT,
+  isDescriptorShortage,
+  lacksDescriptors,
+  whenDescriptorsAreSpare,
+} from './descriptor-shortage.ts'
 export { connectInDirectory, type DirectorySocket, listenInDirectory } from './directory-socket.ts'
 export { FairQueue, QUANTUM_MS } from './fair-queue.ts'
 export { FREED_BYTES_MIN, freeBuffer } from './free-buffer.ts'

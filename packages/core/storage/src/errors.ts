@@ -1,6 +1,7 @@
 // Turns errors of the disk and of LevelDB into QuorumliteErrors, which say what to do.
 
 import { isCorruption } from '@quorumlite/pages'
+import { DESCRIPTOR_HINT, isDescriptorShortage } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 
 const REJOIN =
@@ -52,6 +53,7 @@ export function closed(): QuorumliteError {
 /** Builds the error for a failed write. All later writes are rejected with the same error. */
 export function writeFailed(cause: unknown): QuorumliteError {
   if (cause instanceof QuorumliteError) return cause
+  if (isDescriptorShortage(cause)) return outOfDescriptors('cannot write to the storage', cause)
   // After a compaction has met a damaged table, LevelDB refuses all writes.
   if (isCorruption(cause)) {
     return corrupted('a LevelDB table', messageOf(cause), cause)
@@ -76,6 +78,8 @@ export function openFailed(location: string, error: unknown): QuorumliteError {
   const cause = rootCause(error)
   const code = (cause as { code?: unknown }).code
   const message = messageOf(cause)
+  // LevelDB reports any failure to open its lock file as LEVEL_LOCKED.
+  if (isDescriptorShortage(cause)) return outOfDescriptors(`cannot open ${location}`, cause)
   if (code === 'LEVEL_LOCKED') return locked(location, cause)
   if (isCorruption(cause)) return corrupted(`the database in ${location}`, message, cause)
   if (isDiskFull(cause)) {
@@ -110,6 +114,7 @@ export function readFailed(what: string, error: unknown): QuorumliteError {
   if (error instanceof QuorumliteError) return error
   const code = (error as { code?: unknown }).code
   if (code === 'LEVEL_DATABASE_NOT_OPEN' || code === 'LEVEL_ITERATOR_NOT_OPEN') return closed()
+  if (isDescriptorShortage(error)) return outOfDescriptors(`cannot read ${what}`, error)
   if (isCorruption(error)) return corrupted(what, messageOf(error), error)
   return new QuorumliteError('NODE_FAILED', `cannot read ${what}: ${messageOf(error)}`, {
     cause: error,
@@ -121,6 +126,11 @@ export function readFailed(what: string, error: unknown): QuorumliteError {
 export function isDiskFull(error: unknown): boolean {
   const code = (error as { code?: unknown }).code
   return code === 'ENOSPC' || /no space left on device|quota exceeded/i.test(messageOf(error))
+}
+
+function outOfDescriptors(what: string, cause: unknown): QuorumliteError {
+  const message = `${what}: ${messageOf(cause)}`
+  return new QuorumliteError('NODE_FAILED', message, { cause, hint: DESCRIPTOR_HINT })
 }
 
 function rootCause(error: unknown): unknown {

@@ -14,6 +14,7 @@ import { corrupted, openFailed } from './errors.ts'
 import { journalDirectory } from './journal/directory-files.ts'
 import { SEGMENT_BYTES } from './journal/journal.ts'
 import { prepareWriteThread } from './journal/write-thread.ts'
+import { openKeepingLogs } from './leveldb/keep-logs.ts'
 import { verifyLevelDirectory } from './leveldb/leveldb-directory.ts'
 import { lockDirectory } from './directory-lock.ts'
 import {
@@ -118,8 +119,10 @@ export function blockDirectory(
         await mkdir(location, { mode: 0o700 })
       }
       await writeFile(marker, '')
-      await beforeOpen?.(location)
-      const level = await openBlockLevel(location)
+      const level = await openKeepingLogs(location, async () => {
+        await beforeOpen?.(location)
+        return openBlockLevel(location)
+      })
       if (!isInUse) for (const each of [location, dirname(location)]) await syncDirectory(each)
       return level
     },
@@ -157,6 +160,7 @@ async function openDirectory({
   const journal = journalLocation(location)
   let lock: Disposable | undefined
   let driveCache: DriveCache | undefined
+  let level: StorageLevel
   try {
     await createDirectory(journal)
     lock = await lockDirectory(location)
@@ -164,11 +168,16 @@ async function openDirectory({
     prepareWriteThread()
     await verifyLevelDirectory(location)
     if (flushesDriveCache) driveCache = await openDriveCache(location)
+    level = await openKeepingLogs(location, async () => {
+      const rows = openLevelDirectory(location)
+      await rows.open()
+      return rows
+    })
   } catch (error) {
+    await driveCache?.close()
     lock?.[Symbol.dispose]()
     throw openFailed(location, error)
   }
-  const level = openLevelDirectory(location)
   // This database is closed last, and closes its resources.
   if (driveCache) level.attachResource(driveCache)
   const blocks = blockDirectory(blocksLocation(location), beforeBlocksOpen)

@@ -16,12 +16,19 @@ import {
   type StopOptions,
   storageLost,
 } from '@quorumlite/node'
-import { AbortScope, sleep, systemClock } from '@quorumlite/runtime'
+import {
+  AbortScope,
+  isDescriptorShortage,
+  lacksDescriptors,
+  sleep,
+  systemClock,
+} from '@quorumlite/runtime'
 import { type Channel, dialLocally } from '@quorumlite/transport'
 import { OptionError, QuorumliteError } from '@quorumlite/wire'
 import type { FleetNode } from '../fleet/index.ts'
 import { observeNodeMetrics } from '../open-telemetry-metrics.ts'
 import type { CloseResult, OpenOptions } from '../open-types.ts'
+import { awaitDescriptors } from './descriptor-wait.ts'
 import { assertSameNode, followOwner, type OwnerState } from './directory-owner.ts'
 import type { LocalNode } from '../services/in-process-transport.ts'
 import { type NodeWithServices, startNodeWithServices } from './node-with-services.ts'
@@ -50,6 +57,7 @@ export class SharedNode implements LocalNode {
   /** The health of the node while it does not run in this process. */
   readonly monitor: HealthMonitor
   readonly #options: OpenOptions
+  readonly #fleet: FleetNode | undefined
   readonly #opened = Promise.withResolvers<void>()
   /** Ends the wait for the owner, and a start of the node that is not complete. */
   readonly #seeking: AbortScope
@@ -75,9 +83,10 @@ export class SharedNode implements LocalNode {
   #isClosed = false
   #stopObserving: (() => void) | undefined
 
-  private constructor(options: OpenOptions) {
+  private constructor(options: OpenOptions, fleet?: FleetNode) {
     const { logger, onWaiting, signal } = options
     this.#options = options
+    this.#fleet = fleet
     this.#seeking = new AbortScope(signal)
     const log = new NodeLog(systemClock, logger)
     const report = (reason: string): void => {
@@ -89,13 +98,8 @@ export class SharedNode implements LocalNode {
 
   /** Resolves when the node is ready, in this process or in another one. @throws the same errors as `open` */
   static async open(options: OpenOptions, fleet: FleetNode | undefined): Promise<SharedNode> {
-    const node = new SharedNode(options)
-    node.#seek = node.#seekOwnership(fleet).catch((cause: Error) => {
-      if (isStorageLost(cause)) node.#storageLoss = cause
-      node.monitor.end(cause)
-      node.#opened.reject(cause)
-      if (!node.#seeking.signal.aborted) node.#failure.resolve(cause)
-    })
+    const node = new SharedNode(options, fleet)
+    node.#seek = node.#seekOwnership().catch((cause: Error) => node.#giveUp(cause))
     await node.#opened.promise
     return node
   }
@@ -203,7 +207,7 @@ export class SharedNode implements LocalNode {
   }
 
   /** Follows one owner after the other, until this process runs the node. */
-  async #seekOwnership(fleet: FleetNode | undefined): Promise<void> {
+  async #seekOwnership(): Promise<void> {
     const { dataDir, guest } = this.#options
     const { signal } = this.#seeking
     while (!signal.aborted) {
@@ -216,6 +220,10 @@ export class SharedNode implements LocalNode {
         const { code, details, message } = error as QuorumliteError
         // If the node was removed while it was offline, it rejoins on its next startup.
         if (details?.mayRejoin) continue
+        if (this.#isOpen && lacksDescriptors(error)) {
+          await this.#awaitDescriptors(error as Error)
+          continue
+        }
         if (!this.#isOpen || !BUSY_CODES.has(code)) throw error
         this.#report(`this process cannot take over the node yet: ${message}`)
         await sleep(systemClock, BUSY_PAUSE_MS, signal)
@@ -224,12 +232,34 @@ export class SharedNode implements LocalNode {
       if (!this.#isOpen)
         this.#report(`no node is running in ${dataDir}, or its process is not responding`)
       assert(this.isGuest, 'the owner must not wait for itself to exit')
-      await followOwner(dataDir, !guest, signal, (state) => this.#onOwnerState(state, fleet))
+      await followOwner(dataDir, !guest, signal, (state) => this.#onOwnerState(state))
       this.#hasRemoteOwner = false
       if (!signal.aborted) this.#report(`no node is running in ${dataDir}`)
       await sleep(systemClock, this.#takeoverDelayMs, signal)
     }
     throw new QuorumliteError('ABORTED', `startup was aborted: ${this.monitor.health.reason}`)
+  }
+
+  #giveUp(cause: Error): void {
+    if (isStorageLost(cause)) this.#storageLoss = cause
+    this.monitor.end(cause)
+    this.#opened.reject(cause)
+    if (!this.#seeking.signal.aborted) this.#failure.resolve(cause)
+  }
+
+  /** Gives up a node that has run out of descriptors, and takes it over again unless a guest does. */
+  async #restart(failed: NodeWithServices, cause: Error): Promise<void> {
+    this.#stopObserving?.()
+    this.#stopObserving = undefined
+    this.#process = undefined
+    this.#local = this.#guestAccess()
+    await Promise.all([failed.abort(), this.#awaitDescriptors(cause)])
+    await this.#seekOwnership()
+  }
+
+  #awaitDescriptors(cause: Error): Promise<void> {
+    this.#report('the node is waiting for free file descriptors')
+    return awaitDescriptors(cause, this.#options.logger, this.#seeking.signal)
   }
 
   /** Returns false if another process runs the node. */
@@ -273,7 +303,8 @@ export class SharedNode implements LocalNode {
     this.#started = { info: started.node.info, httpUrl: started.httpUrl }
   }
 
-  async #attach({ node }: NodeWithServices): Promise<void> {
+  async #attach(started: NodeWithServices): Promise<void> {
+    const { node } = started
     // If the node cannot share its memory, it works without local reads, and each throws the reason.
     this.#local = await node.openLocalDatabases(this.#options.local).catch((cause: unknown) => {
       if (!(cause instanceof QuorumliteError) || cause.code !== 'UNAVAILABLE') throw cause
@@ -283,7 +314,9 @@ export class SharedNode implements LocalNode {
     void node.failed.then((cause) => {
       // Local reads end, because this copy gets no more commits, and would silently become stale.
       this.#closeLocal()
-      this.#failure.resolve(cause)
+      if (this.#seek && !this.#seeking.signal.aborted && isDescriptorShortage(cause))
+        this.#seek = this.#restart(started, cause).catch((error: Error) => this.#giveUp(error))
+      else this.#failure.resolve(cause)
     })
     this.#markOpen()
   }
@@ -310,11 +343,11 @@ export class SharedNode implements LocalNode {
     return { ...refused, databases }
   }
 
-  #onOwnerState(state: OwnerState | 'silent', fleet: FleetNode | undefined): void {
+  #onOwnerState(state: OwnerState | 'silent'): void {
     if (state === 'silent') return this.#report('the process running the node is not responding')
     if (state.hasLostStorage && this.#isOpen) throw storageLost(this.#options.dataDir)
     const { pid, info, httpUrl, health, services } = state
-    if (!this.#isOpen) assertSameNode({ ...this.#options, ...fleet?.layout.node }, state)
+    if (!this.#isOpen) assertSameNode({ ...this.#options, ...this.#fleet?.layout.node }, state)
     if (info) this.#started = { info, httpUrl }
     this.#ownerId = state.ownerId
     this.#missingServices = services.filter((name) => !this.#options[name])

@@ -6,10 +6,16 @@ import {
   type Logger,
   parseLimit,
 } from '@quorumlite/node'
-import { whenAborted } from '@quorumlite/runtime'
+import {
+  AGAIN,
+  isDescriptorShortage,
+  lacksDescriptors,
+  retry,
+  whenAborted,
+} from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ArchiveOptions, OpenOptions } from 'quorumlite'
-import { startNodeWithServices, withAbsolutePaths } from 'quorumlite/internal'
+import { awaitDescriptors, startNodeWithServices, withAbsolutePaths } from 'quorumlite/internal'
 import {
   EVERY_HELP,
   KEEP_HELP,
@@ -45,8 +51,14 @@ export const define: DefineCommand = (command, io) => {
   declareOptions(command).action(async () => {
     const { open, stop } = readOptions(command, io.err)
     const all = { ...open, signal: io.signal }
-    const run = async (): Promise<void> => {
-      const started = await startNodeWithServices(all)
+    let isRestart = false
+    /** Returns AGAIN if the node has to be started again. */
+    const run = async (): Promise<typeof AGAIN | void> => {
+      const started = await startNodeWithServices(all, isRestart).catch((cause: Error) => {
+        if (isRestart && lacksDescriptors(cause)) return cause
+        throw cause
+      })
+      if (started instanceof Error) return restartAfter(started)
       if (!started)
         throw new QuorumliteError('STORAGE_LOCKED', `the data directory ${all.dataDir} is in use`)
       const { node, httpUrl: http } = started
@@ -61,10 +73,16 @@ export const define: DefineCommand = (command, io) => {
       const failure = await Promise.race([failed, whenAborted(io.signal)])
       await started.stop({ ...stop, leave: !failure && stop.leave })
       // If the node was removed while it was offline, it rejoins on its next startup.
-      if ((failure as QuorumliteError | undefined)?.details?.mayRejoin) return run()
+      if ((failure as QuorumliteError | undefined)?.details?.mayRejoin) return AGAIN
+      if (failure && isDescriptorShortage(failure)) return restartAfter(failure)
       if (failure) throw failure
     }
-    await run().catch(unlessAborted)
+    const restartAfter = async (shortage: Error): Promise<typeof AGAIN> => {
+      isRestart = true
+      await awaitDescriptors(shortage, open.logger, io.signal)
+      return AGAIN
+    }
+    await retry(run, { signal: io.signal }).catch(unlessAborted)
   })
 }
 
@@ -127,7 +145,7 @@ Once the node is a cluster member, whether or not there is a leader, it prints o
 {"started":true,"nodeId":..,"addresses":[..],..}. It logs to standard error, reporting what it is
 waiting for, leader and membership changes, snapshots, slow statements and corruption.
 
-SIGINT or SIGTERM shuts the node down gracefully: it hands over its voting role and leadership, and
+SIGINT, SIGTERM or SIGHUP shuts the node down gracefully: it hands over its voting role and leadership, and
 finishes in-flight requests. Send the same signal again to exit immediately. The exit code is 1 if
 the node failed.
 

@@ -1,6 +1,13 @@
 import { MessageChannel, type Worker, type MessagePort } from 'node:worker_threads'
 import { type OpenBlocks, openBlocks } from '@quorumlite/pages'
-import { onAbort, startWorker, systemClock, ThreadCalls } from '@quorumlite/runtime'
+import {
+  DESCRIPTOR_HINT,
+  isDescriptorShortage,
+  onAbort,
+  startWorker,
+  systemClock,
+  ThreadCalls,
+} from '@quorumlite/runtime'
 import { Publications, startSqlWorker, StatementRecorder } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import { QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
@@ -281,6 +288,7 @@ class WorkerNode implements Node {
       const error = new QuorumliteError('NODE_FAILED', `a worker thread exited: ${cause.message}`, {
         cause,
         ...(restrictionFault(cause) ?? installationFault(cause)),
+        ...(isDescriptorShortage(cause) && { hint: DESCRIPTOR_HINT }),
       })
       if (this.#stopping) return this.#replica.close(error)
       this.#failure.resolve(error)

@@ -2,6 +2,7 @@
 // with codes and hints. Constraint violation messages must be identical across releases: see
 // `digestOf` in wire/src/codecs/statement-log.ts.
 
+import { DESCRIPTOR_HINT, isDescriptorShortage } from '@quorumlite/runtime'
 import { ClosedError, PageStoreError, ParameterError, SqliteError } from '@quorumlite/sqlite'
 import {
   QuorumliteError,
@@ -119,7 +120,8 @@ export function toNodeFailure(error: unknown): Failure {
   if (error instanceof QuorumliteError) return errorToFailure(error)
   const cause = error instanceof Error ? error : new Error(String(error))
   const message = `the SQL worker failed: ${cause.name}: ${cause.message}`
-  return errorToFailure(new QuorumliteError('NODE_FAILED', message, { cause }))
+  const hint = isDescriptorShortage(cause) && { hint: DESCRIPTOR_HINT }
+  return errorToFailure(new QuorumliteError('NODE_FAILED', message, { cause, ...hint }))
 }
 
 /** Builds the error for a database whose contents have diverged from the Raft log. */
@@ -228,6 +230,11 @@ export function connectOrRefuse<T>(connect: () => T): T {
   }
 }
 
+/** Builds the error for a request that needs a file or a thread while no descriptor is free. */
+export function outOfDescriptors(message: string, cause: unknown): QuorumliteError {
+  return new QuorumliteError('UNAVAILABLE', message, { cause, hint: DESCRIPTOR_HINT })
+}
+
 export function writesRefused(): QuorumliteError {
   const message = 'cannot execute a write statement in a read-only query'
   return new QuorumliteError('STATEMENT_REFUSED', message, { hint: READ_ONLY_HINT })
@@ -239,6 +246,7 @@ function toQuorumliteError(error: unknown, source: FailureSource): QuorumliteErr
     return new QuorumliteError(error.code, error.message, { cause: error })
   }
   if (isUnreadable(error)) {
+    if (isDescriptorShortage(error)) return outOfDescriptors(error.message, error)
     return new QuorumliteError('STORAGE_DAMAGED', DAMAGED_MESSAGE, {
       cause: error,
       hint: DAMAGED_HINT,

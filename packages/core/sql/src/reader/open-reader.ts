@@ -1,4 +1,3 @@
-import { openBlocks } from '@quorumlite/pages'
 import {
   createReaderEngine,
   type EngineSharing,
@@ -7,6 +6,7 @@ import {
 } from '@quorumlite/sqlite'
 import { systemClock, systemRandom } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
+import { openPageSource } from '../execution/open-page-source.ts'
 
 /** What a thread needs to read the pages of the SQL worker, as `readerAttached` reports it. */
 export interface AttachedReader {
@@ -37,7 +37,7 @@ export async function openReader(
       random: (into) => into.set(systemRandom.bytes(into.length)),
       ...hooks,
     })
-    if (blocks !== undefined) engine.setPageSource((await openBlocks(blocks)).pages)
+    if (blocks !== undefined) engine.setPageSource(await openPageSource(blocks))
     return engine
   } catch (cause) {
     if (!(cause instanceof RangeError)) throw cause

@@ -1,7 +1,6 @@
 // The SQL worker of a node. Started by start-sql-worker.ts.
 
 import { parentPort, workerData } from 'node:worker_threads'
-import { openBlocks } from '@quorumlite/pages'
 import { createMemory, type WebAssemblyMemory } from '@quorumlite/sqlite'
 import {
   systemClock,
@@ -12,6 +11,7 @@ import {
 } from '@quorumlite/runtime'
 import { Publications } from '../databases/publications.ts'
 import { importFunctions } from '../execution/function-module.ts'
+import { openPageSource } from '../execution/open-page-source.ts'
 import type { AddressCommand, HostThreadReport } from '../protocol/page-messages.ts'
 import { SQL_COMMAND_PACKING, SQL_REPORT_PACKING } from '../protocol/message-codec.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
@@ -31,7 +31,7 @@ const functions = await importFunctions(data.options.functions)
 const blocks = await new Promise<string>(listen)
 await startSqlService({
   functions,
-  pageSource: (await openBlocks(blocks)).pages,
+  pageSource: await openPageSource(blocks),
   port: createThreadPort<SqlReport, SqlCommand>(data.port, systemClock, {
     out: SQL_REPORT_PACKING,
     in: SQL_COMMAND_PACKING,

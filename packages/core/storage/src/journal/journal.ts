@@ -5,6 +5,7 @@
 // The directory row in LevelDB names the first and last segment. It is written before a segment is
 // first used, and before an obsolete one is removed or reused.
 
+import { isDescriptorShortage } from '@quorumlite/runtime'
 import type { DiskQueue } from '../disk-queue.ts'
 import { closed, corrupted, isDiskFull, readFailed } from '../errors.ts'
 import type { WriteSequencer } from '../write-sequencer.ts'
@@ -221,9 +222,7 @@ export class Journal {
     try {
       return await next
     } catch (error) {
-      // A full disk gets one more attempt, because space may be free again. Other errors are not
-      // retried, because a failed sync could then seem to succeed.
-      if (!isDiskFull(error)) throw error
+      if (!mayHavePassed(error)) throw error
       return await this.#createNextSegment()
     }
   }
@@ -341,9 +340,7 @@ export class Journal {
     try {
       await next
     } catch (error) {
-      // After a full disk, the failed attempt is forgotten, because space may be free at the next
-      // call.
-      if (isDiskFull(error) && this.#nextSegment === next) this.#nextSegment = undefined
+      if (mayHavePassed(error) && this.#nextSegment === next) this.#nextSegment = undefined
       throw error
     }
     this.#endedSegment = current
@@ -415,4 +412,12 @@ export class Journal {
     this.#reader?.file.close()
     this.#reader = undefined
   }
+}
+
+/**
+ * Whether creating a segment gets another attempt, because space or descriptors may be free again.
+ * Other errors are not retried, because a failed sync could then seem to succeed.
+ */
+function mayHavePassed(error: unknown): boolean {
+  return isDiskFull(error) || isDescriptorShortage(error)
 }

@@ -134,7 +134,7 @@ async function verifyLog(file: string, hasSuccessor: boolean): Promise<number> {
   return records.length
 }
 
-async function readCurrentManifest(location: string): Promise<Manifest> {
+export async function readCurrentManifest(location: string): Promise<Manifest> {
   const current = await readFile(join(location, 'CURRENT'), 'latin1')
   const name = /^(MANIFEST-\d+)\n$/.exec(current)?.[1]
   if (name === undefined)

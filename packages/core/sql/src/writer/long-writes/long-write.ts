@@ -1,14 +1,15 @@
+import { lacksDescriptors } from '@quorumlite/runtime'
 import { JoinedCommits, type OverlayChanges } from '@quorumlite/sqlite'
 import {
+  COMMIT_HEADER,
   describeLimit,
   errorToFailure,
-  memoryLow,
   type Failure,
-  type Statement,
-  COMMIT_HEADER,
+  memoryLow,
   pageNumbersOf,
+  type Statement,
 } from '@quorumlite/wire'
-import { diverged, failure, isOutOfMemory } from '../../execution/errors.ts'
+import { diverged, failure, isOutOfMemory, outOfDescriptors } from '../../execution/errors.ts'
 import type { TimeLimit } from '../../execution/request-timer.ts'
 import { transferable } from '../../execution/result-encoding.ts'
 import type { SendReport } from '../../protocol/messages.ts'
@@ -186,7 +187,10 @@ export class LongWrite implements ThreadUser, TransactionExecutor {
   }
 
   onThreadEnded(cause: Error): void {
-    const why = failure('ENGINE_FAILED', `the write thread exited: ${cause.message}`)
+    const message = `the write thread exited: ${cause.message}`
+    const why = lacksDescriptors(cause)
+      ? errorToFailure(outOfDescriptors(message, cause))
+      : failure('ENGINE_FAILED', message)
     if (this.#draft) this.#failDraft(why)
     else this.#host.interrupt(why)
   }

@@ -1,5 +1,7 @@
+import { isDescriptorShortage } from '@quorumlite/runtime'
 import type { ScratchFile } from '@quorumlite/sqlite'
 import { QuorumliteError } from '@quorumlite/wire'
+import { outOfDescriptors } from '../../execution/errors.ts'
 
 /** Where write threads keep their files. */
 export interface ScratchDisk {
@@ -37,5 +39,6 @@ export function scratchError(cause: unknown): QuorumliteError {
     ? DISK_HINT
     : "No changes were made. Check the leader's disk, and make sure that the leader can create files in its data directory."
   const text = `scratch file I/O failed during the write: ${message}`
+  if (isDescriptorShortage(cause)) return outOfDescriptors(text, cause)
   return new QuorumliteError('DISK_LOW', text, { cause, hint, retryable: isFull })
 }
