@@ -1,5 +1,5 @@
 import assert from 'node:assert'
-import { type HandleSettings, RemoteDatabase } from '@quorumlite/client/internal'
+import { type HandleSettings, NO_OPTIONS, RemoteDatabase } from '@quorumlite/client/internal'
 import type { LocalDatabase } from './local/local-database.ts'
 import type { EmbeddedDatabase } from './open-types.ts'
 
@@ -27,7 +27,8 @@ export class DatabaseHandles {
     this.#create = create
   }
 
-  get(name: string): EmbeddedDatabase {
+  get(name: string, surplus?: unknown): EmbeddedDatabase {
+    NO_OPTIONS.checkSurplus('database()', surplus)
     const entry = this.#entries.get(name)
     const known = entry?.handle.deref()
     if (known) return known

@@ -154,8 +154,8 @@ export class QuorumliteHandle implements Quorumlite {
     return this.#node.health()
   }
 
-  database(name: string): EmbeddedDatabase {
-    return this.#databases.get(name)
+  database(name: string, surplus?: unknown): EmbeddedDatabase {
+    return this.#databases.get(name, surplus)
   }
 
   close(options?: StopOptions): Promise<CloseResult> {

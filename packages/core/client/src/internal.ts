@@ -1,8 +1,40 @@
 // @quorumlite/client/internal: the parts of the driver that the other packages of quorumlite build
 // on. They are not public API, and any release may change them.
 
-export { checkApplicable } from './api/applicable-options.ts'
-export { CALL_RULES, checkCallOptions, CLIENT_RULES, CONNECT_RULE } from './api/check-options.ts'
+export {
+  CallRules,
+  HANDLE_SETTINGS,
+  OPERATION_RULES,
+  READ_RULES,
+  SHARED_RULES,
+} from './api/call-rules.ts'
+export {
+  CHANGE,
+  CLOSE,
+  COPY_WAIT_FOR,
+  CREATE_RULES,
+  DROP_DATABASE,
+  IGNORED_BY_CREATION,
+  IMPORT_DATABASE,
+  LOCAL_READ,
+  NO_OPTIONS,
+  OUTCOME,
+  QUERY_RULES,
+  REPORT,
+  SET_SIZE_LIMIT,
+  STATEMENT_OBJECT,
+  TRANSACTION,
+} from './api/calls.ts'
+export {
+  IGNORED_BY_CHANGES,
+  IGNORED_BY_COPY_WAITS,
+  IGNORED_BY_MIGRATIONS,
+  IGNORED_BY_READS,
+  IGNORED_BY_REPORTS,
+  IGNORED_BY_STREAMS,
+  never,
+} from './api/ignored-options.ts'
+export { CLIENT_RULES, CONNECT_RULE } from './api/check-options.ts'
 export {
   checkConcurrencyConflicts,
   checkReadConflicts,
@@ -73,4 +105,4 @@ export {
   parseStatement,
   type SettingChange,
 } from './sql-text/parse-sql.ts'
-export { HANDLE_SETTINGS, HandleSettings, keepingForeignKeys } from './sql-text/handle-settings.ts'
+export { HandleSettings, keepingForeignKeys } from './sql-text/handle-settings.ts'

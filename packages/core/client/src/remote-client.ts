@@ -19,8 +19,19 @@ import {
   QuorumliteError,
   type WriteOperation,
 } from '@quorumlite/wire'
-import { checkApplicable } from './api/applicable-options.ts'
-import { checkHandle, checkCallOptions } from './api/check-options.ts'
+import {
+  CLOSE,
+  COPY_DATABASE,
+  CREATE_DATABASE,
+  DROP_DATABASE,
+  EXPORT,
+  IMPORT_DATABASE,
+  NO_OPTIONS,
+  OUTCOME,
+  REPORT,
+  SET_SIZE_LIMIT,
+} from './api/calls.ts'
+import { checkHandle } from './api/check-options.ts'
 import type { Client, DatabaseInfo, ImportSource } from './api/client.ts'
 import type { CommitNotice, CommitStream, CommitStreamOptions } from './api/commit-stream-types.ts'
 import type { Database } from './api/database.ts'
@@ -146,21 +157,22 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return this.#hasOtherDatabases
   }
 
-  database(name: string): Database {
+  database(name: string, surplus?: unknown): Database {
+    NO_OPTIONS.checkSurplus('database()', surplus)
     this.#hasOtherDatabases ||= name !== this.name
     return new RemoteDatabase(name, this.context)
   }
 
   async createDatabase(name: string, options: CreateDatabaseOptions = {}): Promise<void> {
     checkDatabaseName(name)
-    checkApplicable('createDatabase', options)
+    CREATE_DATABASE.check('createDatabase()', options)
     const { ifNotExists = false } = options
     await this.#write({ kind: 'createDatabase', value: { name, ifNotExists } }, options)
   }
 
   async dropDatabase(name: string, options: DropDatabaseOptions = {}): Promise<void> {
     checkDatabaseName(name)
-    checkApplicable('dropDatabase', options)
+    DROP_DATABASE.check('dropDatabase()', options)
     const { ifExists = false } = options
     await this.#write({ kind: 'dropDatabase', value: { name, ifExists } }, options, name)
   }
@@ -172,13 +184,13 @@ export class RemoteClient extends RemoteDatabase implements Client {
   ): Promise<void> {
     checkDatabaseName(source)
     checkDatabaseName(name)
-    checkApplicable('copyDatabase', options)
+    COPY_DATABASE.check('copyDatabase()', options)
     const { ifNotExists = false } = options
     await this.#write({ kind: 'copyDatabase', value: { source, name, ifNotExists } }, options)
   }
 
   async setSizeLimit(bytes: number | null, options: SizeLimitOptions = {}): Promise<void> {
-    checkApplicable('setSizeLimit', options)
+    SET_SIZE_LIMIT.check('setSizeLimit()', options)
     // In the request, the empty name means all databases. A caller who passes it explicitly has
     // made a mistake, so it is refused.
     const { database = '', ...call } = options
@@ -188,6 +200,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
   }
 
   async databases(options: OperationOptions = {}): Promise<readonly DatabaseInfo[]> {
+    REPORT.check('databases()', options)
     using deadline = this.createDeadline(options)
     const body: ClientRequestBody = { kind: 'listDatabases', value: {} }
     const list = await this.#options.router.requestLeader(body, 'databases', deadline)
@@ -230,7 +243,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     options: ImportOptions = {},
   ): Promise<void> {
     checkDatabaseName(name)
-    checkApplicable('importDatabase', options)
+    IMPORT_DATABASE.check('importDatabase()', options)
     const { timeoutMs = IMPORT_TIMEOUT_MS } = options
     const send = toSendImport(name, content, options)
     using deadline = this.createDeadline({ ...options, timeoutMs })
@@ -249,19 +262,24 @@ export class RemoteClient extends RemoteDatabase implements Client {
 
   async outcomeOf(handle: WriteHandle, options: OperationOptions = {}): Promise<WriteOutcome> {
     checkHandle(handle)
+    OUTCOME.check('outcomeOf()', options)
     using deadline = this.createDeadline(options)
     const { outcomes } = this.#options
     const { result, position } = await outcomes.outcomeOf(handle, deadline)
     return toWriteOutcome(result, position)
   }
 
-  status(nodeId: number, options: OperationOptions = {}): Promise<NodeStatus> {
+  async status(nodeId: number, options: OperationOptions = {}): Promise<NodeStatus> {
+    REPORT.check('status()', options)
     const { router } = this.#options
-    return this.#askNode(nodeId, options, (node, deadline) => router.status(node, deadline, {}))
+    return await this.#askNode(nodeId, options, (node, deadline) =>
+      router.status(node, deadline, {}),
+    )
   }
 
-  metrics(nodeId: number, options: OperationOptions = {}): Promise<NodeMetrics> {
-    return this.#askNode(nodeId, options, (node, deadline) => {
+  async metrics(nodeId: number, options: OperationOptions = {}): Promise<NodeMetrics> {
+    REPORT.check('metrics()', options)
+    return await this.#askNode(nodeId, options, (node, deadline) => {
       // The status request updates the list of members. Monitoring tools ask each member for its
       // metrics, and have to learn of new members before the periodic refresh.
       this.#options.router.status(node, deadline).catch(() => undefined)
@@ -303,6 +321,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
   }
 
   async waitForLeader(options: OperationOptions = {}): Promise<number> {
+    REPORT.check('waitForLeader()', options)
     const { router } = this.#options
     using deadline = this.createDeadline(options, false)
     return await router.withLeader(deadline, async (connection) => {
@@ -314,7 +333,6 @@ export class RemoteClient extends RemoteDatabase implements Client {
   }
 
   async administer(body: AdminRequest, options: OperationOptions = {}): Promise<void> {
-    checkApplicable(body.kind === 'changeRole' ? 'setRole' : body.kind, options)
     using deadline = this.createDeadline(options)
     await this.#options.router.requestLeader(body, 'done', deadline)
     // Refresh the members now: by the next periodic refresh, all the members that this client knows
@@ -323,7 +341,6 @@ export class RemoteClient extends RemoteDatabase implements Client {
   }
 
   async changeAccess(change: AccessChange, options: OperationOptions = {}): Promise<void> {
-    checkApplicable(change.kind, options)
     await this.#write({ kind: 'changeAccess', value: change }, options)
   }
 
@@ -352,7 +369,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
   }
 
   async close(options: CloseOptions = {}): Promise<void> {
-    checkCallOptions(options)
+    CLOSE.check('close()', options)
     this.#closing ??= this.#close(options.drainMs ?? 0)
     return this.#closing
   }
@@ -381,7 +398,10 @@ export class RemoteClient extends RemoteDatabase implements Client {
 
   #feedContext(): FeedContext {
     const { reads, router, topology } = this.#options
-    const timeoutsOf: FeedContext['timeoutsOf'] = (options) => this.streamTimeouts(options)
+    const timeoutsOf: FeedContext['timeoutsOf'] = (options) => {
+      EXPORT.check('a stream of pages or commits', options)
+      return this.streamTimeouts(options)
+    }
     return { reads, router, topology, timeoutsOf, closing: this.closeBegun }
   }
 

@@ -3,6 +3,7 @@ import {
   type CaptureRequest,
   checkBatchBytes,
   checkDatabaseName,
+  checkOption,
   type IntegerMode,
   type LogPosition,
   OptionError,
@@ -10,16 +11,23 @@ import {
   type SqlParameters,
   type Statement,
   limitExceeded,
+  rule,
   writeWithAttachments,
 } from '@quorumlite/wire'
-import { checkApplicable } from './api/applicable-options.ts'
 import { callError } from './api/call-error.ts'
-import { checkCallOptions } from './api/check-options.ts'
+import { READ_RULES } from './api/call-rules.ts'
 import {
-  checkReadConflicts,
-  checkTransactionConflicts,
-  checkWriteConflicts,
-} from './api/conflicting-options.ts'
+  BEGIN,
+  DESCRIBE,
+  EXECUTE,
+  EXECUTE_MANY,
+  EXPORT,
+  QUERY,
+  STREAM,
+  TRANSACTION,
+  WAIT_FOR,
+} from './api/calls.ts'
+import { checkReadConflicts, checkTransactionConflicts } from './api/conflicting-options.ts'
 import type { Database } from './api/database.ts'
 import type {
   AttachOptions,
@@ -129,7 +137,6 @@ export class RemoteDatabase implements Database {
         'INVALID_ARGUMENT',
         'invalid argument: expected a database from open() or connect()',
       )
-    checkApplicable(request.kind, options)
     const { name, context } = database
     context.transactions.checkOutsideTransaction(name)
     using deadline = database.createDeadline(options)
@@ -153,9 +160,10 @@ export class RemoteDatabase implements Database {
     options: ExecuteOptions = {},
   ): Promise<ExecuteResult<T>> {
     try {
-      const encoded = encodeStatement(statement, params, options?.columnTypes, this.#checkBytes)
+      EXECUTE.check('execute()', options)
+      const encoded = encodeStatement(statement, params, options.columnTypes, this.#checkBytes)
       const span = this.#tracer.startStatement(encoded.sql)
-      const [result] = await traced(span, this.#executeBatch('execute', [encoded], options))
+      const [result] = await traced(span, this.#executeBatch([encoded], options))
       return result as ExecuteResult<T>
     } catch (error) {
       throw callError(error, this.context, statement, params)
@@ -166,6 +174,7 @@ export class RemoteDatabase implements Database {
     statements: readonly StatementInput[],
     options: ExecuteOptions = {},
   ): Promise<ExecuteResult<T>[]> {
+    EXECUTE.check('batch()', options)
     if (statements.length === 0) return []
     if (statements.length > BATCH_STATEMENTS_MAX) {
       const message = `the batch contains ${statements.length} statements, exceeding the maximum of ${BATCH_STATEMENTS_MAX}`
@@ -176,15 +185,12 @@ export class RemoteDatabase implements Database {
       let bytes = 0
       const checkBytes = (more: number): void => this.#checkBytes(bytes + more)
       for (const statement of statements) {
-        const next = encodeStatement(statement, undefined, options?.columnTypes, checkBytes)
+        const next = encodeStatement(statement, undefined, options.columnTypes, checkBytes)
         checkBatchBytes((bytes += next.sql.length + next.parameters.cells.length))
         encoded.push(next)
       }
       const span = this.#tracer.startBatch(encoded)
-      return (await traced(
-        span,
-        this.#executeBatch('batch', encoded, options),
-      )) as ExecuteResult<T>[]
+      return (await traced(span, this.#executeBatch(encoded, options))) as ExecuteResult<T>[]
     } catch (error) {
       const index = error instanceof QuorumliteError ? error.details.statementIndex : undefined
       throw callError(error, this.context, statements[index ?? encoded.length])
@@ -196,9 +202,7 @@ export class RemoteDatabase implements Database {
     rows: RowSource,
     options: ExecuteManyOptions = {},
   ): Promise<ExecuteManyResult> {
-    checkCallOptions(options)
-    checkWriteConflicts(options)
-    checkApplicable('executeMany', options)
+    EXECUTE_MANY.check('executeMany()', options)
     // The scope counts as an open call, so a closing client that drains waits for all commits of
     // this call, not only for the current one.
     using _scope = this.#createScope(options)
@@ -212,7 +216,7 @@ export class RemoteDatabase implements Database {
       return await traced(
         span,
         executeMany(sql, rows, { ...options, onCommit }, this.#checkBytes, (chunks) =>
-          this.#executeBatch('executeMany', chunks, options),
+          this.#executeBatch(chunks, options),
         ),
       )
     } catch (error) {
@@ -228,7 +232,7 @@ export class RemoteDatabase implements Database {
     params?: SqlParameters,
     options: QueryOptions = {},
   ): Promise<Rows<T>> {
-    checkCallOptions(options)
+    QUERY.check('query()', options)
     checkReadConflicts(options)
     try {
       const encoded = this.#settingsOf(options).toQuery(
@@ -246,8 +250,9 @@ export class RemoteDatabase implements Database {
     params?: SqlParameters,
     options: StreamOptions = {},
   ): RowStream<T> {
+    STREAM.check('stream()', options)
     const encoded = this.#settingsOf(options).toQuery(
-      encodeQuery(statement, params, options?.columnTypes),
+      encodeQuery(statement, params, options.columnTypes),
     )
     toAttachments(options)
     const { chunks, observe } = this.#openStream(
@@ -273,8 +278,9 @@ export class RemoteDatabase implements Database {
   }
 
   async describe(sql: string, options: DescribeOptions = {}): Promise<StatementDescription> {
-    using deadline = this.createDeadline(options)
+    DESCRIBE.check('describe()', options)
     checkReadConflicts(options)
+    using deadline = this.createDeadline(options, options.consistency !== 'stale')
     try {
       const { tables: describeTables = false } = options
       const statement = { ...encodeStatement(sql), describe: true, describeTables }
@@ -287,6 +293,7 @@ export class RemoteDatabase implements Database {
   }
 
   export(options: ExportOptions = {}): ExportStream {
+    EXPORT.check('export()', options)
     const { chunks, observe } = this.#openStream(
       options,
       (reads, routed, scope, attempt) => reads.startExport(this.name, routed, scope, attempt),
@@ -299,7 +306,8 @@ export class RemoteDatabase implements Database {
     work: (tx: Transaction) => Promise<T>,
     options: TransactionOptions = {},
   ): Promise<T> {
-    using scope = this.#createTransactionScope('transaction', options)
+    TRANSACTION.check('transaction()', options)
+    using scope = this.#createTransactionScope(options)
     scope.throwIfEnded()
     const defaults = this.#transactionDefaults(options)
     return await this.#tracer.traceTransaction(() =>
@@ -308,14 +316,16 @@ export class RemoteDatabase implements Database {
   }
 
   async begin(options: BeginOptions = {}): Promise<OpenTransaction> {
-    const scope = this.#createTransactionScope('begin', options)
+    BEGIN.check('begin()', options)
+    const scope = this.#createTransactionScope(options)
     scope.throwIfEnded()
     const defaults = this.#transactionDefaults(options)
     return this.context.transactions.begin(this.name, options, defaults, scope)
   }
 
-  async waitFor(position: LogPosition, options: OperationOptions = {}): Promise<void> {
-    checkCallOptions({ position: position ?? null })
+  async waitFor(position: LogPosition, given?: OperationOptions): Promise<void> {
+    checkOption('position', position, rule.required(READ_RULES.position))
+    const options = WAIT_FOR.pick('waitFor()', given, { position })
     // The position may come from another cluster, so use a routed read, which handles that case.
     if (this.context.routing) {
       await this.query('select 1', [], {
@@ -369,18 +379,10 @@ export class RemoteDatabase implements Database {
   }
 
   /**
-   * Validates the options and creates the deadline of one operation. If the operation needs a
-   * majority, the deadline ends early when the majority is down.
+   * Creates the deadline of one operation. If the operation needs a majority, the deadline ends
+   * early when the majority is down.
    */
-  protected createDeadline(
-    options: OperationOptions & QueryOptions,
-    needsMajority?: boolean,
-  ): Deadline {
-    checkCallOptions(options)
-    return this.#deadlineOf(options, needsMajority ?? options.consistency !== 'stale')
-  }
-
-  #deadlineOf(options: OperationOptions, needsMajority: boolean): Deadline {
+  protected createDeadline(options: OperationOptions, needsMajority = true): Deadline {
     const { clock, calls, forwardedFor } = this.context
     const { timeoutMs = this.context.timeoutMs, signal } = options
     const parent = calls.callParent(needsMajority)
@@ -396,7 +398,7 @@ export class RemoteDatabase implements Database {
     const needsMajority = options.consistency !== 'stale'
     const wait = transactions.beforeRead(this.name, options, statement.sql)
     if (wait) {
-      using waiting = this.#deadlineOf(options, needsMajority)
+      using waiting = this.createDeadline(options, needsMajority)
       await waiting.race(wait)
       options = { ...options, timeoutMs: waiting.remainingMs }
     }
@@ -410,7 +412,7 @@ export class RemoteDatabase implements Database {
       const result = !(attempt instanceof Promise) && embedded.toResult(attempt, format)
       if (typeof result === 'object') return result
     }
-    const deadline = this.#deadlineOf(options, needsMajority)
+    const deadline = this.createDeadline(options, needsMajority)
     // The deadline is disposed by hand, because the code that `using` is compiled to takes a
     // microsecond.
     try {
@@ -435,15 +437,12 @@ export class RemoteDatabase implements Database {
   }
 
   async #executeBatch(
-    call: 'execute' | 'batch' | 'executeMany',
     statements: readonly Statement[],
     options: ExecuteOptions,
   ): Promise<ExecuteResult[]> {
     this.context.transactions.checkOutsideTransaction(this.name)
     checkCounters(statements)
     if (toAttachments(options as AttachOptions)) throw writeWithAttachments()
-    checkWriteConflicts(options)
-    checkApplicable(call, options)
     const { foreignKeysOff = false, migration = false } = options
     if (migration && options.foreignKeysOff === false)
       throw new OptionError('migration', 'cannot be combined with foreignKeysOff: false')
@@ -543,15 +542,12 @@ export class RemoteDatabase implements Database {
   }
 
   protected streamTimeouts(options: ChunkedReadOptions): StreamTimeouts {
-    checkCallOptions(options)
     checkReadConflicts(options)
     const { timeoutMs = this.context.timeoutMs } = options
     return { timeoutMs, openScope: () => this.#createScope(options) }
   }
 
-  #createTransactionScope(call: 'transaction' | 'begin', options: BeginOptions): Deadline {
-    checkCallOptions(options)
-    checkApplicable(call, options)
+  #createTransactionScope(options: BeginOptions): Deadline {
     // Adapters and SQL sessions pass the same defaults to every kind of transaction. They check the
     // options that their own callers have passed.
     if (!settingsIn(options)) checkTransactionConflicts(options)

@@ -1,7 +1,15 @@
 // Implements `cluster.access`: the management of principals, their roles and their tokens.
 
 import type { Client, OperationOptions } from '@quorumlite/client'
-import { accessRequestsOf, nodeRequestsOf } from '@quorumlite/client/internal'
+import {
+  accessRequestsOf,
+  CallRules,
+  CHANGE,
+  IGNORED_BY_CHANGES,
+  nodeRequestsOf,
+  OPERATION_RULES,
+  REPORT,
+} from '@quorumlite/client/internal'
 import {
   generateToken,
   loadToken,
@@ -20,6 +28,7 @@ import {
   type Grant,
   JOIN_PRINCIPAL,
   looksLikeKey,
+  rule,
   type TokenUse,
 } from '@quorumlite/wire'
 import { askMembers, MEMBER_TIMEOUT_MS } from './ask-members.ts'
@@ -199,6 +208,15 @@ export interface ClusterAccess {
 
 const JOIN_TOKEN_LIFETIME_MS = 3_600_000
 
+const GRANT = new CallRules<GrantOptions>(
+  { ...OPERATION_RULES, table: rule.text, columns: rule.array(rule.text) },
+  IGNORED_BY_CHANGES,
+)
+const CREATE_TOKEN = new CallRules<CreateTokenOptions>(
+  { ...OPERATION_RULES, expiresAt: { ...rule.withMethods('getTime'), expected: 'a Date' } },
+  IGNORED_BY_CHANGES,
+)
+
 export function accessOf(client: Client): ClusterAccess {
   const change = (request: AccessChange, options?: OperationOptions): Promise<void> => {
     const { value } = request
@@ -222,24 +240,27 @@ export function accessOf(client: Client): ClusterAccess {
     async grant(principal, role, database, given = {}) {
       if (!ACCESS_ROLES.includes(role))
         throw invalid(`the role must be one of ${ACCESS_ROLES.join(', ')}`)
-      const [target, options] = targetOf(principal, database, given)
+      const [target, options] = targetOf(principal, database, GRANT.pick('grant()', given))
       if (!target) return change({ kind: 'grant', value: { principal, role, database } }, options)
       if (role === 'admin') throw invalid('the role on a table must be read or write')
       await change(await toTableGrant(client, target, role, options), options)
     },
     async revokeGrant(principal, database, given = {}) {
-      const [target, options] = targetOf(principal, database, given)
+      const [target, options] = targetOf(principal, database, GRANT.pick('revokeGrant()', given))
       if (!target) return change({ kind: 'revokeGrant', value: { principal, database } }, options)
       await change(await toTableRevocation(client, target, options), options)
     },
     async setAudit(principal, audit, options) {
+      CHANGE.check('setAudit()', options)
       if (typeof audit !== 'boolean') throw invalid('audit must be true or false')
       await change({ kind: 'setAudit', value: { principal, audit } }, options)
     },
     async removePrincipal(principal, options) {
+      CHANGE.check('removePrincipal()', options)
       await change({ kind: 'removePrincipal', value: { principal } }, options)
     },
-    async principals(options) {
+    async principals(given) {
+      const options = REPORT.pick('principals()', given)
       const { principals } = await accessRequestsOf(client).listAccess(options)
       const tableGrantsOf = await resolveTableGrants(client, principals, options)
       return principals.map((principal) => {
@@ -254,20 +275,24 @@ export function accessOf(client: Client): ClusterAccess {
       })
     },
     async createToken(principal, options = {}) {
+      CREATE_TOKEN.check('createToken()', options)
       checkPrincipalName(principal)
       return register(principal, generateToken(), options)
     },
     async createJoinToken(options = {}) {
+      CREATE_TOKEN.check('createJoinToken()', options)
       const { expiresAt = new Date(Date.now() + JOIN_TOKEN_LIFETIME_MS) } = options
       return register(JOIN_PRINCIPAL, generateJoinToken(), { ...options, expiresAt })
     },
     async revokeToken(given, options) {
+      CHANGE.check('revokeToken()', options)
       if (typeof given !== 'string') throw invalid('invalid token ID: expected a string')
       const id = looksLikeKey(given) ? (await keysOf(given)).id : given
       await change({ kind: 'revokeToken', value: { id } }, options)
       return id
     },
     async tokens(options) {
+      REPORT.check('tokens()', options)
       const { tokens } = await accessRequestsOf(client).listAccess(options)
       const { uses, unanswered } = await collectUses(client, options)
       return tokens.map(({ id, principal, createdAtMs, expiresAtMs, claimedBy }) => ({

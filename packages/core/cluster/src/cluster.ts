@@ -4,8 +4,16 @@ import {
   type ConnectOptions,
   type OperationOptions,
 } from '@quorumlite/client'
-import { administer, requireAllDatabases } from '@quorumlite/client/internal'
-import { type CancelOutcome, type Member, QuorumliteError, type Role } from '@quorumlite/wire'
+import {
+  administer,
+  CallRules,
+  CHANGE,
+  IGNORED_BY_CHANGES,
+  OPERATION_RULES,
+  REPORT,
+  requireAllDatabases,
+} from '@quorumlite/client/internal'
+import { type CancelOutcome, type Member, QuorumliteError, type Role, rule } from '@quorumlite/wire'
 import { collectMetrics, type MemberMetrics } from './metrics.ts'
 import { accessOf, type ClusterAccess } from './access.ts'
 import { cancelActivity, type ClusterActivity, collectActivity } from './activity.ts'
@@ -20,6 +28,11 @@ import {
   type ResetStatementsOptions,
   type StatementsOptions,
 } from './statements.ts'
+
+const REMOVAL = new CallRules<RemovalOptions>(
+  { ...OPERATION_RULES, force: rule.boolean },
+  IGNORED_BY_CHANGES,
+)
 
 const ROLES = ['voter', 'standby', 'spare', 'auto']
 
@@ -295,11 +308,12 @@ class ClientCluster implements Cluster {
   }
 
   async status(options: StatusOptions = {}): Promise<ClusterStatus> {
-    return summarize(await this.#askAllMembers(options))
+    return summarize(await this.#askAllMembers(REPORT.pick('status()', options)))
   }
 
-  metrics(options?: StatusOptions): Promise<readonly MemberMetrics[]> {
-    return collectMetrics(this.#client, { timeoutMs: MEMBER_TIMEOUT_MS, ...options })
+  async metrics(given?: StatusOptions): Promise<readonly MemberMetrics[]> {
+    const options = REPORT.pick('metrics()', given)
+    return await collectMetrics(this.#client, { timeoutMs: MEMBER_TIMEOUT_MS, ...options })
   }
 
   statements(options: StatementsOptions = {}): Promise<ClusterStatements> {
@@ -310,16 +324,17 @@ class ClientCluster implements Cluster {
     return resetStatements(this.#client, options)
   }
 
-  activity(options?: StatusOptions): Promise<ClusterActivity> {
-    return collectActivity(this.#client, { timeoutMs: MEMBER_TIMEOUT_MS, ...options })
+  async activity(given?: StatusOptions): Promise<ClusterActivity> {
+    const options = REPORT.pick('activity()', given)
+    return await collectActivity(this.#client, { timeoutMs: MEMBER_TIMEOUT_MS, ...options })
   }
 
-  cancel(id: string, options?: OperationOptions): Promise<CancelOutcome> {
-    return cancelActivity(this.#client, id, options)
+  async cancel(id: string, options?: OperationOptions): Promise<CancelOutcome> {
+    return await cancelActivity(this.#client, id, CHANGE.pick('cancel()', options))
   }
 
   async nodes(options: StatusOptions = {}): Promise<readonly NodeInfo[]> {
-    const { nodes, leaderId } = await this.status(options)
+    const { nodes, leaderId } = await this.status(REPORT.pick('nodes()', options))
     return nodes.map(({ member, role, voter }) => ({
       ...member,
       role,
@@ -329,10 +344,12 @@ class ClientCluster implements Cluster {
   }
 
   async policy(options?: OperationOptions): Promise<RolePolicy> {
+    REPORT.check('policy()', options)
     return policyOf(await this.#client.status(await this.waitForLeader(options), options))
   }
 
   async setPolicy(changes: Partial<RolePolicy>, options?: OperationOptions): Promise<void> {
+    CHANGE.check('setPolicy()', options)
     await administer(this.#client, { kind: 'setPolicy', value: toPolicyRequest(changes) }, options)
   }
 
@@ -341,6 +358,7 @@ class ClientCluster implements Cluster {
     role: Role | 'auto',
     options: RemovalOptions = {},
   ): Promise<void> {
+    REMOVAL.check('setRole()', options)
     if (!ROLES.includes(role)) {
       const message = `invalid role '${role}': expected one of ${ROLES.join(', ')}`
       throw new QuorumliteError('INVALID_ARGUMENT', message)
@@ -350,12 +368,14 @@ class ClientCluster implements Cluster {
   }
 
   async removeNode(node: NodeReference, options: RemovalOptions = {}): Promise<void> {
+    REMOVAL.check('removeNode()', options)
     const { force = false } = options
     const value = { nodeId: nodeIdOf(this.#client, node), force }
     await administer(this.#client, { kind: 'removeNode', value }, options)
   }
 
   async transferLeadership(node: NodeReference = 0, options?: OperationOptions): Promise<void> {
+    CHANGE.check('transferLeadership()', options)
     const nodeId = node === 0 ? 0 : nodeIdOf(this.#client, node)
     await administer(this.#client, { kind: 'transferLeadership', value: { nodeId } }, options)
   }

@@ -189,10 +189,7 @@ export const RULES: Readonly<Record<Call, OptionRule>> = {
     timeline: text,
     signal,
   }),
-  choose: rule.object<api.TimelineOptions & { signal: unknown }>({
-    timeline: rule.required(text),
-    signal,
-  }),
+  choose: rule.object({ signal }),
   decrypt: rule.object<api.DecryptOptions>({
     ...STORE,
     ...PROGRESS,

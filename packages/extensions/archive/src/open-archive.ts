@@ -1,5 +1,5 @@
 import { AbortScope, systemClock, type Clock } from '@quorumlite/runtime'
-import { checkOptions, type OptionRule } from '@quorumlite/wire'
+import { checkOption, checkOptions, type OptionRule, rule } from '@quorumlite/wire'
 import type { Archive } from './api/archive.ts'
 import type { StoreOptions } from './api/options.ts'
 import type { ArchivedState, ArchivedTimeline, VerifyResult } from './api/results.ts'
@@ -46,13 +46,13 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
    */
   async function call<Given extends { readonly signal?: AbortSignal | undefined }, Result>(
     given: Given,
-    rule: OptionRule,
+    optionsRule: OptionRule,
     work: (
       stores: ClusterStores,
       all: Given & { clock: Clock; signal: AbortSignal },
     ) => Promise<Result>,
   ): Promise<Result> {
-    checkOptions(given, rule)
+    checkOptions(given, optionsRule)
     using scope = new AbortScope(given.signal)
     const { signal } = scope
     // These calls write no segments, so they also work on a store without conditional writes.
@@ -146,7 +146,8 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
         return { objects, oldest }
       }),
     choose: (timeline, given = {}) =>
-      call({ ...given, timeline }, RULES.choose, async (stores) => {
+      call(given, RULES.choose, async (stores) => {
+        checkOption('timeline', timeline, rule.required(rule.text))
         const [store = stores[0].store] = await withTimeline(stores, timeline)
         const { layout } = await requireOneTimeline(store, timeline)
         return { timeline: layout.id, replaced: await chooseHistory(layout) }

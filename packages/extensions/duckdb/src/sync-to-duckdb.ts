@@ -1,11 +1,20 @@
 import type { Database } from '@quorumlite/client'
-import { checkCallOptions, Deadline, originOf } from '@quorumlite/client/internal'
 import {
+  CallRules,
+  Deadline,
+  IGNORED_BY_COPY_WAITS,
+  OPERATION_RULES,
+  originOf,
+  READ_RULES,
+} from '@quorumlite/client/internal'
+import {
+  checkOption,
   checkOptions,
   foldName,
   type LogPosition,
   OptionError,
   QuorumliteError,
+  rule,
 } from '@quorumlite/wire'
 import {
   type DuckDBConnectionLike,
@@ -23,6 +32,11 @@ import {
 import { SyncRounds, toQuorumliteError } from './sync-rounds.ts'
 import type { SyncSource } from './sync-state.ts'
 import { KEY_COLUMN } from './table-layout.ts'
+
+const WAIT_FOR = new CallRules<DuckDBWaitOptions>(
+  { ...OPERATION_RULES, database: rule.text },
+  IGNORED_BY_COPY_WAITS,
+)
 
 /**
  * Continuously replicates one database to DuckDB, or several databases into shared tables with a
@@ -137,8 +151,8 @@ class FollowingSync implements DuckDBSync {
   }
 
   async waitFor(position?: LogPosition, options: DuckDBWaitOptions = {}): Promise<void> {
-    const { database, timeoutMs, signal } = options
-    checkCallOptions({ position, timeoutMs, signal })
+    const { database, timeoutMs, signal } = WAIT_FOR.pick('waitFor()', options, { position })
+    checkOption('position', position, READ_RULES.position)
     const parent = this.#deadline
     using deadline = new Deadline({ clock: parent.clock, timeoutMs, signal, parent })
     await this.#rounds.waitFor(position, deadline)

@@ -12,7 +12,12 @@ import type {
   WriteOutcome,
 } from '@quorumlite/client'
 import {
-  checkApplicable,
+  CHANGE,
+  DROP_DATABASE,
+  IMPORT_DATABASE,
+  OUTCOME,
+  REPORT,
+  SET_SIZE_LIMIT,
   type JobListing,
   type Deadline,
   mayBeCommitted,
@@ -27,7 +32,7 @@ import {
   resolvePurgeOptions,
 } from '@quorumlite/cluster'
 import { replaceCommitWatch } from '@quorumlite/feed'
-import { ADDRESS_RULE, formatAddress } from '@quorumlite/transport'
+import { formatAddress } from '@quorumlite/transport'
 import {
   type AccessChange,
   type AccessList,
@@ -58,6 +63,7 @@ import { Directory, type DirectoryRow } from './clusters/directory.ts'
 import { type Mismatch, readMismatch, requireCompatible } from './clusters/compatibility.ts'
 import { type Plan, currentPlan } from './controller/current-plan.ts'
 import { describeFleet, describeMove, requireLoad } from './describe-fleet.ts'
+import { COPY_DATABASE, CREATE_DATABASE, DRAIN, MOVE, REPLACE } from './fleet-calls.ts'
 import type {
   DatabaseLocation,
   DrainOptions,
@@ -142,23 +148,24 @@ export class FleetClient extends RemoteClient implements Fleet {
 
   override async createDatabase(
     name: string,
-    { cluster, replaceMissing, ...options }: CreateDatabaseOptions & PlacementOptions = {},
+    given?: CreateDatabaseOptions & PlacementOptions,
   ): Promise<void> {
-    checkApplicable('createDatabase', options)
+    const { cluster, replaceMissing, ...options } = CREATE_DATABASE.pick('createDatabase()', given)
     await this.#create({ name, cluster, replaceMissing }, options)
   }
 
   override async copyDatabase(
     source: string,
     name: string,
-    { cluster, replaceMissing, ...options }: CopyDatabaseOptions & PlacementOptions = {},
+    given?: CopyDatabaseOptions & PlacementOptions,
   ): Promise<void> {
     checkDatabaseName(source)
-    checkApplicable('copyDatabase', options)
+    const { cluster, replaceMissing, ...options } = COPY_DATABASE.pick('copyDatabase()', given)
     await this.#create({ name, source, cluster, replaceMissing }, options)
   }
 
   override async dropDatabase(name: string, options: DropDatabaseOptions = {}): Promise<void> {
+    DROP_DATABASE.check('dropDatabase()', options)
     const { clusters } = this.#shared
     // A cluster that the database has left long ago would report success for `ifExists`.
     const absence = await super
@@ -188,9 +195,9 @@ export class FleetClient extends RemoteClient implements Fleet {
   override async importDatabase(
     name: string,
     source: ImportSource,
-    { create = true, ...options }: ImportOptions = {},
+    given?: ImportOptions,
   ): Promise<void> {
-    checkApplicable('importDatabase', options)
+    const { create = true, ...options } = IMPORT_DATABASE.pick('importDatabase()', given)
     const call = options.signal && { signal: options.signal }
     const exists = !create || (await this.locate(name, call).catch(ignoring('DATABASE_NOT_FOUND')))
     const isNew = !exists && (await this.#tryCreate({ name }, call))
@@ -203,7 +210,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   override async setSizeLimit(bytes: number | null, options: SizeLimitOptions = {}): Promise<void> {
-    checkApplicable('setSizeLimit', options)
+    SET_SIZE_LIMIT.check('setSizeLimit()', options)
     if ('database' in options) return super.setSizeLimit(bytes, options)
     using deadline = this.createDeadline(options)
     // The home is the first, because the controller copies its limit to the others.
@@ -212,6 +219,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   override async databases(options: OperationOptions = {}): Promise<readonly DatabaseInfo[]> {
+    REPORT.check('databases()', options)
     const { clusters, router } = this.#shared
     using deadline = this.createDeadline(options)
     const listings = await clusters.listAll('all', deadline)
@@ -230,13 +238,13 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   override async outcomeOf(handle: WriteHandle, options?: OperationOptions): Promise<WriteOutcome> {
+    OUTCOME.check('outcomeOf()', options)
     checkOption('handle.cluster', handle?.cluster, rule.required(rule.text))
     return (await this.cluster(handle.cluster!, options)).outcomeOf(handle, options)
   }
 
   override async changeAccess(change: AccessChange, options: OperationOptions = {}): Promise<void> {
     const { kind, value } = change
-    checkApplicable(kind, options)
     if (kind === 'createToken' && value.principal === JOIN_PRINCIPAL)
       return super.changeAccess(change, options)
     const { clusters, router } = this.#shared
@@ -270,6 +278,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   async cluster(name: string, options: OperationOptions = {}): Promise<RemoteClient> {
+    REPORT.check('cluster()', options)
     using deadline = this.createDeadline(options)
     const { client } = await this.#shared.clusters.link(name, deadline)
     const { forwardedFor } = this.context
@@ -277,6 +286,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   async locate(name: string, options: OperationOptions = {}): Promise<DatabaseLocation> {
+    REPORT.check('locate()', options)
     const { clusters, router, ownCluster } = this.#shared
     checkDatabaseName(name)
     using deadline = this.createDeadline(options)
@@ -294,12 +304,11 @@ export class FleetClient extends RemoteClient implements Fleet {
 
   async move(name: string, cluster: string, options: MoveOptions = {}): Promise<void> {
     const { clusters, router } = this.#shared
-    checkApplicable('move', options)
+    MOVE.check('move()', options)
     const { pin, wait = true, ...call } = options
     const { force, onProgress } = call
     checkDatabaseName(name)
     checkOption('cluster', cluster, rule.required(rule.text))
-    checkOption('pin', pin, rule.boolean)
     using deadline = this.createDeadline({ timeoutMs: Infinity, ...call })
     // Only the copy itself has no time limit: a cluster that is down must not look like a slow move.
     using beginning = clusters.deadline(this.context.timeoutMs, deadline)
@@ -324,21 +333,17 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   async cancelMove(name: string, options: OperationOptions = {}): Promise<void> {
-    checkApplicable('cancelMove', options)
+    CHANGE.check('cancelMove()', options)
     const { clusters, router } = this.#shared
     checkDatabaseName(name)
     using deadline = this.createDeadline(options)
     await holdDatabase(clusters, await router.findCopy(name, deadline), undefined, deadline)
   }
 
-  async replace(
-    cluster: string,
-    { addresses, ...options }: ReplaceOptions = {},
-  ): Promise<FleetOverview> {
+  async replace(cluster: string, replacement?: ReplaceOptions): Promise<FleetOverview> {
     const { clusters } = this.#shared
     checkOption('cluster', cluster, rule.required(rule.text))
-    checkOption('addresses', addresses, rule.array(ADDRESS_RULE))
-    checkApplicable('replace', options)
+    const { addresses, ...options } = REPLACE.pick('replace()', replacement)
     using deadline = this.createDeadline({ timeoutMs: REPLACE_MS, ...options }, false)
     const given = addresses?.length ? addresses : undefined
     await clusters.withRecordedAddresses((all) => replaceCluster(all, cluster, given, deadline))
@@ -346,7 +351,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   async dissolve(options: OperationOptions = {}): Promise<void> {
-    checkApplicable('dissolve', options)
+    CHANGE.check('dissolve()', options)
     using deadline = this.createDeadline(options)
     await dissolveFleet(this.#shared.clusters, deadline)
   }
@@ -357,8 +362,8 @@ export class FleetClient extends RemoteClient implements Fleet {
     return await purgeFleet(this.#shared.clusters, given, deadline, this.context.timeoutMs)
   }
 
-  async drain(cluster: string, { wait = true, ...options }: DrainOptions = {}): Promise<void> {
-    checkApplicable('drain', options)
+  async drain(cluster: string, given?: DrainOptions): Promise<void> {
+    const { wait = true, ...options } = DRAIN.pick('drain()', given)
     const { onProgress } = options
     const { clusters } = this.#shared
     using deadline = this.createDeadline({ timeoutMs: Infinity, ...options })
@@ -405,7 +410,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   async undrain(cluster: string, options: OperationOptions = {}): Promise<void> {
-    checkApplicable('undrain', options)
+    CHANGE.check('undrain()', options)
     using deadline = this.createDeadline(options)
     // A drained cluster has missed permission changes, so it joins again.
     await this.#changeCluster(cluster, deadline, ({ state, timeline }) => ({
@@ -415,7 +420,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   async setGlobal(name: string, isGlobal: boolean, options: OperationOptions = {}): Promise<void> {
-    checkApplicable('setGlobal', options)
+    CHANGE.check('setGlobal()', options)
     const { clusters, router } = this.#shared
     checkDatabaseName(name)
     checkOption('isGlobal', isGlobal, rule.required(rule.boolean))
@@ -438,13 +443,14 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   async setPolicy(policy: FleetPolicy, options: OperationOptions = {}): Promise<void> {
-    checkApplicable('setPolicy', options)
+    CHANGE.check('setPolicy()', options)
     checkOptions(policy, POLICY_RULE)
     using deadline = this.createDeadline(options)
     await this.#shared.clusters.configure(() => ({ balance: policy.balance }), deadline)
   }
 
   async plan(options: OperationOptions = {}): Promise<Plan> {
+    REPORT.check('plan()', options)
     const { clusters } = this.#shared
     using deadline = this.createDeadline(options)
     await clusters.awaitReady(deadline)
@@ -454,6 +460,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   }
 
   async overview(options: OperationOptions = {}): Promise<FleetOverview> {
+    REPORT.check('overview()', options)
     using deadline = this.createDeadline(options)
     return await describeFleet(this.#shared.clusters, deadline)
   }
@@ -466,8 +473,6 @@ export class FleetClient extends RemoteClient implements Fleet {
   /** Resolves with false if the name is taken. */
   async #tryCreate(creation: Creation, options: OperationOptions = {}): Promise<boolean> {
     checkDatabaseName(creation.name)
-    checkOption('cluster', creation.cluster, rule.text)
-    checkOption('replaceMissing', creation.replaceMissing, rule.boolean)
     using deadline = this.createDeadline(options)
     return await createDatabase(this.#shared.clusters, this.#shared.router, creation, deadline)
   }

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
 import { type AddressInfo, type Socket, Server as TcpServer } from 'node:net'
+import { CLOSE } from '@quorumlite/client/internal'
 import { onAbort, systemClock } from '@quorumlite/runtime'
 import { checkOptions, OptionError, QuorumliteError, rule } from '@quorumlite/wire'
 import { Certificate } from './server/tls-certificate.ts'
@@ -99,7 +100,10 @@ export async function serveGateway(options: ServeGatewayOptions): Promise<Gatewa
   server.on('error', (err) => options.logger?.error({ err }, 'could not accept an HTTP connection'))
   const shown = ip6 ? `[${ip6}]` : name || 'localhost'
   let closing: Promise<void> | undefined
-  const close: GatewayServer['close'] = ({ drainMs = DRAIN_MS } = {}) => (closing ??= stop(drainMs))
+  const close: GatewayServer['close'] = async (given) => {
+    const { drainMs = DRAIN_MS } = CLOSE.pick('close()', given)
+    await (closing ??= stop(drainMs))
+  }
   return {
     url: `${tls ? 'https' : 'http'}://${shown}:${(server.address() as AddressInfo).port}`,
     close,

@@ -1,14 +1,19 @@
 import { randomUUID } from 'node:crypto'
 import type { Client, Database, OperationOptions } from '@quorumlite/client'
-import { MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
-import { QuorumliteError, quoteName } from '@quorumlite/wire'
+import { CallRules, IGNORED_BY_MIGRATIONS, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
+import { QuorumliteError, quoteName, rule } from '@quorumlite/wire'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
-import { applyMissing, type MigrateOptions, type MigrateResult } from './migrate.ts'
+import { applyMissing, MIGRATE_RULES, type MigrateOptions, type MigrateResult } from './migrate.ts'
 
 export interface DryRunOptions extends MigrateOptions {
   /** The database to copy and test the migrations on. Default: the client's default database. */
   readonly database?: string
 }
+
+const DRY_RUN = new CallRules<DryRunOptions>(
+  { ...MIGRATE_RULES, database: rule.text },
+  IGNORED_BY_MIGRATIONS,
+)
 
 export interface DryRunResult extends MigrateResult {
   /** All application tables, sorted by name. A renamed table is listed under both names. */
@@ -38,9 +43,10 @@ export interface TableRows {
 export async function dryRunMigrations(
   client: Client,
   source: MigrationSource,
-  { database = client.name, ...options }: DryRunOptions = {},
+  options: DryRunOptions = {},
 ): Promise<DryRunResult> {
-  return applyToCopy(client, database, await loadMigrations(source), options)
+  const { database = client.name, ...own } = DRY_RUN.pick('dryRunMigrations()', options)
+  return applyToCopy(client, database, await loadMigrations(source), own)
 }
 
 export function isCopyOfDryRun(name: string): boolean {

@@ -1,6 +1,12 @@
 import { type Database, type OperationOptions, sql } from '@quorumlite/client'
-import { checkDatabase, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
-import { QuorumliteError } from '@quorumlite/wire'
+import {
+  CallRules,
+  checkDatabase,
+  IGNORED_BY_MIGRATIONS,
+  MIGRATION_TIMEOUT_MS,
+  OPERATION_RULES,
+} from '@quorumlite/client/internal'
+import { type OptionRules, QuorumliteError, rule } from '@quorumlite/wire'
 import { withoutLeftovers } from './ambiguous-files.ts'
 import { applyMigration, applyTogether, type PendingMigration } from './apply-migration.ts'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
@@ -33,6 +39,16 @@ export interface MigrateOptions extends OperationOptions {
   readonly doubleQuotedStrings?: boolean
 }
 
+export const MIGRATE_RULES: OptionRules<MigrateOptions> = {
+  ...OPERATION_RULES,
+  onApplied: rule.callback,
+  baseline: rule.text,
+  migrationsTable: rule.text,
+  doubleQuotedStrings: rule.boolean,
+}
+
+const MIGRATE = new CallRules<MigrateOptions>(MIGRATE_RULES, IGNORED_BY_MIGRATIONS)
+
 export interface MigrateResult {
   /** The names of the migrations that this call applied, in order. */
   readonly applied: readonly string[]
@@ -62,7 +78,8 @@ export async function migrate(
   options: MigrateOptions = {},
 ): Promise<MigrateResult> {
   checkDatabase(db)
-  return applyMissing(db, await loadMigrations(source), options)
+  const own = MIGRATE.pick('migrate()', options)
+  return applyMissing(db, await loadMigrations(source), own)
 }
 
 export async function applyMissing(

@@ -1,6 +1,20 @@
-import type { Database, OperationOptions } from '@quorumlite/client'
-import { checkDatabase } from '@quorumlite/client/internal'
+import type { Database, OperationOptions, QueryOptions } from '@quorumlite/client'
+import {
+  CallRules,
+  checkDatabase,
+  IGNORED_BY_MIGRATIONS,
+  OPERATION_RULES,
+  SHARED_RULES,
+} from '@quorumlite/client/internal'
 import { MigrationScope } from './shared/migration-scope.ts'
+
+/** `integers` and `rowsBytesMax` apply to the statements of the adapters. */
+const IN_MIGRATION = new CallRules<
+  OperationOptions & Pick<QueryOptions, 'integers' | 'rowsBytesMax'>
+>(
+  { ...OPERATION_RULES, integers: SHARED_RULES.integers, rowsBytesMax: SHARED_RULES.rowsBytesMax },
+  IGNORED_BY_MIGRATIONS,
+)
 
 /**
  * Wraps a Knex, Sequelize, TypeORM or MikroORM migration run in one transaction, so that several
@@ -22,5 +36,5 @@ export async function inMigration<T>(
   options: OperationOptions = {},
 ): Promise<T> {
   checkDatabase(database)
-  return MigrationScope.run(database, work, options)
+  return MigrationScope.run(database, work, IN_MIGRATION.pick('inMigration()', options))
 }

@@ -1,5 +1,5 @@
 import type { Database, OperationOptions } from '@quorumlite/client'
-import { checkCallOptions, Deadline, originOf } from '@quorumlite/client/internal'
+import { REPORT, Deadline, originOf } from '@quorumlite/client/internal'
 import { mayPass, watchCommits } from '@quorumlite/feed'
 import { AGAIN, type Retries, retry, Wakeup } from '@quorumlite/runtime'
 import { checkOptions, QuorumliteError, rule } from '@quorumlite/wire'
@@ -104,8 +104,8 @@ class RunningReplica implements FileReplica {
     return this.#rounds.status
   }
 
-  async catchUp({ timeoutMs, signal }: OperationOptions = {}): Promise<void> {
-    checkCallOptions({ timeoutMs, signal })
+  async catchUp(options?: OperationOptions): Promise<void> {
+    const { timeoutMs, signal } = REPORT.pick('catchUp()', options)
     const parent = this.#parts.deadline
     using deadline = new Deadline({ clock: parent.clock, timeoutMs, signal, parent })
     const waiter = Promise.withResolvers<void>()

@@ -146,8 +146,8 @@ class FleetMember implements Quorumlite {
     return this.#node?.health() ?? { live: !this.#failure, ready: false, leader: false, reason }
   }
 
-  database(name: string): EmbeddedDatabase {
-    return this.#databases.get(name)
+  database(name: string, surplus?: unknown): EmbeddedDatabase {
+    return this.#databases.get(name, surplus)
   }
 
   async close(options?: StopOptions): Promise<CloseResult> {

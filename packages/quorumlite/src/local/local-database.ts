@@ -1,5 +1,5 @@
 import type { OperationOptions, Row, StatementInput } from '@quorumlite/client'
-import { toRow } from '@quorumlite/client/internal'
+import { COPY_WAIT_FOR, LOCAL_READ, STATEMENT_OBJECT, toRow } from '@quorumlite/client/internal'
 import { readError, type LocalDatabases } from '@quorumlite/node'
 import type { Connection, Statement } from '@quorumlite/sqlite'
 import {
@@ -177,25 +177,30 @@ class NodeLocalDatabase implements ConnectedLocalDatabase {
     this.#name = name
     this.#databases = databases
     this.integers = { integers }
-    this.waitFor = waitFor
+    this.waitFor = async (position, given) =>
+      await waitFor(position, COPY_WAIT_FOR.pick('waitFor()', given, { position }))
     this.#cursors = new LocalCursors(() => this.#databases.connect(name))
   }
 
-  query<T>(input: StatementInput, params?: SqlParameters): T[] {
+  query<T>(input: StatementInput, params?: SqlParameters, surplus?: unknown): T[] {
+    checkNoOptions(surplus)
     const { sql, parameters } = toStatement(input, params)
     return this.read(sql, (connection) => allRows<T>(connection.cached(sql), parameters, this))
   }
 
-  get<T>(input: StatementInput, params?: SqlParameters): T | undefined {
+  get<T>(input: StatementInput, params?: SqlParameters, surplus?: unknown): T | undefined {
+    checkNoOptions(surplus)
     const { sql, parameters } = toStatement(input, params)
     return this.read(sql, (connection) => firstRow<T>(connection.cached(sql), parameters, this))
   }
 
-  prepare<T>(sql: string): LocalStatement<T> {
+  prepare<T>(sql: string, surplus?: unknown): LocalStatement<T> {
+    checkNoOptions(surplus)
     return new NodeLocalStatement<T>(this, sql)
   }
 
-  snapshot<T>(work: () => T): T {
+  snapshot<T>(work: () => T, surplus?: unknown): T {
+    checkNoOptions(surplus)
     if (this.#isInSnapshot) {
       throw new QuorumliteError('INVALID_ARGUMENT', 'snapshots cannot be nested')
     }
@@ -218,8 +223,9 @@ class NodeLocalDatabase implements ConnectedLocalDatabase {
     }
   }
 
-  waSqlite(): Promise<WaSqlite> {
-    return openWaSqlite(this.#databases, this.#name, this.#assertReadable)
+  async waSqlite(surplus?: unknown): Promise<WaSqlite> {
+    checkNoOptions(surplus)
+    return await openWaSqlite(this.#databases, this.#name, this.#assertReadable)
   }
 
   disconnect(): void {
@@ -303,21 +309,24 @@ class NodeLocalStatement<T> implements LocalStatement<T> {
     this.sql = sql
   }
 
-  all(params: SqlParameters = NO_PARAMETERS): T[] {
+  all(params: SqlParameters = NO_PARAMETERS, surplus?: unknown): T[] {
+    checkNoOptions(surplus)
     const database = this.#database
     return database.read(this.sql, (connection) =>
       allRows<T>(this.#on(connection), params, database),
     )
   }
 
-  get(params: SqlParameters = NO_PARAMETERS): T | undefined {
+  get(params: SqlParameters = NO_PARAMETERS, surplus?: unknown): T | undefined {
+    checkNoOptions(surplus)
     const database = this.#database
     return database.read(this.sql, (connection) =>
       firstRow<T>(this.#on(connection), params, database),
     )
   }
 
-  *iterate(params: SqlParameters = NO_PARAMETERS): IterableIterator<T> {
+  *iterate(params: SqlParameters = NO_PARAMETERS, surplus?: unknown): IterableIterator<T> {
+    checkNoOptions(surplus)
     using cursor = this.#database.openCursor(this.sql, params)
     for (;;) {
       const { rows, columns, done } = cursor.batch
@@ -348,6 +357,10 @@ class NodeLocalStatement<T> implements LocalStatement<T> {
 }
 
 const NO_PARAMETERS: SqlParameters = []
+
+function checkNoOptions(surplus: unknown): void {
+  LOCAL_READ.checkSurplus('a local read', surplus)
+}
 
 function allRows<T>(
   statement: Statement,
@@ -381,6 +394,7 @@ function toStatement(
   params: SqlParameters | undefined,
 ): { sql: string; parameters: SqlParameters } {
   if (typeof input === 'string') return { sql: input, parameters: params ?? NO_PARAMETERS }
+  STATEMENT_OBJECT.check('a statement object', input)
   return { sql: input.sql, parameters: params ?? input.params ?? NO_PARAMETERS }
 }
 

@@ -7,17 +7,19 @@ import {
   StreamError,
 } from '@quorumlite/client'
 import {
-  checkCallOptions,
   CopyFeed,
   type DatabaseOrigin,
   Deadline,
   hasLeft,
+  READ_RULES,
+  REPORT,
   originOf,
   Semaphore,
 } from '@quorumlite/client/internal'
 import { AGAIN, Retries, retry } from '@quorumlite/runtime'
 import { ClosedError, PageStoreError } from '@quorumlite/sqlite'
 import {
+  checkOption,
   type ErrorCode,
   isSameTimeline,
   type LogPosition,
@@ -152,13 +154,12 @@ export class Replicator implements Follower {
     const { client, routing } = this.#origin
     if (routing) {
       // Only a position of the database's present cluster can be compared with that of the copy.
-      checkCallOptions({ position: given })
+      checkOption('position', given, READ_RULES.position)
       const isReached = (): boolean => given !== undefined && this.#has(given)
       return this.#untilProbed(isReached, options)
     }
     const position = given ?? client.position ?? this.position
-    checkCallOptions({ position })
-    checkCallOptions(options)
+    checkOption('position', position, READ_RULES.position)
     // Index 0 is the position of a call that needed no node, so there is no commit to wait for.
     if (position.index === 0) return this.#until(() => true, options)
     // Either the given position or the replica's may be from before a recovery. The nodes know
@@ -178,8 +179,8 @@ export class Replicator implements Follower {
     )
   }
 
-  sync(options: OperationOptions = {}): Promise<void> {
-    return this.#untilProbed(() => false, options)
+  async sync(options?: OperationOptions): Promise<void> {
+    await this.#untilProbed(() => false, REPORT.pick('sync()', options))
   }
 
   apply(event: CommitEvent): void {
@@ -338,7 +339,6 @@ export class Replicator implements Follower {
 
   /** Waits until the copy has all writes that were acknowledged before, or until `isEnough`. */
   async #untilProbed(isEnough: () => boolean, options: OperationOptions): Promise<void> {
-    checkCallOptions(options)
     const number = isEnough() ? 0 : this.#shared.probe.request()
     await this.#until(() => isEnough() || this.#reached.number >= number, options)
   }

@@ -1,4 +1,5 @@
 import type { Client, OperationOptions } from '@quorumlite/client'
+import { REPORT } from '@quorumlite/client/internal'
 import { migrate } from '@quorumlite/migrations'
 import { sleep, systemClock } from '@quorumlite/runtime'
 import { LEASE_MS, QuorumliteError, checkOptions, rule } from '@quorumlite/wire'
@@ -153,7 +154,8 @@ class MemoryCluster implements TestCluster {
     })
   }
 
-  async leader(options: OperationOptions = {}): Promise<number> {
+  async leader(given?: OperationOptions): Promise<number> {
+    const options = REPORT.pick('leader()', given)
     // A former leader that is cut off still reports itself, but cannot answer a linearizable read
     // once its lease has expired.
     const { clock } = this.#network

@@ -3,7 +3,7 @@
 // a call is never an error.
 
 import { OptionError } from '@quorumlite/wire'
-import type { BeginOptions, ExecuteOptions, OperationOptions, ReadOptions } from './options.ts'
+import type { BeginOptions, ReadOptions } from './options.ts'
 
 /** @throws OptionError if an option does not apply to the consistency level */
 export function checkReadConflicts({ consistency, position, maxStalenessMs }: ReadOptions): void {
@@ -11,36 +11,6 @@ export function checkReadConflicts({ consistency, position, maxStalenessMs }: Re
     throw new OptionError('position', "requires consistency: 'session'")
   if (maxStalenessMs !== undefined && consistency !== 'stale')
     throw new OptionError('maxStalenessMs', "requires consistency: 'stale'")
-}
-
-/** @throws OptionError if the caller expects a write call not to write */
-export function checkWriteConflicts(
-  options: OperationOptions & Pick<BeginOptions, 'readOnly'>,
-): void {
-  if (options.readOnly)
-    throw new OptionError(
-      'readOnly',
-      'does not apply to execute(), batch() or executeMany(). To prevent writes, use query() or a read-only transaction',
-    )
-}
-
-/** @throws OptionError if an option cannot apply to a single statement of a transaction */
-export function checkStatementConflicts(
-  options: object &
-    Pick<BeginOptions, 'readOnly'> &
-    Pick<ExecuteOptions, 'foreignKeysOff' | 'migration'>,
-  transaction: { readonly readOnly: boolean },
-): void {
-  if (options.foreignKeysOff || options.migration)
-    throw new OptionError(
-      options.migration ? 'migration' : 'foreignKeysOff',
-      'does not apply inside a transaction. Run PRAGMA foreign_keys = OFF instead, or use batch()',
-    )
-  if (options.readOnly && !transaction.readOnly)
-    throw new OptionError(
-      'readOnly',
-      'applies to a whole transaction, not to a single statement. Pass it to transaction() or begin()',
-    )
 }
 
 /** @throws OptionError if the options ask for different kinds of read-write transactions */

@@ -247,7 +247,8 @@ export interface ExecuteOptions extends OperationOptions, RowOptions {
 }
 
 /** Options for `executeMany`. `timeoutMs` applies to each commit, not to the whole call. */
-export interface ExecuteManyOptions extends OperationOptions {
+export interface ExecuteManyOptions
+  extends OperationOptions, Pick<ExecuteOptions, 'foreignKeysOff' | 'migration'> {
   /**
    * How the rows are committed:
    * - `all` (default): in a single transaction. The rows are buffered first, and are limited to 128
@@ -339,6 +340,12 @@ export interface BeginOptions extends ReadOptions, AttachOptions {
    * The maximum size of the rows returned by each statement, in bytes. If a write statement exceeds
    * it, the transaction is rolled back.
    */
+  readonly rowsBytesMax?: number
+}
+
+/** The options of one statement of a transaction. */
+export interface StatementOptions extends OperationOptions, RowOptions {
+  /** The maximum size of the returned rows in bytes. Default: that of the transaction. */
   readonly rowsBytesMax?: number
 }
 

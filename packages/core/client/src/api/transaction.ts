@@ -1,5 +1,5 @@
 import type { LogPosition, QuorumliteError, SqlParameters, SqlValue } from '@quorumlite/wire'
-import type { ExecuteManyOptions, OperationOptions, RowOptions } from './options.ts'
+import type { ExecuteManyOptions, OperationOptions, StatementOptions } from './options.ts'
 import type { ExecuteManyResult, ExecuteResult, Row, Rows, StatementDescription } from './result.ts'
 import type { RowSource, StatementInput } from './sql-template.ts'
 
@@ -27,7 +27,7 @@ export interface Transaction {
   execute(
     statement: StatementInput,
     params: SqlParameters | undefined,
-    options: RowOptions & OperationOptions & { readonly values: true },
+    options: StatementOptions & { readonly values: true },
   ): Promise<ExecuteResult<SqlValue[]>>
   /**
    * Executes a statement. This takes one round trip, unless the transaction runs in the calling
@@ -40,7 +40,7 @@ export interface Transaction {
   execute<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
-    options?: RowOptions & OperationOptions,
+    options?: StatementOptions,
   ): Promise<ExecuteResult<T>>
 
   /**
@@ -63,7 +63,7 @@ export interface Transaction {
   query(
     statement: StatementInput,
     params: SqlParameters | undefined,
-    options: RowOptions & OperationOptions & { readonly values: true },
+    options: StatementOptions & { readonly values: true },
   ): Promise<Rows<SqlValue[]>>
   /**
    * Like {@link Transaction.execute}, but returns only the rows. They include the changes that this
@@ -76,7 +76,7 @@ export interface Transaction {
   query<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
-    options?: RowOptions & OperationOptions,
+    options?: StatementOptions,
   ): Promise<Rows<T>>
 
   /**
@@ -87,7 +87,7 @@ export interface Transaction {
    * @example
    * const { columns } = await tx.describe('select * from account')
    */
-  describe(sql: string): Promise<StatementDescription>
+  describe(sql: string, options?: OperationOptions): Promise<StatementDescription>
 
   /**
    * Runs `work` in a nested transaction (a savepoint). If `work` throws, only its changes are

@@ -10,6 +10,7 @@ import {
   type Statement,
   limitExceeded,
 } from '@quorumlite/wire'
+import { STATEMENT_OBJECT } from '../api/calls.ts'
 import type { StatementInput } from '../api/sql-template.ts'
 import { checkCounters } from '../sql-text/check-counters.ts'
 
@@ -62,6 +63,7 @@ export function encodeStatement(
       `invalid SQL statement: expected a string, got ${typeof sql}`,
     )
   }
+  if (typeof input !== 'string') STATEMENT_OBJECT.check('a statement object', input)
   if (Buffer.byteLength(sql) > SQL_TEXT_BYTES_MAX) {
     const message = `the SQL text exceeds ${SQL_TEXT_BYTES_MAX} bytes`
     throw limitExceeded('INVALID_ARGUMENT', 'sqlTextBytesMax', message)

@@ -10,7 +10,7 @@ import {
   QuorumliteError,
   rule,
 } from '@quorumlite/wire'
-import { POSITION_RULE } from '../api/check-options.ts'
+import { READ_RULES } from '../api/call-rules.ts'
 import type { CommitStreamOptions } from '../api/commit-stream-types.ts'
 import type { ChunkedReadOptions } from '../api/options.ts'
 import type { PageStreamOptions } from '../api/page-stream-types.ts'
@@ -59,7 +59,7 @@ export function openCommitStream(
   { after, database, pages = true, promptProgress = false, onResume, ...call }: CommitStreamOptions,
 ): RemoteCommitStream {
   const timeouts = context.timeoutsOf(call)
-  checkOption('after', after, POSITION_RULE)
+  checkOption('after', after, READ_RULES.position)
   checkOption('pages', pages, rule.boolean)
   checkOption('onResume', onResume, rule.callback)
   checkOption('promptProgress', promptProgress, rule.boolean)

@@ -1,6 +1,6 @@
+import { HANDLE_SETTINGS } from '../api/call-rules.ts'
 import type { QueryOptions } from '../api/options.ts'
 import {
-  HANDLE_SETTINGS,
   HandleSettings,
   keepingForeignKeys,
   settingsIn,

@@ -4,6 +4,7 @@
 // sends them along with its requests.
 
 import { parsePragma, type Statement } from '@quorumlite/wire'
+import { HANDLE_SETTINGS } from '../api/call-rules.ts'
 import { INITIAL_SETTINGS, parseScript, parseSql, type SettingChange } from './parse-sql.ts'
 
 const PRAGMA = /pragma/i
@@ -21,12 +22,6 @@ export interface PersistentSettings {
 
 const NO_PRAGMAS: PersistentSettings = { changes: [], rest: 'statements' }
 const NO_CHANGES: readonly SettingChange[] = []
-
-/**
- * The key of an internal call option, by which an adapter passes its own settings to be used
- * instead of those of its database.
- */
-export const HANDLE_SETTINGS: unique symbol = Symbol('settings')
 
 /** Returns the settings that the options of a call carry, if any. */
 export function settingsIn(options: object | undefined): HandleSettings | undefined {

@@ -1,5 +1,6 @@
 import type { Clock } from '@quorumlite/runtime'
 import type { QuorumliteError, Statement, StatementResult } from '@quorumlite/wire'
+import { COMMIT } from '../api/calls.ts'
 import type { OpenTransaction } from '../api/transaction.ts'
 import { rolledBack } from '../api/write-error.ts'
 import type { CallSpan } from '../tracing/open-telemetry-tracer.ts'
@@ -95,7 +96,8 @@ export class ExplicitTransaction extends InteractiveTransaction implements OpenT
    * Commits the transaction. Repeated calls share one COMMIT and its error, because the outcome may
    * be unknown even though the transaction has ended in the driver.
    */
-  override async commit(): Promise<void> {
+  override async commit(surplus?: unknown): Promise<void> {
+    COMMIT.checkSurplus('commit()', surplus)
     if (!this.#committing || this.#isCommitted) {
       if (this.ended) throw await this.fail(this.ended)
       this.#committing = this.#commit()

@@ -10,9 +10,20 @@ import {
 } from '@quorumlite/wire'
 import assert from 'node:assert'
 import { callError } from '../api/call-error.ts'
-import { checkCallOptions } from '../api/check-options.ts'
-import { checkStatementConflicts } from '../api/conflicting-options.ts'
-import type { ExecuteManyOptions, OperationOptions, RowOptions } from '../api/options.ts'
+import type { CallRules } from '../api/call-rules.ts'
+import {
+  isInForceIn,
+  TRANSACTION_DESCRIBE,
+  TRANSACTION_EXECUTE_MANY,
+  TRANSACTION_STATEMENT,
+} from '../api/calls.ts'
+import type {
+  BeginOptions,
+  ExecuteManyOptions,
+  OperationOptions,
+  RowOptions,
+  StatementOptions,
+} from '../api/options.ts'
 import type {
   ExecuteManyResult,
   ExecuteResult,
@@ -52,6 +63,7 @@ export interface LevelContext {
   readonly tracer: CallTracer
   readonly pragmas: string
   readonly readOnly: boolean
+  readonly options: BeginOptions & RowOptions
   /** The deadline of the whole transaction. */
   readonly scope: Deadline
 }
@@ -101,7 +113,7 @@ export abstract class TransactionLevel implements Transaction {
   execute<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
-    options?: RowOptions & StatementLimits,
+    options?: StatementOptions,
   ): Promise<ExecuteResult<T>> {
     return this.#enqueueStatement(statement, params, options, (result) => {
       const { meter } = this.#context.format
@@ -129,7 +141,7 @@ export abstract class TransactionLevel implements Transaction {
     // The nested transaction keeps other statements waiting, and undoes all chunks if one fails.
     return this.transaction(async () => {
       try {
-        if (options) checkStatementConflicts(options, this.#context)
+        this.#checkOptions(TRANSACTION_EXECUTE_MANY, 'executeMany() in a transaction', options)
         checkUnused(rows)
         const { rowCount, changes } = await executeMany(
           sql,
@@ -148,7 +160,7 @@ export abstract class TransactionLevel implements Transaction {
   query<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
-    options?: RowOptions & StatementLimits,
+    options?: StatementOptions,
   ): Promise<Rows<T>> {
     return this.#enqueueStatement(statement, params, options, (result) => {
       assert(this.start, 'a transaction with a result has begun')
@@ -163,11 +175,13 @@ export abstract class TransactionLevel implements Transaction {
     })
   }
 
-  describe(sql: string): Promise<StatementDescription> {
+  describe(sql: string, options?: OperationOptions): Promise<StatementDescription> {
     return this.enqueue(async () => {
       const { format } = this.#context
       try {
-        const result = await this.send({ ...encodeStatement(sql), describe: true })
+        this.#checkOptions(TRANSACTION_DESCRIBE, 'describe() in a transaction', options)
+        const statement = { ...encodeStatement(sql), describe: true }
+        const result = await this.send(statement, undefined, limitsOf(options))
         const { rows } = decodeStatementResult(result, this.position, { ...format, values: false })
         return toDescription(rows[0]?.['description'])
       } catch (error) {
@@ -194,19 +208,16 @@ export abstract class TransactionLevel implements Transaction {
   #enqueueStatement<T>(
     input: StatementInput,
     params: SqlParameters | undefined,
-    options: (RowOptions & StatementLimits) | undefined,
+    options: StatementOptions | undefined,
     decode: (result: StatementResult) => T | Promise<T>,
   ): Promise<T> {
     let statement: Statement
     try {
-      if (options !== undefined) {
-        checkCallOptions(options)
-        checkAttachedAtBegin(options, this.#context.attach)
-        checkStatementConflicts(options, this.#context)
-      }
+      this.#checkOptions(TRANSACTION_STATEMENT, 'a statement in a transaction', options)
       // Encoded now, because the caller may change the parameters while the statement waits.
-      const encoded = encodeStatement(input, params, options?.columnTypes, this.#context.checkBytes)
-      statement = withRowsLimit(encoded, this.#context.rowsBytesMax)
+      const columnTypes = options?.columnTypes ?? this.#context.options.columnTypes
+      const encoded = encodeStatement(input, params, columnTypes, this.#context.checkBytes)
+      statement = withRowsLimit(encoded, options?.rowsBytesMax ?? this.#context.rowsBytesMax)
     } catch (error) {
       const failure = callError(error, this.#context, input, params)
       return this.enqueue(() => Promise.reject(failure as Error))
@@ -220,6 +231,13 @@ export abstract class TransactionLevel implements Transaction {
         throw callError(error, this.#context, input, params)
       }
     })
+  }
+
+  #checkOptions(rules: Pick<CallRules<object>, 'check'>, call: string, options?: object): void {
+    if (options === undefined) return
+    const context = this.#context
+    rules.check(call, options, (name, all) => isInForceIn(context, this.position, name, all))
+    checkAttachedAtBegin(options, context.attach)
   }
 
   #format(options: RowOptions = {}): RowFormat {

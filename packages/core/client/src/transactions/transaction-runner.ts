@@ -189,6 +189,7 @@ export class TransactionRunner {
       beginSnapshot: (deadline) => begins.readOnly(toSnapshotPlan(plan), deadline),
       position: reads.observe(undefined),
       readOnly,
+      options,
       // A plain BEGIN needs its log to write after it has given up the write lock.
       keepsLog: !readOnly && (!long || DEFERRED in options),
       attach,

@@ -5,7 +5,6 @@ import {
   UPLOADED_BATCH_BYTES_MAX,
   limitExceeded,
 } from '@quorumlite/wire'
-import { checkCallOptions } from '../api/check-options.ts'
 import type { ExecuteManyOptions } from '../api/options.ts'
 import type { ExecuteManyResult, ExecuteResult } from '../api/result.ts'
 import type { RowSource } from '../api/sql-template.ts'
@@ -26,7 +25,6 @@ export async function executeMany(
   checkBytes: (bytes: number) => void,
   executeBatch: (statements: Statement[]) => Promise<ExecuteResult[]>,
 ): Promise<ExecuteManyResult> {
-  checkCallOptions(options)
   const { sql } = encodeStatement({ sql: text })
   let total: ExecuteManyResult = { rowCount: 0, changes: 0, position: undefined }
   for await (const chunks of commitsOf(sql, rows, options, checkBytes)) {

@@ -1,5 +1,6 @@
 import type { Clock } from '@quorumlite/runtime'
 import { type ErrorCode, QuorumliteError, type RequestKey } from '@quorumlite/wire'
+import { OUTCOME } from '../api/calls.ts'
 import type { OperationOptions } from '../api/options.ts'
 import type { WriteHandle, WriteOutcome } from '../api/result.ts'
 import { OutcomeUnknownError, WriteError } from '../api/write-error.ts'
@@ -115,8 +116,14 @@ export class OutcomeResolver {
     const message = `could not determine whether the write (request ${number} in session ${session}) was executed${why}`
     const isForgotten = isSessionLost(cause)
     const ask = async (options?: OperationOptions): Promise<WriteOutcome> => {
+      const { timeoutMs, signal } = OUTCOME.pick('ask()', options)
       if (isForgotten) throw cause
-      using deadline = new Deadline({ clock: this.#clock, ...options, parent: this.#lifetime })
+      using deadline = new Deadline({
+        clock: this.#clock,
+        timeoutMs,
+        signal,
+        parent: this.#lifetime,
+      })
       const { result, position } = await deadline.race(this.#request(sequenceNumber))
       return toWriteOutcome(result, position)
     }

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path'
 import { systemRandom, syncDirectory } from '@quorumlite/runtime'
 import { createEngine } from '@quorumlite/sqlite'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
-import { QuorumliteError, timelineNumber, timelineOf } from '@quorumlite/wire'
+import { checkOptions, QuorumliteError, rule, timelineNumber, timelineOf } from '@quorumlite/wire'
 import { KEY_FILE, QUARANTINE_PREFIX, STORAGE_DIRECTORY } from '../api/options.ts'
 import {
   describeExpiry,
@@ -40,10 +40,20 @@ export interface RecoverResult extends RecoveryPlan {
   }
 }
 
+const RECOVER_RULE = rule.object<RecoverOptions>({
+  confirm: rule.required(rule.callback),
+  salvage: rule.boolean,
+  keepTokens: rule.boolean,
+  withoutFleet: rule.boolean,
+  onProgress: rule.callback,
+  signal: rule.signal,
+})
+
 export async function recover(
   dataDirs: readonly string[],
   options: RecoverOptions,
 ): Promise<RecoverResult> {
+  checkOptions(options, RECOVER_RULE)
   const storages = new Map<string, NodeStorage>()
   try {
     for (const dataDir of new Set(dataDirs.map((each) => resolve(each)))) {

@@ -1,7 +1,13 @@
 // Turns the change feed of a database on and off.
 
 import type { Database, OperationOptions, QueryOptions } from '@quorumlite/client'
-import { sendCaptureRequest } from '@quorumlite/client/internal'
+import {
+  CallRules,
+  CHANGE,
+  IGNORED_BY_READS,
+  QUERY_RULES,
+  sendCaptureRequest,
+} from '@quorumlite/client/internal'
 import {
   CAPTURE_BYTES_MAX,
   CAPTURE_BYTES_MIN,
@@ -53,6 +59,8 @@ export const DEFAULT_SETTINGS: CaptureSettings = {
   keepBytes: 512 * MIB,
   bytesMax: 64 * MIB,
 }
+
+const READ_SETTINGS = new CallRules<QueryOptions>(QUERY_RULES, IGNORED_BY_READS)
 
 const ENABLE_RULE = rule.object<EnableChangesOptions>({
   tables: {
@@ -107,6 +115,7 @@ export async function enableChanges(
  * await disableChanges(db)
  */
 export async function disableChanges(db: Database, options: OperationOptions = {}): Promise<void> {
+  CHANGE.check('disableChanges()', options)
   const value = { database: db.name, settings: undefined }
   await sendCaptureRequest(db, { kind: 'configureChanges', value }, options)
 }
@@ -122,7 +131,10 @@ export async function changeSettings(
   db: Reader,
   options?: QueryOptions,
 ): Promise<ChangeSettings | undefined> {
-  const settings = await readSettings(db, options)
+  const settings = await readSettings(db, {
+    ...READ_SETTINGS.pick('changeSettings()', options),
+    values: false,
+  })
   if (!settings) return undefined
   const { tables, keepMs, keepBytes, bytesMax } = settings
   return { tables: tables.length > 0 ? tables : undefined, keepMs, keepBytes, bytesMax }

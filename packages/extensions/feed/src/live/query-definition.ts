@@ -7,14 +7,14 @@ import type {
   SqlStatement,
   StatementInput,
 } from '@quorumlite/client'
-import { checkCallOptions, encodeQuery, originOf } from '@quorumlite/client/internal'
 import {
-  checkDatabaseName,
-  checkOption,
-  rule,
-  type SqlParameter,
-  type SqlParameters,
-} from '@quorumlite/wire'
+  CallRules,
+  encodeQuery,
+  IGNORED_BY_STREAMS,
+  originOf,
+  QUERY_RULES,
+} from '@quorumlite/client/internal'
+import { checkDatabaseName, rule, type SqlParameter, type SqlParameters } from '@quorumlite/wire'
 
 /**
  * The validated arguments of a live query. They are copies, so later changes by the caller have no
@@ -36,6 +36,12 @@ const RUN_OPTIONS = ['readFrom', 'timeoutMs', 'rowsBytesMax', 'integers', 'colum
  */
 const STALENESS_RULE = rule.number(3_000)
 
+const { position: _position, ...LIVE_RULES } = QUERY_RULES
+const LIVE_QUERY = new CallRules<Omit<QueryOptions, 'position'>>(
+  { ...LIVE_RULES, maxStalenessMs: STALENESS_RULE, consistency: rule.oneOf('linearizable') },
+  IGNORED_BY_STREAMS,
+)
+
 /** @throws QuorumliteError INVALID_ARGUMENT, INVALID_PARAMETER */
 export function defineQuery(
   db: Database,
@@ -44,9 +50,7 @@ export function defineQuery(
   given: QueryOptions,
 ): QueryDefinition {
   originOf(db)
-  checkCallOptions(given)
-  checkOption('maxStalenessMs', given.maxStalenessMs, STALENESS_RULE)
-  checkOption('consistency', given.consistency, rule.oneOf('linearizable'))
+  LIVE_QUERY.check('liveQuery()', given)
   const { sql, parameters } = encodeQuery(input, params)
   const { attach, maxStalenessMs = Infinity } = given
   for (const name of Object.values(attach ?? {})) checkDatabaseName(name)

@@ -3,6 +3,7 @@
 
 import { createHash } from 'node:crypto'
 import type { Database, OperationOptions } from '@quorumlite/client'
+import { CHANGE, REPORT } from '@quorumlite/client/internal'
 import { checkOption, currentCode, type ErrorCode, QuorumliteError } from '@quorumlite/wire'
 import { readStoredCursors, storeCursor } from '../capture/stored-cursors.ts'
 import type { Cursor } from '../change-types.ts'
@@ -120,9 +121,10 @@ export function parseState(text: string): WebhookState {
  */
 export async function listWebhooks(
   db: Database,
-  options: OperationOptions = {},
+  options?: OperationOptions,
 ): Promise<WebhookInfo[]> {
-  const stored = [...(await readStoredCursors(db, options))].filter(([name]) =>
+  const call = REPORT.pick('listWebhooks()', options)
+  const stored = [...(await readStoredCursors(db, call))].filter(([name]) =>
     name.startsWith(PREFIX),
   )
   return stored.map(([name, text]) => {
@@ -144,13 +146,13 @@ export async function listWebhooks(
 export async function removeWebhook(
   db: Database,
   name: string,
-  options: OperationOptions = {},
+  options?: OperationOptions,
 ): Promise<boolean> {
+  const call = CHANGE.pick('removeWebhook()', options)
   checkOption('name', name, WEBHOOK_NAME_RULE)
   for (;;) {
-    const expected = (await readStoredCursors(db, options)).get(storedNameOf(name))
+    const expected = (await readStoredCursors(db, call)).get(storedNameOf(name))
     if (expected === undefined) return false
-    if (await storeCursor(db, storedNameOf(name), { expected, value: undefined }, options))
-      return true
+    if (await storeCursor(db, storedNameOf(name), { expected, value: undefined }, call)) return true
   }
 }

@@ -4,6 +4,7 @@ import {
   RemoteDatabase,
   type RunResult,
   toRow,
+  TRANSACTION,
   TransactionGuard,
 } from '@quorumlite/client/internal'
 import { OptionError, QuorumliteError, type SqlValue } from '@quorumlite/wire'
@@ -262,6 +263,7 @@ function toTransactionOptions(
   { behavior: _behavior, accessMode, ...given }: QuorumliteTransactionConfig,
   { consistency }: AdapterOptions,
 ): TransactionOptions {
+  TRANSACTION.check('transaction()', given)
   const { readOnly = accessMode === 'read only' } = given
   if (accessMode && readOnly !== (accessMode === 'read only'))
     throw new OptionError('accessMode', `contradicts readOnly: ${readOnly}`)

@@ -3,7 +3,6 @@
 
 import type { BeginOptions, Database, QueryOptions } from '@quorumlite/client'
 import {
-  CALL_RULES,
   checkConcurrencyConflicts,
   checkReadConflicts,
   HANDLE_SETTINGS,
@@ -15,6 +14,7 @@ import {
   parseSql,
   RemoteDatabase,
   type RunResult,
+  SHARED_RULES,
   TransactionLevel,
 } from '@quorumlite/client/internal'
 import { checkOptions, type IntegerMode, type OptionRule, rule } from '@quorumlite/wire'
@@ -42,7 +42,7 @@ const ADAPTER_OPTIONS = [
   'long',
   'pipelined',
 ] satisfies (keyof AdapterOptions)[]
-const ADAPTER_RULES = Object.fromEntries(ADAPTER_OPTIONS.map((name) => [name, CALL_RULES[name]!]))
+const ADAPTER_RULES = Object.fromEntries(ADAPTER_OPTIONS.map((name) => [name, SHARED_RULES[name]]))
 
 /**
  * Sends a read as a query, and any other text as a write. The target is a database or a

@@ -4,7 +4,7 @@
 import { globalTimers, listenForAbort, Wakeup } from '@quorumlite/runtime/browser'
 import type { Device, DeviceEvent } from '../api/device.ts'
 import type { Mutations, Row, SqlParameters, SqlValue } from '../api/mutations.ts'
-import { SyncError } from '../api/sync-error.ts'
+import { refuseUnknownOptions, SyncError } from '../api/sync-error.ts'
 import type {
   LiveResult,
   LiveRows,
@@ -50,16 +50,20 @@ export function createSyncedDatabase<M extends Mutations>(device: Device): Synce
     get status() {
       return device.status
     },
-    query: <T>(sql: string, params: SqlParameters = []) =>
-      device.query(sql, params) as Promise<T[]>,
+    async query<T>(sql: string, params: SqlParameters = [], surplus?: object) {
+      refuseUnknownOptions(surplus ?? {})
+      return (await device.query(sql, params)) as T[]
+    },
     live: <T>(
       sql: string,
       params: SqlParameters = [],
-      options?: { signal?: AbortSignal | undefined },
-    ) =>
-      toLiveRows((signal) =>
-        live(device, sql, params, [closed.signal, options?.signal, signal]),
-      ) as LiveRows<T>,
+      { signal: given, ...rest }: { signal?: AbortSignal | undefined } = {},
+    ) => {
+      refuseUnknownOptions(rest)
+      return toLiveRows((signal) =>
+        live(device, sql, params, [closed.signal, given, signal]),
+      ) as LiveRows<T>
+    },
     onStatus(listener) {
       listener(device.status)
       return on('status', () => callListener(listener, device.status))

@@ -2,7 +2,7 @@
 // same rules on both.
 
 import type { MutationTransaction, Row, SqlParameters, SqlValue } from '../api/mutations.ts'
-import { SyncError } from '../api/sync-error.ts'
+import { refuseUnknownOptions, SyncError } from '../api/sync-error.ts'
 import { firstKeyword, toSqlValues } from './sql-text.ts'
 
 /** The open transaction in which a mutation runs. */
@@ -44,9 +44,15 @@ export async function runMutation(
       throw error
     })
   }
-  const enqueue = <T>(sql: string, params: SqlParameters, isQuery: boolean): Promise<T> => {
+  const enqueue = <T>(
+    sql: string,
+    params: SqlParameters,
+    isQuery: boolean,
+    surplus: object = {},
+  ): Promise<T> => {
     if (hasEnded) return Promise.reject(new SyncError('CLOSED', ENDED_EARLY))
     const result = last.then(async () => {
+      refuseUnknownOptions(surplus)
       const { changes, rows } = await run(sql, toSqlValues(params))
       return (isQuery ? rows : { changes, rows }) as T
     })
@@ -66,8 +72,8 @@ export async function runMutation(
   let thrown: { readonly error: unknown } | undefined
   try {
     await work({
-      execute: (sql, params = []) => enqueue(sql, params, false),
-      query: (sql, params = []) => enqueue(sql, params, true),
+      execute: (sql, params = [], surplus?: object) => enqueue(sql, params, false, surplus),
+      query: (sql, params = [], surplus?: object) => enqueue(sql, params, true, surplus),
     })
   } catch (error) {
     thrown = { error }
