@@ -19,6 +19,10 @@ export class StockSqlite implements ChangesetTarget, Disposable {
     }
   }
 
+  serialize(): Uint8Array {
+    return capi.sqlite3_js_db_export(this.#db)
+  }
+
   enableDefensive(active: boolean): void {
     const configure = capi.sqlite3_db_config.bind(capi) as (...parameters: unknown[]) => number
     this.#db.checkRc(configure(this.#db.pointer, capi.SQLITE_DBCONFIG_DEFENSIVE, Number(active), 0))

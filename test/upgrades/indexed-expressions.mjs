@@ -85,7 +85,7 @@ function argumentsOf(chance) {
   const document = () => text(json(2) + pick(['', '', '', '', ' x']))
   const modifier = () => text(pick(MODIFIERS))
   const format = () =>
-    `'%${pick(['', '#', '#0', '0', '-', '+', '!', ','])}${pick(['', 9])}${pick(['', '.0', '.2', '.3', '.16'])}${pick([...'dxXoefgsq'])}'`
+    `'%${pick(['', '#', '#0', '0', '-', '+', '!', ','])}${pick(['', 9])}${pick(['', '.0', '.2', '.3', '.16'])}${chance.character('dxXoefgsq')}'`
   const polygon = () => {
     const [x, y, size] = [0, 0, 0].map(() => chance.integer(1, 40) / 10)
     return `'[[${x},${y}],[${x + size},${y + 0.1}],[${x},${y + size}],[${x},${y}]]'`

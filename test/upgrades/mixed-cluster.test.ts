@@ -137,6 +137,25 @@ test.runIf(release)(
 )
 
 test.runIf(release)(
+  'leaders of both releases maintain the same expression index',
+  { tags: ['nightly'] },
+  async () => {
+    await bootstrapCluster(NEW, OLD, NEW)
+    await client.execute(`create table event (leader, day, body);
+      create index days on event (date(day, 'start of day'), substr(body, 1, 1))`)
+    for (const leader of [0, 1, 2, 1]) {
+      await lead(leader)
+      await client.execute("insert into event values (?, '2025-06-31', x'')", [leader])
+      await client.execute('delete from event where leader <> ?', [leader])
+      for (const readFrom of [idOf(0), idOf(1)]) {
+        const findings = await client.query('pragma integrity_check', [], { readFrom })
+        expect([...findings]).toEqual([{ integrity_check: 'ok' }])
+      }
+    }
+  },
+)
+
+test.runIf(release)(
   'a rolling upgrade with a rollback fails no call of an old driver, and raises the cluster version',
   async () => {
     const useFeature = FEATURES[CLUSTER_VERSION]

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { exportToFile } from '../../../packages/cli/src/export-to-file.ts'
 import { readImage } from '../../../packages/cli/src/load/database-image.ts'
 import { directoryForSuite } from '../../support/directories.ts'
+import { StockSqlite } from '../../support/stock-sqlite.ts'
 import { useCluster } from './support.ts'
 
 const on = useCluster({ seed: 36, nodes: 3 })
@@ -71,4 +72,32 @@ test('an export without a majority points to stale reads, which rescue the data'
   expect(Buffer.concat(chunks).includes('to be rescued')).toBe(true)
   await on.run(late.close())
   for (const i of lost) await cluster.startNode(i)
+})
+
+/** For the row `a`, SQLite 3.55 computes an empty blob and quorumlite computes NULL. */
+const FIRST_BYTE = 'substr(body, 1, 1)'
+
+function importStockFile(script: string) {
+  using stock = new StockSqlite()
+  stock.exec(`pragma page_size = 4096; create table t (name, body, first as (${FIRST_BYTE}));
+    insert into t values ('a', x''), ('b', x'01'), ('c', null); ${script}`)
+  return on.run(on.client.importDatabase(on.db.name, stock.serialize(), { replace: true }))
+}
+
+test.each([`(${FIRST_BYTE})`, '(first)', `(name) where ${FIRST_BYTE} is null`])(
+  'an import rebuilds an index on %s that another SQLite has computed differently',
+  async (key) => {
+    await importStockFile(`create index i on t ${key}`)
+    const query = `select name from t indexed by i where ${FIRST_BYTE} is null order by name`
+    expect(await on.rows(query)).toEqual([['a'], ['c']])
+    expect(await on.rows('pragma integrity_check')).toEqual([['ok']])
+  },
+)
+
+test('an import refuses a file whose index is not unique here', async () => {
+  const script = `create unique index i on t (ifnull(${FIRST_BYTE}, 0))`
+  await expect(importStockFile(script)).rejects.toMatchObject({
+    code: 'UNSUPPORTED_DATABASE_FILE',
+    message: expect.stringContaining('an index of table "t" cannot be rebuilt'),
+  })
 })

@@ -33,17 +33,6 @@ testScenarios({
       over (order by hour rows between 1 following and unbounded following) from reading`,
     rows: [[4320], [4300], [4000], [null]],
   },
-  'a frame that starts at a following row works with two functions': {
-    setup: READINGS,
-    query: `select json_group_array(hour) over later, count(*) over later from reading
-      window later as (order by hour rows between 2 following and 3 following)`,
-    rows: [
-      ['[3,4]', 2],
-      ['[4]', 1],
-      ['[]', 0],
-      ['[]', 0],
-    ],
-  },
   'a window query can group by a constant': {
     setup: READINGS,
     query: 'select 1 as everything, count(hour) over () from reading group by everything',

@@ -170,7 +170,7 @@ export interface UploadedFile {
   readonly id: number
   readonly bytes: number
   /**
-   * A counter in shared memory of the pages that the check of the file has read, which shows its
+   * A counter in shared memory of the pages that the import has read from the file, which shows its
    * progress.
    */
   readonly pagesRead: Int32Array

@@ -28,6 +28,7 @@ import { RequestTimer } from '../../execution/request-timer.ts'
 import { encodeDone, ResultBudget, transferable } from '../../execution/result-encoding.ts'
 import { RunningRequest } from '../../execution/running-request.ts'
 import { threadOfReader, ThreadSignals } from '../../execution/thread-signals.ts'
+import { repairComputedIndexes } from '../../import/computed-indexes.ts'
 import { checkContent, requireEmpty } from '../../import/content-check.ts'
 import { adoptLeases, readLeases } from '../carried-leases.ts'
 import { requoteStrings } from '../../import/double-quoted-strings.ts'
@@ -237,7 +238,7 @@ export class WriteThreadService implements CapacityErrors {
     const { scratch } = this.#options
     const read = (into: Uint8Array, offset: number): void => {
       scratch.disk.readUpload(file.id, into, offset)
-      if (use === 'query') Atomics.add(file.pagesRead, 0, 1)
+      Atomics.add(file.pagesRead, 0, 1)
     }
     const first = new Uint8Array(Math.min(file.bytes, PAGE_BYTES))
     try {
@@ -263,6 +264,7 @@ export class WriteThreadService implements CapacityErrors {
     const { connection } = this.#openFile(setup, file, 'encode')
     convertLibsqlIndexes(connection)
     requoteStrings(connection)
+    repairComputedIndexes(connection)
     adoptLeases(connection, leases)
     adoptCaptureState(connection, state)
     adoptCatalog(connection)
