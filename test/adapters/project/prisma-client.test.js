@@ -64,7 +64,7 @@ await check('an error says whether the write was committed', async () => {
   const ships = { create: { name: 'Fram', home: { create: { name: 'Oslo' } } } }
   const rolledBack = [
     () => prisma.$transaction((tx) => update(tx, 2)),
-    () => prisma.$transaction([update(prisma, 3)]),
+    () => prisma.$transaction([update(prisma, 3), prisma.port.count()]),
     () => update(prisma, 4, { ships }),
     () => prisma.cargo.findMany(),
   ]
