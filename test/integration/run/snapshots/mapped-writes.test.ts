@@ -12,7 +12,7 @@ import { DiscardingSink } from '../../../../packages/extensions/run/src/director
 import { readTree } from '../../../../packages/extensions/run/src/directory/scan.ts'
 import { Snapshotter } from '../../../../packages/extensions/run/src/directory/snapshotter.ts'
 import { createTree } from '../../../../packages/extensions/run/src/directory/tree.ts'
-import { listWritableFiles } from '../../../../packages/extensions/run/src/program/inspection.ts'
+import { MappableFiles } from '../../../../packages/extensions/run/src/program/mappable-files.ts'
 import { directoryForTest } from '../../../support/directories.ts'
 import { scaled } from '../../../support/scale.mjs'
 import { SEED } from '../../../support/seed.ts'
@@ -32,10 +32,11 @@ async function start(directory: string) {
   fs.linkSync(join(directory, 'b'), join(directory, 'hard-link'))
   const script = join(import.meta.dirname, 'mapped-writes.py')
   const python = new Subprocess(['python3', script], { cwd: directory, stdin: true })
+  const mappable = new MappableFiles()
   const writers = {
     pause: () => undefined,
     resume: () => undefined,
-    listWritable: () => ({ mapped: [], open: listWritableFiles([python.pid]) }),
+    listWritable: () => ({ mapped: [], open: mappable.list([python.pid]) }),
   }
   const compared = new Set<string>()
   const tree = await createTree(directory, RULES)

@@ -4,7 +4,8 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { Exclusions } from '../directory/exclusions.ts'
 import { describePaths, DiscardingSink, type Path, ROOT } from '../directory/records.ts'
 import { Snapshotter, type WritableFiles, type Writers } from '../directory/snapshotter.ts'
-import { isHidden, listUnlinkedFiles, listWritableFiles } from '../program/inspection.ts'
+import { isHidden, listUnlinkedFiles } from '../program/inspection.ts'
+import { MappableFiles } from '../program/mappable-files.ts'
 import { replacedError, SnapshotWriter } from '../store/snapshot-writer.ts'
 import type { StoreState } from '../store/store.ts'
 import { type Context, describeError } from './context.ts'
@@ -28,6 +29,7 @@ const DISK_CHECK_MS = 1_000
 /** The time in which one machine is the primary: from its claim until it releases or loses it. */
 export class PrimaryTerm implements Writers {
   readonly #context: Context
+  readonly #mappableFiles = new MappableFiles()
   readonly #claimed: StoreState
   readonly #copy: LocalCopy
   readonly #backoff: RestartBackoff
@@ -110,7 +112,7 @@ export class PrimaryTerm implements Writers {
   listWritable(): WritableFiles {
     const pids = this.#run?.program?.pids() ?? []
     // A file that is mapped and then closed in between is in the second list.
-    const open = listWritableFiles(pids)
+    const open = this.#mappableFiles.list(pids)
     return { open, mapped: this.#run?.setup.findMapped(pids) ?? [] }
   }
 
