@@ -161,7 +161,9 @@ test('Sequelize binds by name, and cannot mix that with ?', async () => {
   const { dialectModule } = sequelizeOptions(remote)
   const bind = { $1: 'x', $2: 'y' }
   expect(await allWith(dialectModule, 'select $2 a, $1 b', bind)).toEqual([{ a: 'y', b: 'x' }])
-  await expect(allWith(dialectModule, 'select $2, $1, ?', bind)).rejects.toThrow('has no name')
+  expect(await allWith(dialectModule, 'select $2 a', bind)).toEqual([{ a: 'y' }])
+  await expect(allWith(dialectModule, 'select $2, $1, ?', bind)).rejects.toThrow('cannot mix')
+  await expect(allWith(dialectModule, 'select $a, ?', { $a: 1 })).rejects.toThrow('has no name')
 })
 
 test('describe() lists each $N at the position of its value', async () => {

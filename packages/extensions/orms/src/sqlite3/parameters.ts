@@ -44,6 +44,9 @@ export function toSqlite3Parameters(sql: string, bound: Bound): SqlParameters {
  * @throws an error with the code SQLITE_RANGE for a value without a parameter
  */
 export function toOrmParameters(sql: string, bound: Bound): SqlParameters {
+  // Sequelize passes the array of its `bind` option as an object with the keys `$1`, `$2` and so on.
+  if (bound instanceof Map && bound.size > 0 && bound.keys().every((key, i) => key === `$${i + 1}`))
+    return [...bound.values()] as SqlParameter[]
   const found = NUMBERED_OR_NAMED.test(sql) ? findParameters(sql) : undefined
   if (found?.indexes.size) {
     if (Array.isArray(bound)) return bound.map((value?: SqlParameter) => value ?? null)
