@@ -127,7 +127,7 @@ export class CallAdmission {
 
   /**
    * Refuses a transaction before it is set up, which costs several times as much as this. Resolves
-   * with the error, or returns undefined if the transaction may try to begin.
+   * with the shared error, or returns undefined if the transaction may try to begin.
    */
   refuseEarly(mode: TransactionMode, timeoutMs: number): Promise<QuorumliteError> | undefined {
     const kind = kindOf(mode)

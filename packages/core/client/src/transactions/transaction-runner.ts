@@ -72,7 +72,7 @@ export class TransactionRunner {
     const { retries = 0, readOnly = false } = options
     const mode = { database, readOnly, concurrent: defaults.concurrent }
     const refusal = this.#options.admission.refuseEarly(mode, defaults.timeoutMs)
-    if (refusal) throw callError(await refusal, defaults, 'BEGIN')
+    if (refusal) throw await refusal
     /** Set for the attempt after a conflict. */
     let admitted: TransactionAdmission | undefined
     for (let losses = 0, conflicts = 0; ;) {
