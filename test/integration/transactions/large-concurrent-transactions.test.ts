@@ -59,19 +59,20 @@ describe.each(['embedded', 'remote'])('a large concurrent transaction, %s', (whe
 
 test('large concurrent transactions that do not fit in memory together stop evicting each other', () =>
   run('remote', async (db, cluster) => {
-    const [count, statements, rowsEach] = [4, 40, 2]
+    const [count, statements] = [4, 40]
     const steps = vi.spyOn(StatementRunner.prototype, 'step')
     onTestFinished(() => steps.mockRestore())
     const engine = cluster.machines[0]!.engine!
-    let bytesMax = 0
+    let [key, bytesMax] = [0, 0]
     const work = async (tx: Transaction): Promise<void> => {
       for (let i = 0; i < statements; i++) {
-        await insert(tx, 1, rowsEach)
+        // Generated keys would add runs of their own, for reservations and conflicts.
+        await tx.execute('insert into t values (?, zeroblob(200000))', [++key])
         bytesMax = Math.max(bytesMax, engine.connectionBytes)
       }
     }
     await Promise.all(Array.from({ length: count }, () => db.transaction(work, CONCURRENT)))
-    expect(await valuesOf(db, 'select count(*) from t')).toEqual([count * statements * rowsEach])
+    expect(await valuesOf(db, 'select count(*) from t')).toEqual([count * statements])
     expect(steps.mock.calls.length / (count * statements)).toBeLessThan(7)
     // The private connections, and the page cache of the connection that holds the write lock.
     expect(bytesMax).toBeLessThan((16 + 20) * MIB)
