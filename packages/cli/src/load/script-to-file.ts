@@ -5,6 +5,7 @@ import { importFunctions, inspectFunctions } from '@quorumlite/node'
 import type { Connection } from '@quorumlite/sqlite'
 import {
   allowingQuotedStrings,
+  firstTokens,
   libsqlHint,
   parseOnOff,
   parsePragma,
@@ -104,6 +105,7 @@ class LocalScript {
   }
 
   #execute({ text, verb }: SplitStatement): void {
+    if (verb === '') refuseDotCommand(text)
     const pragma = verb === 'pragma' ? parsePragma(text) : undefined
     // These pragmas are not even compiled, because compiling already applies some of them.
     if (pragma && WITHOUT_EFFECT.has(pragma.name)) return
@@ -137,6 +139,15 @@ class LocalScript {
     this.#wereForeignKeysTurnedOff ||= !this.#hasForeignKeys
     this.#connection.set('foreign_keys', this.#hasForeignKeys)
   }
+}
+
+function refuseDotCommand(text: string): void {
+  const [dot, name] = firstTokens(text, 2)
+  if (dot?.text !== '.' || name?.kind !== 'word') return
+  const message = `load does not run dot commands of the sqlite3 shell, such as .${name.text}`
+  const hint =
+    "Remove the line, or run the script with 'sqlite3 FILE < SCRIPT' and load that database file."
+  throw new QuorumliteError('SQL_ERROR', message, { hint })
 }
 
 function hintFor({ text, verb }: SplitStatement, message: string): string | undefined {

@@ -13,6 +13,7 @@ import {
   type Failure,
   describeLimit,
   limitExceeded,
+  postgresHint,
   sizeOf,
   withoutRestriction,
 } from '@quorumlite/wire'
@@ -336,7 +337,14 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
     case SQLITE_NOMEM:
       if (source.readOnly) return refuse('SQL_ERROR', QUERY_MEMORY_HINT)
       return because(source.capacity?.noMemoryError()) ?? refuse('SQL_ERROR', WRITE_MEMORY_HINT)
-    default:
+    default: {
+      const equivalent = postgresHint(error.message, source.sql, error.offset)
+      if (equivalent) {
+        // The message has it too, because ORMs and HTTP clients often show nothing else.
+        const hint = `${equivalent}. See docs/reference/sql.md.`
+        const message = `${error.message}. ${equivalent}`
+        return new QuorumliteError('SQL_ERROR', message, { cause: error, details, hint })
+      }
       if (error.message === SCHEMA_WRITE) return refuse('STATEMENT_REFUSED', SCHEMA_WRITE_HINT)
       if (FAILED_FUNCTION.test(error.message)) return refuse('SQL_ERROR', FAILED_FUNCTION_HINT)
       if (error.message.startsWith('no such function'))
@@ -345,6 +353,7 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
         return refuse('STATEMENT_REFUSED', UNSAFE_FUNCTION_HINT)
       if (/^no such (table|view)/.test(error.message)) return refuse('SQL_ERROR', NO_TABLE_HINT)
       return refuse('SQL_ERROR')
+    }
   }
 }
 
