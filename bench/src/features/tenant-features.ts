@@ -112,10 +112,14 @@ export const TENANT_FEATURES: readonly Feature[] = [
       [...DRIVERS, 'cli'],
       async ({ via, client, cli, directory }) => {
         const files = saveMigrations(directory, ['ALTER TABLE visit ADD COLUMN user TEXT'])
-        if (via === 'cli') return () => cli(['migrate', files, '--all', '--prefix', 'tenant-'])
+        if (via === 'cli')
+          return () => cli(['migrate', files, '--all', '--prefix', 'tenant-', '--baseline', 'none'])
         const databases = (name: string): boolean => name !== 'main'
         return async () =>
-          checkCount((await migrateAll(client, files, { databases })).failed.length, 0)
+          checkCount(
+            (await migrateAll(client, files, { databases, baseline: 'none' })).failed.length,
+            0,
+          )
       },
     ),
     onTenants(

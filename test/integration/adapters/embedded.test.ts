@@ -94,6 +94,7 @@ test('the migrate command applies a directory, after a dry run that does not', a
         MAIN,
         'migrate',
         ...connection,
+        '--baseline=none',
         option,
         migrationsDir,
       ])
@@ -128,7 +129,9 @@ test(
         ...args,
       ])
 
-    await expect(run('--all', '--prefix', 'shop-', '--concurrency', '1')).rejects.toMatchObject({
+    await expect(
+      run('--all', '--prefix', 'shop-', '--concurrency', '1', '--baseline', 'none'),
+    ).rejects.toMatchObject({
       code: 1,
       stdout: `shop-a: failed
 shop-b: applied 1-b.sql

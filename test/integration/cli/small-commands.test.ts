@@ -123,6 +123,18 @@ test('load reports the progress of its upload', async () => {
   expect(progress.mock.lastCall![0]).toMatch(/MiB/)
 })
 
+test('migrate takes the baseline and the overrides that its errors name', async () => {
+  mkdirSync(path('unclear'))
+  writeFileSync(path('unclear/1_a=b.sql'), 'create table u (v);\n-- rollback\ndrop table u;')
+  writeFileSync(path('tables.sql'), 'create table t (v)')
+  await run('load', path('tables.sql'), '--db', 'unclear')
+  const migrate = (...args: string[]) => run('migrate', path('unclear'), '--db', 'unclear', ...args)
+  expect((await migrate()).err).toContain('--baseline')
+  const [, override] = /--override (\S+)\)/.exec((await migrate('--baseline', 'none')).err)!
+  expect((await migrate('--baseline', 'none', '--override', override!)).out).toContain('version 1')
+  expect((await migrate('--override', '1_a=b.sql')).err).toContain('one of allow-drop')
+})
+
 test('migrate --all --json has the error of each database that has failed', async () => {
   mkdirSync(path('migrations'))
   writeFileSync(path('migrations/0001_wrong.sql'), 'insert into missing values (1)')
@@ -131,6 +143,7 @@ test('migrate --all --json has the error of each database that has failed', asyn
     path('migrations'),
     '--all',
     '--include-copies',
+    '--baseline=none',
     '--json',
   )
   expect(code).not.toBe(0)

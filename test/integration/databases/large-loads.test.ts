@@ -321,7 +321,7 @@ test(
       await restored.execute('vacuum')
       const sql =
         'create table new (filler not null); insert into new select * from t; drop table t'
-      await migrate(restored, [{ name: '1', sql }])
+      await migrate(restored, [{ name: '1', sql }], { baseline: 'none' })
       expect(await restored.query('select * from new')).toEqual(
         await ql.db.query('select * from t'),
       )

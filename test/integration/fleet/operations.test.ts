@@ -131,7 +131,10 @@ test('migrateAll waits for a copy of the template that another cluster is making
   world.network.freeze('slow')
   world.clock.setTimer(2_000, () => world.network.thaw('slow'))
   const [{ migrated }] = await run(
-    Promise.all([migrateAll(fleet, MIGRATIONS, { databases: () => true }), copying]),
+    Promise.all([
+      migrateAll(fleet, MIGRATIONS, { databases: () => true, baseline: 'none' }),
+      copying,
+    ]),
   )
   expect(migrated.map(({ database }) => database)).toEqual(['main', 'template', 'tenant'])
 })
@@ -147,7 +150,9 @@ test('a service can take the steps of its start while the home is down', async (
   await run(late.copyDatabase('template', 'tenant', { ifNotExists: true }))
   expect(await codeOf(late.createDatabase('template'))).toBe('DATABASE_EXISTS')
   expect(await codeOf(late.createDatabase('new', { ifNotExists: true }))).toBe('TIMEOUT')
-  expect(await run(migrateAll(late, MIGRATIONS, { databases: () => true }))).toMatchObject({
+  expect(
+    await run(migrateAll(late, MIGRATIONS, { databases: () => true, baseline: 'none' })),
+  ).toMatchObject({
     migrated: [{ database: 'template' }, { database: 'tenant' }],
     failed: [{ database: 'c1/*' }],
   })

@@ -67,7 +67,7 @@ test('migrateAll migrates each database once, although ids recur and databases m
   const databases = (name: string): boolean => name !== 'main'
   const [{ migrated, failed }] = await run(
     Promise.all([
-      migrateAll(fleet, migrations, { databases, concurrency: 1 }),
+      migrateAll(fleet, migrations, { databases, concurrency: 1, baseline: 'none' }),
       fleet.move('tenant-0', 'c1'),
       fleet.move('tenant-9', 'c2'),
     ]),

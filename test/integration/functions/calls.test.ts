@@ -180,9 +180,9 @@ test('describe, migrations, their dry run and loaded scripts know the functions'
   expect((await db.describe('select twice(?) as v')).columns).toMatchObject([{ name: 'v' }])
   const sql = 'create table m (v); insert into m values (twice(4))'
   const migrations = [{ name: '1_m', sql }]
-  const { tables } = await dryRunMigrations(db.client, migrations)
+  const { tables } = await dryRunMigrations(db.client, migrations, { baseline: 'none' })
   expect(tables).toContainEqual({ name: 'm', rowsBefore: null, rowsAfter: 1 })
-  await migrate(db, migrations)
+  await migrate(db, migrations, { baseline: 'none' })
   await db.client.importDatabase('script', await scriptToFile(sql, functions.href))
   for (const each of [db, db.client.database('script')])
     expect(await each.query('select v from m')).toEqual([{ v: 8 }])

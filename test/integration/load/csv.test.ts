@@ -196,7 +196,9 @@ test.each([
   const { table } = await load('zip\n90210')
   const append = () => on.run(loadCsv(on.db, Buffer.from(`zip\n${cell}`), { table }))
   const { message } = await append().catch((error) => error)
-  await on.run(migrate(on.db, [{ name: '1', sql: /ALTER TABLE[^,]+/.exec(message)[0] }]))
+  await on.run(
+    migrate(on.db, [{ name: '1', sql: /ALTER TABLE[^,]+/.exec(message)[0] }], { baseline: 'none' }),
+  )
   await append()
   expect((await all(`select zip from ${table}`)).flat()).toEqual(expected)
 })

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { makeDirectory, removeDirectory } from '@quorumlite/harness/temporary-directory'
-import { migrate } from 'quorumlite'
+import { type MigrateOptions, migrate } from 'quorumlite'
 import { createTestDatabase } from 'quorumlite/testing'
 import { afterAll, describe, expect, test } from 'vitest'
 
@@ -25,13 +25,13 @@ async function start(script = '') {
   await node.client.createDatabase(db.name)
   await db.execute(`create table log (n); ${script}`)
   const column = async (query: string) => (await db.query(query, [], { values: true })).flat()
-  function run(files: Record<string, string>) {
+  function run(files: Record<string, string>, options: MigrateOptions = {}) {
     const root = makeDirectory('migrations', directory)
     for (const [name, text] of Object.entries(files)) {
       mkdirSync(dirname(join(root, name)), { recursive: true })
       writeFileSync(join(root, name), text)
     }
-    return migrate(db, root)
+    return migrate(db, root, script ? options : { baseline: 'none', ...options })
   }
   async function expectRefusal(files: Record<string, string>, message: string) {
     const before = await column('select n from log')
@@ -55,7 +55,9 @@ test.each([
   '/* Down */',
   '/*\n * Rollback script\n */',
   '-- ===== Downgrade (v2 -> v1) =====',
-  '-- +micrate Down',
+  '-- rambler down',
+  '-- db-tool: DOWN',
+  '-- #sqitch revert',
   '-- @undo',
   '-- name: MigrateDown',
   '-- To revert this migration, run the following',
@@ -84,6 +86,16 @@ test.each([
   [`-- pulled\n/*\n${ONE}\n--> statement-breakpoint\n${TWO}\n*/`, 2],
   [`${ONE}--> statement-breakpoint ${TWO}`, 1],
   [`--liquibase formatted sql\n--changeset a:1 context:test\n${ONE}`, 2],
+  [`--liquibase formatted sql\n--changeset Ada King:1 context:test\n${ONE}`, 2],
+  [`--liquibaseformatted\n--changeset "a:b":1 dbms:h2\n${ONE}`, 2],
+  [`--liquibase formatted sql\n${UNDO}\n--changeset a:1\n${ONE}`, 2],
+  [`-- +other ENVSUB ON\n${ONE}`, 1],
+  [`-- other:delimiter //\n${ONE}`, 1],
+  [`-- vote up\n${ONE}\n-- vote down\ndrop view if exists down_votes;`, 3],
+  [`-- tool up begin\n${ONE}\n-- tool down begin\n${UNDO}`, 3],
+  [`${ONE}\n-- state:down\n${TWO}`, 2],
+  [`-- thumbs up\n${ONE}\n-- thumbs down\n${TWO}`, 3],
+  [`${ONE}\n-- scale up\n${TWO}\n-- scale down\n${UNDO}`, 4],
 ])('%j is refused at line %i', (text, line) =>
   untouched.expectRefusal({ '1.sql': text }, `1.sql is refused at line ${line}`),
 )
@@ -101,10 +113,90 @@ test.each([
   `create table vote (\n-- up\na,\n-- down\nb);${ONE}${TWO}`,
   `--liquibase formatted sql\n--changeset a:1\n${ONE}\n--rollback empty\n--changeset a:2\n${TWO}`,
   `${ONE}${TWO} select '\${text}';`,
+  `--liquibase formatted sql\n--changeset a:1\ninsert into log values (1)\n--changeset a b:2\n${TWO}`,
+  `create table host (\n-- state:up\na,\n-- state:down\nb);${ONE}${TWO}`,
+  `-- add the thumbs up count\n${ONE}\n-- add the thumbs down count\n${TWO}`,
+  `${ONE}${TWO}\n-- +other Down\n${UNDO}`,
+  `-- clean up\n${UNDO}${ONE}\n-- count down\n${TWO}`,
+  `-- +other Up\n${ONE}insert into log values (2)\n-- +other StatementEnd\nselect 1;\n-- +other Down\n${TWO}`,
 ])('%j runs as its author meant', async (text) => {
   const { run, log } = await start()
   await run({ '1.sql': text })
   expect(await log()).toEqual([1, 2])
+})
+
+describe.each(['rambler', 'db-tool', 'Migrator2', 'my tool', 'deploy', 'größe'])(
+  'after %j',
+  (name) => {
+    test.each([
+      '-- NAME up',
+      '--NAME:up',
+      '-- +NAME Up',
+      '-- @NAME.UP',
+      '/* NAME up */',
+      '-- ==== NAME: up ====',
+      '-- NAME up transaction:false',
+      '-- NAMEUp',
+    ])('a marker like %j keeps the down section from running', async (form) => {
+      const toDown = { up: 'down', Up: 'Down', UP: 'DOWN' } as Record<string, string>
+      const up = form.replace('NAME', name)
+      const down = form.replace(/up/i, (it) => toDown[it]!).replace('NAME', name)
+      const { run, log } = await start()
+      await run({
+        '1.sql': `${up}\n${ONE}\n${down}\n${UNDO}`,
+        '2.sql': `${down}\n${UNDO}\n${up}\n${TWO}`,
+      })
+      expect(await log()).toEqual([1, 2])
+    })
+  },
+)
+
+test.each([
+  ['1.sql', `${ONE}\n-- rollback\n${TWO}`, { 'skip-ambiguous': [1], 'run-all': [1, 2] }],
+  ['1.sql', `-- Down\n${ONE}\n-- Up\n${TWO}`, { 'skip-ambiguous': [2], 'run-all': [1, 2] }],
+  ['1.sql', `-- a up\n${ONE}\n-- a down\n${TWO}`, { 'skip-ambiguous': [1], 'run-all': [1, 2] }],
+  ['1.sql', `${ONE}\n-- +a Up\n${TWO}\n-- +a Down\n${UNDO}`, { 'skip-ambiguous': [2] }],
+  ['1.sql', `-- +a ENVSUB ON\n-- +a Up\n${ONE}\n-- +a Down\n${UNDO}`, { 'ignore-directives': [1] }],
+  ['V1__a.sql', "insert into log values ('${a}')", { 'ignore-directives': ['${a}'] }],
+  ['1_rollback.sql', ONE, { 'run-all': [1] }],
+])('the refusal of %s with %j shows the overrides that settle it', async (name, text, outcomes) => {
+  const { hint } = await untouched.run({ [name]: text }).catch((it) => it)
+  const logs: Record<string, unknown> = {}
+  for (const [, overrides, flag] of hint.matchAll(/`overrides: (.*?)` \(--override .*?=(.*?)\)/g)) {
+    const { run, log } = await start()
+    await run({ [name]: text }, { overrides: JSON.parse(overrides) })
+    logs[flag] = await log()
+  }
+  expect(logs).toEqual(outcomes)
+})
+
+describe('Atlas', () => {
+  test.each([
+    ['-- atlas:checkpoint\n\n', [2]],
+    ['-- a remark\r\n-- atlas:checkpoint v1\r\n\r\n', [2]],
+    ['-- atlas:checkpoint\n', [1, 2]],
+    ['select 1;\n-- atlas:checkpoint\n\n', [1, 2]],
+  ])('reads a checkpoint only from a detached header: %j', async (header, expected) => {
+    const { run, log } = await start()
+    await run({ '1.sql': ONE, '2.sql': header + TWO })
+    expect(await log()).toEqual(expected)
+  })
+
+  test('orders its files as text, also for the version at which a history begins', async () => {
+    const files = { '10_a.sql': ONE, '9_b.sql': TWO, 'atlas.sum': '' }
+    const history = `${ONE} create table atlas_schema_revisions as select '10' as version, 1 as applied, 1 as total`
+    for (const { run, log } of [await start(), await start(history)]) {
+      await run(files)
+      expect(await log()).toEqual([1, 2])
+    }
+  })
+})
+
+test('a Liquibase file whose changesets are not all applied is refused', async () => {
+  const { expectRefusal } = await start(`create table DATABASECHANGELOG as
+    select '1' as ID, 'a' as AUTHOR, '1.sql' as FILENAME, 'EXECUTED' as EXECTYPE`)
+  const text = `--liquibase formatted sql\n--changeset a:1\n${ONE}\n--changeset a:2\n${TWO}`
+  await expectRefusal({ '1.sql': text }, "but not 'a:2' of 1.sql")
 })
 
 test.each([
@@ -127,7 +219,7 @@ test('a down file in an array is refused', async () => {
     { name: '1_a.up.sql', sql: ONE },
     { name: '1_a.down.sql', sql: UNDO },
   ]
-  await expect(migrate(untouched.db, files)).rejects.toThrow('1_a.down.sql')
+  await expect(migrate(untouched.db, files, { baseline: 'none' })).rejects.toThrow('1_a.down.sql')
 })
 
 test.each([

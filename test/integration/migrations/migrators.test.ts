@@ -8,7 +8,7 @@ import { QuorumliteDialect } from '@quorumlite/orms/kysely'
 import { QuorumliteError, splitStatements } from '@quorumlite/wire'
 import { Kysely, sql } from 'kysely'
 import { Migrator } from 'kysely/migration'
-import { migrate } from 'quorumlite'
+import { migrate, type MigrationSource } from 'quorumlite'
 import { createTestDatabase } from 'quorumlite/testing'
 import { afterAll, describe, expect, test, vi } from 'vitest'
 import * as temporary from '../../support/temporary-script.ts'
@@ -55,7 +55,9 @@ async function migrateKysely(
   if (error) throw error
 }
 
-const own = (db: Database, script: string) => migrate(db, [{ name: '1', sql: script }])
+/** The tables of these tests are created before their first migration. */
+const runAll = (db: Database, source: MigrationSource) => migrate(db, source, { baseline: 'none' })
+const own = (db: Database, script: string) => runAll(db, [{ name: '1', sql: script }])
 const MIGRATORS: [string, (db: Database, script: string) => Promise<unknown>][] = [
   ['quorumlite', own],
   ['Kysely', migrateKysely],
@@ -222,9 +224,9 @@ test.each([
       return directoryWith(files)
     }
     const db = await databaseWith(FAMILY)
-    await expect(migrate(db, migrationsDir(2))).rejects.toThrow(/0_step.* has no parent in old/)
+    await expect(runAll(db, migrationsDir(2))).rejects.toThrow(/0_step.* has no parent in old/)
     expect(await keysOf(db, 'child')).toEqual([1, 2])
-    await Promise.all([migrate(db, migrationsDir(5)), migrate(db, migrationsDir(5))])
+    await Promise.all([runAll(db, migrationsDir(5)), runAll(db, migrationsDir(5))])
     expect(await keysOf(db, 'child')).toEqual([2, 1, 2])
   },
 )
@@ -379,7 +381,7 @@ describe('the files of other tools', () => {
       'Atlas',
       {
         '20240101_a.sql': ONE,
-        '20240102_all.sql': `-- atlas:checkpoint\n${ONE}`,
+        '20240102_all.sql': `-- atlas:checkpoint\n\n${ONE}`,
         '20240103_b.sql': TWO,
         'atlas.sum': '',
       },
@@ -400,6 +402,23 @@ describe('the files of other tools', () => {
       table('gorp_migrations', 'id', "('1_a.sql')"),
     ],
     [
+      'Liquibase',
+      {
+        '1_a.sql': `--liquibase formatted sql\n--changeset "Ada King":a\n${ONE}\n--rollback ${DOWN}`,
+        '2_b.sql': `--liquibase formatted sql\n--changeset ada:b\n${TWO}`,
+      },
+      table(
+        'DATABASECHANGELOG',
+        'ID, AUTHOR, FILENAME, EXECTYPE',
+        "('a', 'Ada King', 'db/1_a.sql', 'EXECUTED')",
+      ),
+    ],
+    [
+      'MyBatis',
+      { '001_first_step.sql': `${ONE}\n-- //@UNDO\n${DOWN}`, '002_b.sql': TWO },
+      table('CHANGELOG', 'ID, APPLIED_AT, DESCRIPTION', "(1, '', 'first step')"),
+    ],
+    [
       'npm sqlite',
       { '001-a.sql': `-- Up\n${ONE}\n-----\n-- Down\n-----\n${DOWN}`, '002-b.sql': TWO },
       table('migrations', 'id, up, down', "(1, '', '')"),
@@ -412,7 +431,7 @@ describe('the files of other tools', () => {
       const migrationsDir = directoryWith(files)
       for (const before of ['', ONE + records]) {
         const db = await databaseWith(LOG + before)
-        await Promise.all([migrate(db, migrationsDir), migrate(db, migrationsDir)])
+        await Promise.all([1, 2].map(() => (before ? migrate : runAll)(db, migrationsDir)))
         expect((await migrate(db, migrationsDir)).applied).toEqual([])
         expect(await keysOf(db, 'log')).toEqual([1, 2])
       }
@@ -425,7 +444,7 @@ describe('the files of other tools', () => {
     ['-- Up', '-- Down:'],
   ])('of the sections %s and %s, only the first runs', async (up, down) => {
     const db = await databaseWith(LOG)
-    await migrate(db, directoryWith({ '1.sql': `${up}\n${ONE}\n${down}\n${DOWN}` }))
+    await runAll(db, directoryWith({ '1.sql': `${up}\n${ONE}\n${down}\n${DOWN}` }))
     expect(await keysOf(db, 'log')).toEqual([1])
   })
 
@@ -440,33 +459,30 @@ describe('the files of other tools', () => {
     ['B2__all.sql', 'U1__a.sql'],
   ])('beside %s, %s does not run', async (up, down) => {
     const db = await databaseWith(LOG)
-    expect((await migrate(db, directoryWith({ [up]: ONE, [down]: DOWN }))).applied).toEqual([up])
+    expect((await runAll(db, directoryWith({ [up]: ONE, [down]: DOWN }))).applied).toEqual([up])
   })
 
   test('a baseline file does not run on a database that has migrations', async () => {
     const db = await databaseWith(LOG)
-    await migrate(db, directoryWith({ 'V1__a.sql': ONE }))
-    await expect(migrate(db, directoryWith({ 'B2__all.sql': ONE + TWO }))).rejects.toThrow(
+    await runAll(db, directoryWith({ 'V1__a.sql': ONE }))
+    await expect(runAll(db, directoryWith({ 'B2__all.sql': ONE + TWO }))).rejects.toThrow(
       'B2__all.sql can only be applied to an empty database',
     )
-    await migrate(db, directoryWith({ 'V1__a.sql': ONE, 'V2__b.sql': TWO }))
-    await migrate(db, directoryWith({ 'B2__all.sql': ONE + TWO, 'V3__c.sql': step(3) }))
+    await runAll(db, directoryWith({ 'V1__a.sql': ONE, 'V2__b.sql': TWO }))
+    await runAll(db, directoryWith({ 'B2__all.sql': ONE + TWO, 'V3__c.sql': step(3) }))
     expect(await keysOf(db, 'log')).toEqual([1, 2, 3])
   })
 
   test('directories of versions are ordered by their numbers', async () => {
     const db = await databaseWith(LOG)
-    await migrate(db, directoryWith({ '0.10/00__b.sql': TWO, '0.9/01__a.sql': ONE }))
+    await runAll(db, directoryWith({ '0.10/00__b.sql': TWO, '0.9/01__a.sql': ONE }))
     expect(await keysOf(db, 'log')).toEqual([1, 2])
   })
 
   test('a repeatable migration runs last, and again when it has changed', async () => {
     const db = await databaseWith(LOG)
     for (const n of [2, 2, 3, 2]) {
-      const { version } = await migrate(
-        db,
-        directoryWith({ 'R__a.sql': step(n), 'V1__b.sql': ONE }),
-      )
+      const { version } = await runAll(db, directoryWith({ 'R__a.sql': step(n), 'V1__b.sql': ONE }))
       expect(version).toBe(1)
     }
     expect(await keysOf(db, 'log')).toEqual([1, 2, 3, 2])
@@ -507,12 +523,12 @@ describe('the files of other tools', () => {
     ['U1__b.sql', TWO],
   ])('%s is refused by name before anything runs', async (name, text) => {
     const db = await databaseWith(LOG)
-    await expect(
-      migrate(db, directoryWith({ '1_a.sql': ONE, [name]: text })),
-    ).rejects.toMatchObject({
-      code: 'INVALID_MIGRATIONS',
-      message: expect.stringContaining(name),
-    })
+    await expect(runAll(db, directoryWith({ '1_a.sql': ONE, [name]: text }))).rejects.toMatchObject(
+      {
+        code: 'INVALID_MIGRATIONS',
+        message: expect.stringContaining(name),
+      },
+    )
     expect(await keysOf(db, 'log')).toEqual([])
   })
 })

@@ -124,7 +124,7 @@ describe.each([
     'with %j, a migration is not repeated if the other migrator commits it at the last moment',
     async (options) => {
       const db = await createDatabase()
-      await migrate(db, orm.migrationsDir(steps(1)))
+      await migrate(db, orm.migrationsDir(steps(1)), { baseline: 'none' })
       const batch = db.batch.bind(db)
       using _spy = vi.spyOn(db, 'batch').mockImplementationOnce(async (...args) => {
         await batch([...orm.record(step(2)), step(2).text])
@@ -139,7 +139,7 @@ describe.each([
 
   test('the table of the ORM also gets what `migrate` of 0.4.0 has applied', async () => {
     const db = await createDatabase()
-    await migrate(db, orm.migrationsDir(steps(1, 2)))
+    await migrate(db, orm.migrationsDir(steps(1, 2)), { baseline: 'none' })
     await db.execute(`drop table ${/from (\w+)/.exec(orm.selectHashes)![1]}`)
     await migrate(db, orm.migrationsDir(steps(1, 2, 3)))
     const hashes = steps(1, 2, 3).map(({ text }) => hashOf(text))
@@ -149,7 +149,7 @@ describe.each([
 
   test('a record that a trigger refuses fails the call, and does not count as applied', async () => {
     const db = await createDatabase()
-    await migrate(db, orm.migrationsDir(steps(1)))
+    await migrate(db, orm.migrationsDir(steps(1)), { baseline: 'none' })
     const table = /from (\w+)/.exec(orm.selectHashes)![1]
     await db.execute(
       `create trigger refuse before insert on ${table} begin select raise(abort, 'no'); end`,

@@ -22,6 +22,7 @@ const run = (...scripts) =>
     migrate(
       on.db,
       scripts.map((sql, i) => ({ name: String(i + 1), sql })),
+      { baseline: 'none' },
     ),
   )
 const prices = async () => (await on.rows('select price from T')).flat()

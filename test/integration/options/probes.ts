@@ -77,6 +77,7 @@ export async function createProbes(
   const path = join(directory, 'unused')
   const postgres = url.replace('http', 'postgres')
   const { position } = await db.execute('create table t (n); insert into t values (0)')
+  await main.migrate(db, [{ name: '0', sql: '' }], { baseline: 'none' })
   const file = Buffer.concat(await Array.fromAsync(db.export()))
   await client.createDatabase('feed')
   const fed = client.database('feed')

@@ -111,7 +111,7 @@ test('external content has triggers, is altered, and stays captured when its ind
 
   const migration = { name: '1', sql: 'delete from page_content' }
   const { tables } = await run(
-    dryRunMigrations(scene.client, [migration], { database: scene.db.name }),
+    dryRunMigrations(scene.client, [migration], { database: scene.db.name, baseline: 'none' }),
   )
   expect(tables).toContainEqual({ name: 'page_content', rowsBefore: 1, rowsAfter: 0 })
 })

@@ -33,7 +33,7 @@ const TOGETHER: [string, Run][] = [
 ]
 const MIGRATION: [string, Run] = [
   'a migration',
-  (all) => on.run(migrate(on.db, [{ name: '1', sql: all.join(';') }])),
+  (all) => on.run(migrate(on.db, [{ name: '1', sql: all.join(';') }], { baseline: 'none' })),
 ]
 const APART: [string, Run][] = [
   ['separate calls', (all) => inTurn(all, on.execute)],
@@ -181,11 +181,13 @@ describe('triggers', () => {
   test('may be created again or dropped by a later migration', async () => {
     const list = [rebuild().join(';'), 'create table unrelated (a)', trigger('noted')]
     const migrations = list.map((sql, i) => ({ name: String(i + 1), sql }))
-    await expect(on.run(migrate(on.db, migrations.slice(0, 2)))).rejects.toMatchObject({
+    await expect(
+      on.run(migrate(on.db, migrations.slice(0, 2), { baseline: 'none' })),
+    ).rejects.toMatchObject({
       code: 'STATEMENT_REFUSED',
       message: 'migration 1 failed: rebuilding table t would drop trigger noted',
     })
-    await on.run(migrate(on.db, migrations))
+    await on.run(migrate(on.db, migrations, { baseline: 'none' }))
     expect(await names('trigger')).toEqual(['noted'])
   })
 })
@@ -206,7 +208,7 @@ describe("quorumlite's own tables", () => {
   beforeEach(async () => {
     await on.execute(`${OUTBOX_SCHEMA} create table ${LEASE_DEFINITION}; ${SYNC_TABLES.join(';')};
       insert into quorumlite_outbox (source, kind, payload) values ('a', 'b', 'c')`)
-    await on.run(migrate(on.db, [{ name: '0', sql: 'select 1' }]))
+    await on.run(migrate(on.db, [{ name: '0', sql: 'select 1' }], { baseline: 'none' }))
   })
 
   test.each([...TOGETHER, APART[0]!])('are not dropped or renamed in %s', async (_, run) => {

@@ -86,7 +86,9 @@ describe('in real threads', () => {
     const db = await createDatabase()
     const abort = new AbortController()
     const { signal } = abort
-    const migration = codeOf(migrate(db, [{ name: '1', sql: ENDLESS }], { signal }))
+    const migration = codeOf(
+      migrate(db, [{ name: '1', sql: ENDLESS }], { signal, baseline: 'none' }),
+    )
     const { id } = await running(db)
     const behind = db.execute('insert into t values (1)', [], PATIENT)
     await find(db, { waitsFor: 'writer', blockedBy: id })

@@ -123,6 +123,7 @@ export {
 export { inSqliteOrder, numbersToBind, orderParameters } from './sql/order-parameters.ts'
 export type * from './sql/local-connection.ts'
 export type * from './sql/page-cache.ts'
+export { OWN_TABLES } from './sql/own-tables.ts'
 export { postgresHint } from './sql/postgres-hints.ts'
 export * from './sql/script-errors.ts'
 export * from './sql/slow-path.ts'

@@ -5,6 +5,7 @@ import type { Database, OperationOptions } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { LoadedMigration } from './load-migrations.ts'
 import { isDownFile, isFlywayFile, isUndoWord, wordsOf } from './migration-name.ts'
+import { passOverride } from './overrides.ts'
 import { hasUpMarker } from './up-section.ts'
 
 /**
@@ -73,10 +74,9 @@ function checkName(migration: LoadedMigration, counts: ReadonlyMap<string, numbe
     words.every(isUndoWord) ||
     /^(rollback|downgrade)$/.test(words.find((word) => word !== 'r')!) ||
     (isUndoWord(last) && (last !== 'down' || counts.get(titleOf(migration))! > 1))
-  if (!mayUndo || hasUpMarker(sql)) return
+  if (!mayUndo || hasUpMarker(sql) || migration.overrides.includes('run-all')) return
   const message = `cannot tell whether ${name} applies a migration or undoes one`
-  const hint =
-    "If the file undoes a migration, remove it or end its name with .down.sql. Otherwise, start it with the line '-- Up'."
+  const hint = `If the file undoes a migration, remove it or end its name with .down.sql. Otherwise, start it with the line '-- Up', or ${passOverride(migration, 'run-all')}.`
   throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
 }
 

@@ -1,8 +1,10 @@
 import type { Database, OperationOptions, StatementInput } from '@quorumlite/client'
 import { mayBeCommitted, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
 import { isDoubleQuotedString, QuorumliteError, shortenMessage } from '@quorumlite/wire'
+import { END_DROP_CHECK, mayDrop, notingDrops, START_DROP_CHECK } from './drop-check.ts'
 import { expandAlterColumn } from './expand-alter-column.ts'
 import { type MigrationScript, parseMigration, type ScriptPart } from './migration-script.ts'
+import { passOverride } from './overrides.ts'
 
 export interface Migration {
   /** The name of the migration, for example `001-create-accounts.sql`. */
@@ -18,6 +20,19 @@ export interface PendingMigration extends Migration {
    */
   readonly inserts: readonly StatementInput[]
   readonly doubleQuotedStrings?: boolean
+  /**
+   * A newer migration that is already applied. If set, the migration must not drop or rebuild an
+   * existing table or column.
+   */
+  readonly overtakenBy?: string | undefined
+}
+
+/** A statement of a batch, and what it does for its migration. */
+interface Step {
+  readonly migration: PendingMigration
+  readonly statement: StatementInput
+  readonly role: 'setup' | 'record' | 'script' | 'checkedScript' | 'dropCheck'
+  readonly part?: ScriptPart
 }
 
 const SQLITE_CONSTRAINT = 19
@@ -59,23 +74,27 @@ export async function applyMigration(
   { timeoutMs = MIGRATION_TIMEOUT_MS, signal }: OperationOptions = {},
 ): Promise<number> {
   const call = { timeoutMs, ...(signal && { signal }) }
-  const { name, sql, inserts } = pending[0]!
+  const first = pending[0]!
   let firstFailure: QuorumliteError | undefined
   // Each attempt runs twice as many migrations, so that the work of all attempts stays proportional
   // to that of the last one.
   for (let count = 1; ; count *= 2) {
     const group = pending.slice(0, count)
     const scripts = group.map((migration) => parseMigration(migration, group.length))
+    const steps = toSteps(createTable, group, scripts)
     try {
-      await runGroup(db, createTable, group, scripts, call)
+      await runSteps(db, steps, call)
     } catch (error) {
       if (!(error instanceof QuorumliteError) || 'outcome' in error.details) throw error
       const { statementIndex = -1, sqliteCode = 0 } = error.details
-      const isRecord = statementIndex >= 1 && statementIndex <= inserts.length
-      if ((sqliteCode & 0xff) === SQLITE_CONSTRAINT && isRecord) return 0
-      const failed = scripts[0]!.parts[statementIndex - 1 - inserts.length]
+      const step = steps[statementIndex]
+      if ((sqliteCode & 0xff) === SQLITE_CONSTRAINT) {
+        if (step?.role === 'record' && step.migration === first) return 0
+        if (step?.role === 'dropCheck') throw lateDrop(step.migration, error.message)
+      }
+      const failed = step?.migration === first ? step.part : undefined
       firstFailure ??= explained(
-        `migration ${name} failed${failed ? locate(sql, failed) : ''}`,
+        `migration ${first.name} failed${failed ? locate(first.sql, failed) : ''}`,
         error,
       )
       const failedCheck = statementIndex < 0 && REPAIRABLE.test(error.message)
@@ -112,7 +131,7 @@ export async function applyTogether(
     const [size] = await db.query('PRAGMA page_count', [], call)
     if (Number(size!['page_count']) > SMALL_DATABASE_PAGES) return 0
     const scripts = group.map((migration) => parseMigration(migration, group.length))
-    await runGroup(db, createTable, group, scripts, call)
+    await runSteps(db, toSteps(createTable, group, scripts), call)
     return group.length
   } catch (error) {
     if (!(error instanceof QuorumliteError) || mayBeCommitted(error)) throw error
@@ -120,20 +139,51 @@ export async function applyTogether(
   }
 }
 
-async function runGroup(
-  db: Database,
+function toSteps(
   createTable: string,
   group: readonly PendingMigration[],
   scripts: readonly MigrationScript[],
+): Step[] {
+  return group.flatMap((migration, i) => {
+    const step = (role: Step['role'], statement: StatementInput): Step => ({
+      migration,
+      role,
+      statement,
+    })
+    const { parts } = scripts[i]!
+    const isChecked = migration.overtakenBy !== undefined && parts.some(({ sql }) => mayDrop(sql))
+    return [
+      step('setup', i === 0 ? createTable : INITIAL_SETTINGS),
+      ...migration.inserts.map((insert) => step('record', insert)),
+      ...(isChecked ? [step('setup', START_DROP_CHECK)] : []),
+      ...parts.map((part) => ({ ...step(isChecked ? 'checkedScript' : 'script', part.sql), part })),
+      ...(isChecked ? [step('dropCheck', END_DROP_CHECK)] : []),
+    ]
+  })
+}
+
+async function runSteps(
+  db: Database,
+  steps: readonly Step[],
   call: OperationOptions,
 ): Promise<void> {
-  const statements = group.flatMap((migration, i) => [
-    i === 0 ? createTable : INITIAL_SETTINGS,
-    ...migration.inserts,
-    ...scripts[i]!.parts.map((part) => part.sql),
-  ])
+  // ALTER COLUMN is expanded first, so that the check sees the statements that really run.
+  const expanded = await expandAlterColumn(
+    db,
+    steps.map(({ statement }) => statement),
+    call,
+  )
+  const statements = expanded.map((it, i) =>
+    steps[i]!.role === 'checkedScript' && typeof it === 'string' ? notingDrops(it) : it,
+  )
   const options = { ...call, foreignKeysOff: true, migration: true }
-  await db.batch([...(await expandAlterColumn(db, statements, call)), LAST_STATEMENT], options)
+  await db.batch([...statements, LAST_STATEMENT], options)
+}
+
+function lateDrop(migration: PendingMigration, loss: string): QuorumliteError {
+  const message = `migration ${migration.name} would drop or rebuild ${loss}, but the newer migration ${migration.overtakenBy} is already applied`
+  const hint = `If no database has applied it, update it for the current schema and make it the newest migration. If it loses nothing that newer migrations added, ${passOverride(migration, 'allow-drop')}.`
+  return new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
 }
 
 async function vacuum(db: Database, { name }: Migration, options: OperationOptions): Promise<void> {

@@ -1,29 +1,33 @@
 // Finds text that a migration's own tool, or its author, reads differently than SQLite does.
 
 import { QuorumliteError, type SqlToken, tokenize } from '@quorumlite/wire'
-import type { StoredMigration } from './stored-migration.ts'
+import { isLiquibaseFile, parseChangeset } from './liquibase-file.ts'
+import type { LoadedMigration } from './load-migrations.ts'
 import { isFlywayFile } from './migration-name.ts'
+import { passOverride } from './overrides.ts'
 
-/** Directives that decide whether statements run, or change their text. */
+/** Directives that decide whether statements run, or change their text, after any tool's name. */
 const UNSUPPORTED =
-  /^--\s*(\+goose\s+envsub\s+on|atlas:(txtar|delimiter|import)|!\s*include|precondition-[\w-]+|ignoreLines:\w+|changeset\s+\S+:.*\b(context(Filter)?|dbms|labels|ignore|runAlways|runOnChange|failOnError)(?=:))\b/i
-/** Tools other than Flyway that replace `${name}`: MyBatis and Liquibase. */
-const HAS_PLACEHOLDERS = /^--\s*(\/\/\s*@UNDO|liquibase formatted sql)\b/im
+  /^--\s*(\+[\w.-]+\s+envsub\s+on|[\w.-]+:(txtar|delimiter|import)|!\s*include|include(All)?\s+(file|path)(?=:)|precondition-[\w-]+|ignoreLines:\w+)\b/i
+/** Like Flyway and Liquibase, MyBatis replaces `${name}`. */
+const MYBATIS_UNDO = /^--\s*\/\/\s*@UNDO\b/im
 const BREAKPOINT = '--> statement-breakpoint'
 
 /** @throws QuorumliteError INVALID_MIGRATIONS */
-export function checkText(migration: StoredMigration): void {
+export function checkText(migration: LoadedMigration): void {
   const { name, sql, flywayConfig = '' } = migration
   const condition = /^\s*shouldExecute\s*=(?!\s*true\s*$).*/im.exec(flywayConfig)?.[0].trim()
-  if (condition) {
+  const hasDirectives = !migration.overrides.includes('ignore-directives')
+  if (condition && hasDirectives) {
     const message = `${name}.conf has the setting '${condition}', which is not supported`
-    const hint = 'Remove the setting if the migration should run. Otherwise, remove the migration.'
+    const hint = `If the migration should not run, remove it. Otherwise, remove the setting, or ${passOverride(migration, 'ignore-directives')}.`
     throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
   }
   if (sql.includes('\0'))
     throw refusedAt(migration, sql.indexOf('\0'), 'it has a NUL character', 'Save it as UTF-8.')
   const hasPlaceholders =
-    (isFlywayFile(name.split('/').at(-1)!) || HAS_PLACEHOLDERS.test(sql)) &&
+    hasDirectives &&
+    (isFlywayFile(name.split('/').at(-1)!) || isLiquibaseFile(sql) || MYBATIS_UNDO.test(sql)) &&
     !/^\s*placeholderReplacement\s*=\s*false\s*$/im.test(flywayConfig)
   for (const token of tokenize(sql)) {
     if (token.kind === 'blank') checkComment(migration, token)
@@ -32,7 +36,7 @@ export function checkText(migration: StoredMigration): void {
 }
 
 export function refusedAt(
-  { name, sql }: StoredMigration,
+  { name, sql }: LoadedMigration,
   offset: number,
   reason: string,
   hint: string,
@@ -42,7 +46,7 @@ export function refusedAt(
   return new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
 }
 
-function checkComment(migration: StoredMigration, { text, start, unclosed }: SqlToken): void {
+function checkComment(migration: LoadedMigration, { text, start, unclosed }: SqlToken): void {
   const refuse = (reason: string, hint: string): never => {
     throw refusedAt(migration, start, reason, hint)
   }
@@ -63,17 +67,20 @@ function checkComment(migration: StoredMigration, { text, start, unclosed }: Sql
   }
   if (text.startsWith(BREAKPOINT) && /^\s*[a-z]/i.test(text.slice(BREAKPOINT.length)))
     refuse(`a statement follows '${BREAKPOINT}'`, 'Start the statement on a new line.')
-  const directive = UNSUPPORTED.exec(text)?.[0]
-  if (directive)
-    refuse(`the directive '${directive}' is not supported`, 'Rewrite the migration as plain SQL.')
+  const directive = UNSUPPORTED.exec(text)?.[0] ?? parseChangeset(text)?.condition
+  if (!directive || migration.overrides.includes('ignore-directives')) return
+  refuse(
+    `the directive '${directive}' is not supported`,
+    `Rewrite the migration as plain SQL. To run it as if its directives were comments, ${passOverride(migration, 'ignore-directives')}.`,
+  )
 }
 
-function checkPlaceholder(migration: StoredMigration, { text, start }: SqlToken): void {
+function checkPlaceholder(migration: LoadedMigration, { text, start }: SqlToken): void {
   // Outside quotes, the brace is the next token.
   const index = migration.sql.slice(start, start + text.length + 1).indexOf('${')
   if (index < 0) return
   const at = start + index
   const placeholder = /^[^}\n]*\}?/.exec(migration.sql.slice(at, at + 80))![0]
-  const hint = `Replace the placeholder with its value. If it is meant literally, put placeholderReplacement=false in ${migration.name}.conf, or write '$' || '{'.`
+  const hint = `Replace the placeholder with its value. If it is meant literally, write '$' || '{', put placeholderReplacement=false in ${migration.name}.conf, or ${passOverride(migration, 'ignore-directives')}.`
   throw refusedAt(migration, at, `the placeholder ${placeholder} has no value`, hint)
 }

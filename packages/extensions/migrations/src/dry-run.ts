@@ -45,8 +45,8 @@ export async function dryRunMigrations(
   source: MigrationSource,
   options: DryRunOptions = {},
 ): Promise<DryRunResult> {
-  const { database = client.name, ...own } = DRY_RUN.pick('dryRunMigrations()', options)
-  return applyToCopy(client, database, await loadMigrations(source), own)
+  const { database = client.name, overrides, ...own } = DRY_RUN.pick('dryRunMigrations()', options)
+  return applyToCopy(client, database, await loadMigrations(source, overrides), own)
 }
 
 export function isCopyOfDryRun(name: string): boolean {

@@ -16,3 +16,4 @@ export {
   type MigratedDatabase,
 } from './migrate-all.ts'
 export { migrate, type MigrateOptions, type MigrateResult } from './migrate.ts'
+export { isOverride, type MigrationOverrides, OVERRIDES, OVERRIDES_RULE } from './overrides.ts'

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Migration } from './apply-migration.ts'
 import { compareNumbers, isRepeatable, numberOf } from './migration-name.ts'
+import type { MigrationOverrides, Override } from './overrides.ts'
 import { readDirectory } from './read-directory.ts'
 import type { StoredMigration } from './stored-migration.ts'
 
@@ -25,16 +26,27 @@ export interface LoadedMigration extends StoredMigration {
    * migrations before it.
    */
   readonly isSummary: boolean
+  readonly overrides: readonly Override[]
 }
 
 /**
  * Returns the migrations in the order in which they run. @throws QuorumliteError INVALID_MIGRATIONS
  */
-export async function loadMigrations(source: MigrationSource): Promise<LoadedMigration[]> {
+export async function loadMigrations(
+  source: MigrationSource,
+  overrides: MigrationOverrides = {},
+): Promise<LoadedMigration[]> {
   const { migrations, isOrdered } = isList(source)
     ? { migrations: source.map(checkListed), isOrdered: false }
     : await readDirectory(source)
-  const loaded = migrations.map((migration) => toLoaded(migration, isOrdered))
+  const overridesOf = new Map(Object.entries(overrides))
+  const loaded = migrations.map((it) => toLoaded(it, isOrdered, overridesOf.get(it.name) ?? []))
+  for (const name of overridesOf.keys()) {
+    if (loaded.some((it) => it.name === name)) continue
+    const message = `migration ${name} has an override, but does not exist`
+    const hint = `Specify the full name of a migration, such as ${loaded[0]?.name}.`
+    throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
+  }
   if (!isOrdered) loaded.sort(compare)
   const listed = loaded.filter((it) => !it.isUnlisted)
   for (const [i, { name, number, hash }] of listed.entries()) {
@@ -60,7 +72,11 @@ function checkListed(migration: Migration): Migration {
   return { name: migration.name, sql: migration.sql }
 }
 
-function toLoaded(migration: StoredMigration, isOrdered: boolean): LoadedMigration {
+function toLoaded(
+  migration: StoredMigration,
+  isOrdered: boolean,
+  overrides: readonly Override[],
+): LoadedMigration {
   const { name, sql } = migration
   const number = numberOf(name)
   if (number.length === 0 && !isOrdered && !isRepeatable(name)) {
@@ -69,8 +85,17 @@ function toLoaded(migration: StoredMigration, isOrdered: boolean): LoadedMigrati
   // Line endings are normalized for the hash, because Git may check out the same file with other
   // ones.
   const hash = createHash('sha256').update(sql.replaceAll('\r\n', '\n')).digest('hex')
-  const isSummary = /(^|\/)B\d[\d._]*?__/.test(name) || /^--\s*atlas:checkpoint\b/m.test(sql)
-  return { ...migration, number, hash, isSummary }
+  const isSummary = /(^|\/)B\d[\d._]*?__/.test(name) || isAtlasCheckpoint(sql)
+  return { ...migration, number, hash, isSummary, overrides }
+}
+
+/** Atlas reads a file's directives only from its first comment lines, if an empty line follows them. */
+function isAtlasCheckpoint(sql: string): boolean {
+  if (!sql.includes('atlas:checkpoint')) return false
+  const lines = sql.split('\n')
+  const end = lines.findIndex((line) => !line.startsWith('--'))
+  const header = end < 0 ? lines : lines[end]!.trim() === '' ? lines.slice(0, end) : []
+  return header.some((line) => /^[ -~]*atlas:checkpoint\b/.test(line))
 }
 
 function compare(a: LoadedMigration, b: LoadedMigration): number {

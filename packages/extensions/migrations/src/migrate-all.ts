@@ -5,6 +5,7 @@ import { checkOptions, DATABASES_RULE, OptionError, QuorumliteError, rule } from
 import { applyToCopy, isCopyOfDryRun, type TableRows } from './dry-run.ts'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
 import { applyMissing, type MigrateResult, upTo } from './migrate.ts'
+import { type MigrationOverrides, OVERRIDES_RULE } from './overrides.ts'
 
 /**
  * Options for `migrateAll`. `timeoutMs` applies to each migration in each database, and defaults to
@@ -20,11 +21,10 @@ export interface MigrateAllOptions extends OperationOptions {
   readonly concurrency?: number
   /** Skips the remaining databases once this many have failed. Default: no limit. */
   readonly stopAfterFailures?: number
-  /**
-   * Same as the `baseline` option of `migrate`. If a database has no tables, the baseline is
-   * ignored and all migrations are applied.
-   */
+  /** Same as the `baseline` option of `migrate`. */
   readonly baseline?: string
+  /** Same as the `overrides` option of `migrate`. */
+  readonly overrides?: MigrationOverrides
   /** Same as the `migrationsTable` option of `migrate`. */
   readonly migrationsTable?: string
   /** Same as the `doubleQuotedStrings` option of `migrate`. */
@@ -80,6 +80,7 @@ const OPTIONS_RULE = rule.object<MigrateAllOptions>({
   concurrency: rule.integer(1, 256),
   stopAfterFailures: rule.integer(1),
   baseline: rule.text,
+  overrides: OVERRIDES_RULE,
   migrationsTable: rule.text,
   doubleQuotedStrings: rule.boolean,
   dryRun: rule.boolean,
@@ -132,7 +133,7 @@ export async function migrateAll(
     })
   }
   const { concurrency = CONCURRENCY, stopAfterFailures = Infinity } = options
-  const migrations = await loadMigrations(source)
+  const migrations = await loadMigrations(source, options.overrides)
   if (options.baseline !== undefined) upTo(options.baseline, migrations)
 
   const outcomes = new Map<string, MigratedDatabase | FailedDatabase>()
@@ -228,10 +229,9 @@ async function migrateOne(
   const call = { timeoutMs, ...(signal && { signal }) }
   const applied: string[] = []
   try {
-    const hasBaseline = baseline !== undefined && (await db.query(FIND_TABLE, [], call)).length > 0
     const options = {
       ...call,
-      ...(hasBaseline && { baseline }),
+      ...(baseline !== undefined && { baseline }),
       ...(migrationsTable && { migrationsTable }),
       ...(doubleQuotedStrings && { doubleQuotedStrings }),
       onApplied: (name: string) => void applied.push(name),
@@ -251,6 +251,3 @@ async function migrateOne(
 function mayBeOutage({ code, retryable }: QuorumliteError): boolean {
   return retryable || code === 'OUTCOME_UNKNOWN'
 }
-
-const FIND_TABLE =
-  "select 1 from sqlite_schema where type = 'table' and name not glob 'sqlite_*' and name <> 'quorumlite_lease' limit 1"

@@ -1,4 +1,4 @@
-import { type Database, type OperationOptions, sql } from '@quorumlite/client'
+import type { Database, OperationOptions } from '@quorumlite/client'
 import {
   CallRules,
   checkDatabase,
@@ -8,12 +8,21 @@ import {
 } from '@quorumlite/client/internal'
 import { type OptionRules, QuorumliteError, rule } from '@quorumlite/wire'
 import { withoutLeftovers } from './ambiguous-files.ts'
+import { applicationTablesSql, findApplicationTable, needsBaseline } from './application-tables.ts'
 import { applyMigration, applyTogether, type PendingMigration } from './apply-migration.ts'
+import { findLate } from './late-migrations.ts'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
 import { isRepeatable } from './migration-name.ts'
-import { CREATE_TABLE, findPending, readRecords, recordBaseline } from './migration-records.ts'
+import {
+  CREATE_TABLE,
+  findPending,
+  insertRecord,
+  readRecords,
+  recordBaseline,
+} from './migration-records.ts'
 import { DRIZZLE_TABLE, ormTableOf, readAppliedByOrm } from './orm-records.ts'
 import { readAppliedByOtherTool } from './other-tool-records.ts'
+import { type MigrationOverrides, OVERRIDES_RULE } from './overrides.ts'
 import { upSection } from './up-section.ts'
 
 /** Migrations begin to share commits after this many have succeeded in a row. */
@@ -24,12 +33,18 @@ export interface MigrateOptions extends OperationOptions {
   /** Called after each migration that this call commits. */
   readonly onApplied?: (name: string) => void
   /**
-   * The name of the last migration that has already been applied, for a database with no migration
-   * history yet. That migration and all earlier ones are recorded without being run. Use `none` if
-   * no migrations have been applied. By default, the baseline is read from another migration tool's
-   * history table, if there is one.
+   * The name of the last migration that has already been applied, for a database that has tables but
+   * no migration history yet. That migration and all earlier ones are recorded without being run. Use
+   * `none` if no migrations have been applied. By default, the baseline is read from another migration
+   * tool's history table, and such a database is refused if there is none. An empty database always
+   * gets all migrations.
    */
   readonly baseline?: string
+  /**
+   * Overrides refusals for single migrations, as in `{ '007-orders.sql': ['allow-drop'] }`. The hint of
+   * a refusal names the override that applies. Default: none.
+   */
+  readonly overrides?: MigrationOverrides
   /** The table in which Drizzle records its migrations. Default: `__drizzle_migrations`. */
   readonly migrationsTable?: string
   /**
@@ -43,6 +58,7 @@ export const MIGRATE_RULES: OptionRules<MigrateOptions> = {
   ...OPERATION_RULES,
   onApplied: rule.callback,
   baseline: rule.text,
+  overrides: OVERRIDES_RULE,
   migrationsTable: rule.text,
   doubleQuotedStrings: rule.boolean,
 }
@@ -66,8 +82,9 @@ export interface MigrateResult {
  * migration directory, the ORM's history table is also kept up to date.
  *
  * @throws QuorumliteError INVALID_MIGRATIONS if a migration name has no number, a file is
- * ambiguous, or an applied migration was modified; a failed statement's error, including the file
- * and line; any error that a write can throw
+ * ambiguous, an applied migration was modified, the database needs a baseline, or a late migration
+ * would drop a table or column; a failed statement's error, including the file and line; any error
+ * that a write can throw
  * @example
  * await migrate(db, new URL('./migrations', import.meta.url))
  * await migrate(db, [{ name: '001-jobs', sql: 'create table job (id integer primary key)' }])
@@ -78,24 +95,30 @@ export async function migrate(
   options: MigrateOptions = {},
 ): Promise<MigrateResult> {
   checkDatabase(db)
-  const own = MIGRATE.pick('migrate()', options)
-  return applyMissing(db, await loadMigrations(source), own)
+  const { overrides, ...own } = MIGRATE.pick('migrate()', options)
+  return applyMissing(db, await loadMigrations(source, overrides), own)
 }
 
 export async function applyMissing(
   db: Database,
   migrations: readonly LoadedMigration[],
-  {
+  all: Omit<MigrateOptions, 'overrides'>,
+): Promise<MigrateResult> {
+  const {
     onApplied,
     baseline,
     migrationsTable = DRIZZLE_TABLE,
     doubleQuotedStrings = false,
     ...given
-  }: MigrateOptions,
-): Promise<MigrateResult> {
+  } = all
   const options = { ...given, timeoutMs: given.timeoutMs ?? MIGRATION_TIMEOUT_MS }
   const applied: string[] = []
+  const findTable = (): Promise<string | undefined> =>
+    findApplicationTable(db, migrationsTable, options)
   let records = await readRecords(db, options)
+  const table = records.length === 0 ? await findTable() : undefined
+  // Another process may have created the table with its first migration just now.
+  if (table !== undefined) records = await readRecords(db, options)
   let pending = findPending(migrations, records)
   // A baseline says where a database begins. Only then does it overrule the table of an ORM.
   const hasBaseline = baseline !== undefined && records.length === 0
@@ -109,8 +132,9 @@ export async function applyMissing(
     const earlier =
       baseline === undefined
         ? await readAppliedByOtherTool(db, migrations, done, options)
-        : upTo(baseline, migrations)
-    if (earlier.length > 0) records = await recordBaseline(db, earlier, options)
+        : upTo(baseline, migrations).filter(() => table !== undefined)
+    if (!earlier && table !== undefined && pending[0]) throw needsBaseline(table, pending[0].name)
+    if (earlier?.length) records = await recordBaseline(db, earlier, options)
     pending = findPending(migrations, records)
   }
   pending = await withoutLeftovers(db, migrations, pending, done, options)
@@ -120,14 +144,19 @@ export async function applyMissing(
   if (orm && notInOrm.length > 0)
     await db.batch([orm.create, orm.insert(notInOrm, 'ignore')], options)
   const createTables = orm ? `${CREATE_TABLE}; ${orm.create}` : CREATE_TABLE
+  const mustBeEmpty = records.length === 0 && table === undefined
+  const tablesSql = mustBeEmpty ? applicationTablesSql(migrationsTable) : undefined
+  const atStart = { records: [...records], pending: [...pending], done }
+  let late = findLate(migrations, atStart, atStart)
   const toBatch = (migration: LoadedMigration, i: number): PendingMigration => {
-    const { name, hash } = migration
-    // The version is the primary key, so this fails if another process has applied any migration.
-    const insert = sql`insert into quorumlite_migrations (version, name, hash) values (${records.length + 1 + i}, ${name}, ${hash})`
+    const { name } = migration
+    const version = records.length + 1 + i
+    const insert = insertRecord(version, migration, version === 1 ? tablesSql : undefined)
     if (done.has(migration)) return { name, sql: '', inserts: [insert] }
     const ofOrm = orm?.insert([migration], hasBaseline ? 'ignore' : 'abort')
     const inserts = ofOrm ? [insert, ofOrm] : [insert]
-    return { name, sql: upSection(migration), inserts, doubleQuotedStrings }
+    const overtakenBy = migration.overrides.includes('allow-drop') ? undefined : late.get(migration)
+    return { name, sql: upSection(migration), inserts, doubleQuotedStrings, overtakenBy }
   }
   let batches = pending.map(toBatch)
   let successes = 0
@@ -151,9 +180,12 @@ export async function applyMissing(
     // Another process, or the ORM's own migrator, has been faster.
     const [first, before, wasDone] = [pending[0]!, records.length, done.has(pending[0]!)]
     records = await readRecords(db, options)
+    if (mustBeEmpty && records.length === 0 && (await findTable()) !== undefined)
+      return applyMissing(db, migrations, all)
     pending = findPending(migrations, records)
     done = await readDone()
     pending = await withoutLeftovers(db, migrations, pending, done, options)
+    late = findLate(migrations, { records, pending, done }, atStart)
     batches = pending.map(toBatch)
     if (records.length > before || done.has(first) !== wasDone) continue
     const hint =

@@ -1,5 +1,5 @@
 // The table of applied migrations. Its `version` counts them in the order in which they ran.
-import type { Database, OperationOptions } from '@quorumlite/client'
+import type { Database, OperationOptions, StatementInput } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { LoadedMigration } from './load-migrations.ts'
 import { compareNumbers, isConverted, isRepeatable, numberOf } from './migration-name.ts'
@@ -35,6 +35,22 @@ export async function readRecords(
     throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
   }
   return [...records]
+}
+
+/**
+ * Returns the statement that records a migration. It violates a constraint if another process has
+ * taken the version, or if the query `unless` has a row.
+ */
+export function insertRecord(
+  version: number,
+  { name, hash }: MigrationRecord,
+  unless?: string,
+): StatementInput {
+  const value = unless ? `iif(exists (${unless}), null, ?)` : '?'
+  return {
+    sql: `insert into quorumlite_migrations (version, name, hash) values (?, ${value}, ?)`,
+    params: [version, name, hash],
+  }
 }
 
 /**
@@ -78,8 +94,11 @@ export function findPending(
     latest.set(name, converted)
     others = others.filter((it) => it !== converted)
   }
-  const start = migrations.findLastIndex(
-    ({ name, isSummary }) => isSummary && (records[0]?.name ?? name) === name,
+  // A history that begins at a checkpoint has no earlier files, wherever the directive stands.
+  const start = migrations.findLastIndex(({ name, sql, isSummary }) =>
+    records[0]
+      ? records[0].name === name && (isSummary || /^--\s*atlas:checkpoint\b/m.test(sql))
+      : isSummary,
   )
   return migrations.filter(({ name, number, hash, isSummary }, i) => {
     if (i < start || (isSummary && i > 0 && i !== start)) return false

@@ -10,7 +10,7 @@ import { compareNumbers, numberOf } from './migration-name.ts'
 import { refused, unlisted } from './other-tool-records.ts'
 
 export const DRIZZLE_TABLE = '__drizzle_migrations'
-const PRISMA_TABLE = '_prisma_migrations'
+export const PRISMA_TABLE = '_prisma_migrations'
 
 export interface OrmTable {
   /** Creates the table if it does not exist. */

@@ -2,10 +2,12 @@
 // was loaded from such a tool's project can then continue with `migrate`.
 import type { Database, OperationOptions } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
+import { parseChangeset } from './liquibase-file.ts'
 import type { LoadedMigration } from './load-migrations.ts'
 import { compareNumbers, numberOf } from './migration-name.ts'
 
 interface ToolTable {
+  /** In lower case, as are the columns. */
   readonly table: string
   /** Columns that the table must have, which tell it from other tools' tables of the same name. */
   readonly columns: readonly string[]
@@ -18,9 +20,11 @@ interface ToolTable {
   readonly counts?: string
   readonly failed?: string
   readonly includesEarlier?: string
+  /** The SQL expression for a part of a migration, and the parts that an applied one must have. */
+  readonly parts?: { readonly sql: string; readonly of: (migration: LoadedMigration) => string[] }
 }
 
-const TOOL_TABLES: readonly ToolTable[] = [
+export const TOOL_TABLES: readonly ToolTable[] = [
   // The table of golang-migrate.
   {
     table: 'schema_migrations',
@@ -70,10 +74,32 @@ const TOOL_TABLES: readonly ToolTable[] = [
   { table: 'gorp_migrations', columns: ['id'], id: 'id' },
   // The table of the npm package `sqlite`.
   { table: 'migrations', columns: ['id', 'up', 'down'], id: 'id' },
+  // The table of Liquibase, which has a row for each changeset of a file.
+  {
+    table: 'databasechangelog',
+    columns: ['id', 'author', 'filename', 'exectype'],
+    id: 'filename',
+    counts: "filename <> 'liquibase-internal'",
+    parts: {
+      sql: "author || ':' || id",
+      of: ({ sql }) => sql.split('\n').flatMap((line) => parseChangeset(line)?.key ?? []),
+    },
+  },
+  // The table of MyBatis. An application may have a similar one, so the description must match too.
+  {
+    table: 'changelog',
+    columns: ['id', 'applied_at', 'description'],
+    id: 'id',
+    parts: {
+      sql: 'description',
+      of: ({ name }) => [name.replaceAll(/^\d+_?|\.sql$/g, '').replaceAll('_', ' ')],
+    },
+  },
 ]
 
 /**
- * The migrations that the table of another tool lists as applied. Empty if there is no such table.
+ * The migrations that the table of another tool lists as applied. Undefined if no table lists any.
+ * Empty if all files come after the version that the table stands at.
  *
  * @param known the migrations that the table of an ORM lists, which are returned as well
  * @throws QuorumliteError INVALID_MIGRATIONS if the table lists an incomplete or unknown migration
@@ -83,11 +109,11 @@ export async function readAppliedByOtherTool(
   migrations: readonly LoadedMigration[],
   known: ReadonlySet<LoadedMigration>,
   options: OperationOptions,
-): Promise<LoadedMigration[]> {
+): Promise<LoadedMigration[] | undefined> {
   const names = TOOL_TABLES.map(({ table }) => `'${table}'`).join()
   const present = await db.query<{ tbl: string; col: string }>(
-    `select t.name as tbl, c.name as col from sqlite_schema t, temp.pragma_table_info(t.name) c
-      where t.type = 'table' and t.name in (${names})`,
+    `select lower(t.name) as tbl, lower(c.name) as col from sqlite_schema t, temp.pragma_table_info(t.name) c
+      where t.type = 'table' and lower(t.name) in (${names})`,
     [],
     options,
   )
@@ -96,11 +122,13 @@ export async function readAppliedByOtherTool(
   )
   // An application that has switched tools has the tables of several, whose migrations are united.
   const applied = new Set(known)
+  let hasHistory = known.size > 0
   let unknown: QuorumliteError | undefined
   for (const tool of tools.filter((it) => it === tools.find(({ table }) => table === it.table))) {
     const { table, id, counts = 'true', failed = 'false', includesEarlier = 'false' } = tool
-    const rows = await db.query<{ id: string; failed: unknown; earlier: unknown }>(
-      `select cast(${id} as text) as id, ${failed} as failed, ${includesEarlier} as earlier from ${table} where ${counts}`,
+    const rows = await db.query<{ id: string; failed: unknown; earlier: unknown; part: string }>(
+      `select cast(${id} as text) as id, ${failed} as failed, ${includesEarlier} as earlier,
+        ${tool.parts?.sql ?? 'null'} as part from ${table} where ${counts}`,
       [],
       options,
     )
@@ -108,25 +136,34 @@ export async function readAppliedByOtherTool(
     let missing: string | undefined
     for (const row of rows) {
       if (row.failed) throw refused(`${table} shows that migration ${row.id} was not completed`)
-      const found = migrations.filter((it) => isListed(it, row.id, Boolean(row.earlier)))
-      for (const it of found) listed.add(it)
+      const exact = migrations.filter((it) => isListed(it, row.id, false))
       // If the listed migration itself is not among the files, files with lower numbers may belong
       // to another series, and do not count as a match.
-      const exact = found.filter((it) => isListed(it, row.id, false))
+      const found =
+        row.earlier && exact.length > 0
+          ? migrations.slice(0, migrations.indexOf(exact.at(-1)!) + 1)
+          : migrations.filter((it) => isListed(it, row.id, Boolean(row.earlier)))
+      for (const it of found) listed.add(it)
       const [one, another] = exact.filter((it) => !it.isSummary)
       if (another) {
         throw refused(
           `${table} lists migration ${row.id}, which could be ${one!.name} or ${another.name}`,
         )
       }
+      const isRecorded = (part: string): boolean =>
+        rows.some((it) => it.part === part && it.id === row.id)
+      const absent = one && tool.parts?.of(one).find((part) => !isRecorded(part))
+      if (absent !== undefined)
+        throw refused(`${table} lists migration ${row.id}, but not '${absent}' of ${one!.name}`)
       if (exact.length === 0 && (found.length > 0 || !row.earlier)) missing ??= row.id
     }
+    hasHistory ||= rows.length > 0 && missing === undefined
     if (missing === undefined) for (const migration of listed) applied.add(migration)
     else if (listed.size > 0) throw unlisted(table, missing)
     else unknown ??= unlisted(table, missing)
   }
   if (unknown && applied.size === 0) throw unknown
-  return migrations.filter((migration) => applied.has(migration))
+  return hasHistory ? migrations.filter((migration) => applied.has(migration)) : undefined
 }
 
 function isListed(
@@ -134,7 +171,7 @@ function isListed(
   id: string,
   includesEarlier: boolean,
 ): boolean {
-  if (/[a-z]/i.test(id)) return id === name || id === file
+  if (/[a-z]/i.test(id)) return id === name || id === file || id.endsWith(`/${name}`)
   const listed = numberOf(id)
   if (number.length === 0 || listed.length === 0) return false
   // Only Flyway has numbers of several groups. For other tools, `003_2_columns` has the number 3.

@@ -18,8 +18,8 @@ export interface MigrationDirectory {
   /** The migrations. The name of each is its path in the directory, with slashes. */
   readonly migrations: readonly StoredMigration[]
   /**
-   * True if the migrations are in the order of their ORM, which applies whatever their numbers are:
-   * that of Drizzle's journal, or the alphabetical one of Prisma.
+   * True if the migrations are in the order of their tool, which applies whatever their numbers are:
+   * that of Drizzle's journal, or the alphabetical one of Prisma and Atlas.
    */
   readonly isOrdered: boolean
 }
@@ -42,6 +42,8 @@ export async function readDirectory(source: string | URL): Promise<MigrationDire
     const files = ofOrm ?? withoutUndoFiles(await findFiles(directory, ''))
     if (!ofOrm && files.length === 0)
       throw new QuorumliteError('INVALID_MIGRATIONS', `${path} contains no .sql files`)
+    const isAtlas = !ofOrm && (await isAtlasDirectory(directory, files))
+    if (isAtlas) files.sort((a, b) => Buffer.compare(Buffer.from(a.file), Buffer.from(b.file)))
     const utf8 = new TextDecoder('utf-8', { fatal: true })
     const migrations: StoredMigration[] = []
     for (const { file, ...rest } of files) {
@@ -50,7 +52,7 @@ export async function readDirectory(source: string | URL): Promise<MigrationDire
       const checksum = createHash('sha256').update(bytes).digest('hex')
       migrations.push({ ...rest, file, sql: utf8.decode(bytes), checksum })
     }
-    return { migrations, isOrdered: ofOrm !== undefined }
+    return { migrations, isOrdered: isAtlas || ofOrm !== undefined }
   } catch (cause) {
     if (cause instanceof QuorumliteError) throw cause
     const message = `${path} cannot be read: ${(cause as Error).message}`
@@ -114,6 +116,15 @@ async function findFiles(directory: string, subdirectory: string): Promise<Migra
     throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
   }
   return files
+}
+
+/** Atlas also keeps its `atlas.sum` in the directories of other tools, which have their own order. */
+async function isAtlasDirectory(
+  directory: string,
+  files: readonly MigrationFile[],
+): Promise<boolean> {
+  const isPlain = files.every(({ file }) => /^\d[^/]*(?<!\.up)\.sql$/.test(file))
+  return isPlain && (await readdir(directory)).includes('atlas.sum')
 }
 
 function isFlywayName(name: string): boolean {

@@ -3,16 +3,17 @@
 export interface SectionMarker {
   readonly direction: 'up' | 'down'
   /**
-   * - `tool`: the directive of one migration tool, such as `-- +goose Down`.
+   * - `tool`: a directive with any tool's name, such as `-- +goose Down` or `-- migrate:down`.
+   * - `pair`: one of two comments that differ only in their direction, such as `-- rambler down`.
    * - `plain`: the word "up" or "down" alone, as in `-- Down`, `-- !Downs` or `-- Down Migration`.
    * - `heading`: another word for the direction alone, such as `-- Rollback`.
    * - `label`: such a word before a description, such as `-- DOWN: remove the column`.
    * - `prose`: a sentence that begins with such a word, such as `-- To undo this, run`.
    */
-  readonly form: 'tool' | 'plain' | 'heading' | 'label' | 'prose'
+  readonly form: 'tool' | 'pair' | 'plain' | 'heading' | 'label' | 'prose'
 }
 
-const TOOL_DIRECTIVE = /^--\s*(?:\+(?:goose|migrate)\s+|migrate:)(up|down)(?!\S)/i
+const TOOL_DIRECTIVE = /^--\s*(?:\+\p{L}[\p{L}\d_.-]*\s+|\p{L}[\p{L}\d_.-]*:)(up|down)(?!\S)/iu
 /** The directives of tern and MyBatis, whose files need no up marker. */
 const LONE_DOWN = /^(---- create above \/ drop below ----|--\s*\/\/\s*@UNDO\b)/
 
@@ -23,24 +24,60 @@ const DOWN_WORD =
 /** Words that can accompany the direction in a marker without changing its meaning. */
 const FILLER = new Set(
   `a and begin below case change changes code commands database db emergency everything following for
-  goose here how if in instructions manual micrate mig migrate migration migrations name needed of only
+  here how if in instructions manual migrate migration migrations name needed of only
   optional part plan procedure run schema script section sql start statements step steps the this to
   use v`.split(/\s+/),
 )
 /** The direction is at the start of a marker, so the rest of a long comment is not read. */
 const CHARACTERS_MAX = 400
 
-export function parseMarker(comment: string): SectionMarker | undefined {
+/** A comment with one name, such as `db-tool`, before its last word. */
+const ONE_NAME = /^[^\p{L}\d]*[\p{L}\d][^\s]*(?:\s+\p{L}+)?[^\p{L}\d]*$/u
+/** Options after a direction, such as `transaction:false` or `(no transaction)`. */
+const OPTIONS = /(?: +[\w-]+[:=]\S+)+ *$| *\([^()]*\) *$/
+
+/** Returns the marker that each comment of a file is, if any. */
+export function parseMarkers(comments: readonly string[]): (SectionMarker | undefined)[] {
+  const splits = comments.map(splitAtDirection)
+  const present = new Set(splits.map((it) => it && `${it.direction} ${it.others}`))
+  return comments.map((comment, i) => {
+    const marker = parseMarker(comment)
+    if (!splits[i] || marker?.form === 'tool' || marker?.form === 'plain') return marker
+    const { direction, others, isLast } = splits[i]
+    const isPaired = present.has(`up ${others}`) && present.has(`down ${others}`)
+    if (isPaired && isLast) return { direction, form: 'pair' }
+    // The comment may just as well be a remark, such as "scale down".
+    const mayBeDown = direction === 'down' && (isPaired || (isLast && ONE_NAME.test(comment)))
+    return mayBeDown && marker?.direction !== 'down' ? { direction, form: 'prose' } : marker
+  })
+}
+
+/** Whether a marker is the directive of a tool that also demands an up marker. */
+export function needsUpMarker(comment: string): boolean {
+  return TOOL_DIRECTIVE.test(comment)
+}
+
+/** Finds the last direction in a comment in which other words precede it. */
+function splitAtDirection(
+  comment: string,
+): { direction: SectionMarker['direction']; others: string; isLast: boolean } | undefined {
+  if (comment.length > CHARACTERS_MAX) return undefined
+  const text = toLowerWords(comment.trim()).replace(OPTIONS, (options) =>
+    directionOf(options.split(/[:=]/).at(-1)) ? options : '',
+  )
+  const words = text.match(/[\p{L}\d]+/gu) ?? []
+  const index = words.findLastIndex((word) => directionOf(word))
+  if (index < 1) return undefined
+  const others = words.toSpliced(index, 1).join(' ')
+  return { direction: directionOf(words[index])!, others, isLast: index === words.length - 1 }
+}
+
+function parseMarker(comment: string): SectionMarker | undefined {
   const directive = TOOL_DIRECTIVE.exec(comment)?.[1]?.toLowerCase()
   if (directive) return { direction: directive === 'up' ? 'up' : 'down', form: 'tool' }
   if (LONE_DOWN.test(comment)) return { direction: 'down', form: 'tool' }
 
-  const text = comment
-    .replace(/^[^\p{L}\d]+/u, '')
-    .slice(0, CHARACTERS_MAX)
-    .replaceAll(/(\p{Ll})(\p{Lu})/gu, '$1 $2')
-    .toLowerCase()
-    .replaceAll(/\b(roll|back|tear)(?:ing)?[ _-](back|out|down)\b/g, '$1$2')
+  const text = toLowerWords(comment.replace(/^[^\p{L}\d]+/u, '').slice(0, CHARACTERS_MAX))
   const words = significantWords(text)
   const direction = directionOf(words[0])
   if (!direction) {
@@ -57,6 +94,13 @@ export function parseMarker(comment: string): SectionMarker | undefined {
   if (isHeading(label)) return { direction, form: 'label' }
   // These words also begin ordinary comments, such as "backward compatibility" and "reverse index".
   return /^(backward|reverse)/.test(words[0]!) ? undefined : { direction, form: 'prose' }
+}
+
+function toLowerWords(text: string): string {
+  return text
+    .replaceAll(/([\p{Ll}\d])(\p{Lu})/gu, '$1 $2')
+    .toLowerCase()
+    .replaceAll(/\b(roll|back|tear)(?:ing)?[ _-](back|out|down)\b/g, '$1$2')
 }
 
 function significantWords(text: string): string[] {

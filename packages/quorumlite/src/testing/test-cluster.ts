@@ -112,7 +112,7 @@ const OPTIONS_RULE = rule.object<TestClusterOptions>({
  */
 export async function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   checkOptions(options, OPTIONS_RULE)
-  const { nodes = 3, migrations, ...machineOptions } = options
+  const { nodes = 3, migrations, migrationOverrides: overrides = {}, ...machineOptions } = options
   const network = createMemoryNetwork(nodes)
   const { addresses, secret, clock, links } = network
   const machines = addresses.map((_, index) => new MemoryMachine(index, network, machineOptions))
@@ -120,7 +120,7 @@ export async function createTestCluster(options: TestClusterOptions = {}): Promi
     const services = await Promise.all(machines.map((machine) => machine.start()))
     const transport = links.createTransport('client', { listen: false })
     const db = await connect({ ...options.client, addresses, secret, transport, clock })
-    if (migrations !== undefined) await migrate(db, migrations)
+    if (migrations !== undefined) await migrate(db, migrations, { overrides })
     // Waiting for every node makes local and stale reads see the schema from the start.
     const { position } = await db.query('select 1')
     await Promise.all(services.map((service) => service.db.local.waitFor(position)))

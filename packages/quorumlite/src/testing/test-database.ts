@@ -1,5 +1,10 @@
 import type { Client } from '@quorumlite/client'
-import { migrate, type MigrationSource } from '@quorumlite/migrations'
+import {
+  migrate,
+  type MigrationOverrides,
+  type MigrationSource,
+  OVERRIDES_RULE,
+} from '@quorumlite/migrations'
 import { checkOptions, type OptionRules, rule } from '@quorumlite/wire'
 import { OPEN_RULES } from '../open-checked.ts'
 import type { EmbeddedDatabase } from '../open-types.ts'
@@ -12,6 +17,8 @@ export interface TestDatabaseOptions extends MemoryMachineOptions {
    * `migrate`.
    */
   readonly migrations?: MigrationSource
+  /** Same as the `overrides` option of `migrate`. */
+  readonly migrationOverrides?: MigrationOverrides
 }
 
 export const TEST_DATABASE_RULES: OptionRules<TestDatabaseOptions> = {
@@ -21,6 +28,7 @@ export const TEST_DATABASE_RULES: OptionRules<TestDatabaseOptions> = {
   timing: OPEN_RULES.timing,
   onEvent: OPEN_RULES.onEvent,
   logger: OPEN_RULES.logger,
+  migrationOverrides: OVERRIDES_RULE,
   migrations: rule.where(
     'a directory or an array',
     (it) => typeof it === 'string' || 'href' in Object(it) || Array.isArray(it),
@@ -55,13 +63,13 @@ export interface TestDatabase extends EmbeddedDatabase, AsyncDisposable {
  */
 export async function createTestDatabase(options: TestDatabaseOptions = {}): Promise<TestDatabase> {
   checkOptions(options, rule.object(TEST_DATABASE_RULES))
-  const { migrations, ...machineOptions } = options
+  const { migrations, migrationOverrides: overrides = {}, ...machineOptions } = options
   const network = createMemoryNetwork(1)
   const machine = new MemoryMachine(0, network, machineOptions)
   const close = (): Promise<void> => closeMachines([machine], network)
   try {
     const { db, client } = await machine.start()
-    if (migrations !== undefined) await migrate(db, migrations)
+    if (migrations !== undefined) await migrate(db, migrations, { overrides })
     return Object.assign(db, { client, close, [Symbol.asyncDispose]: close })
   } catch (error) {
     await close()

@@ -4,12 +4,15 @@ import { MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
 import {
   CONCURRENCY,
   dryRunMigrations,
+  isOverride,
   migrate,
   migrateAll,
   type MigrateAllOptions,
   type MigrateAllProgress,
   type MigrateAllResult,
   type MigrateOptions,
+  type MigrationOverrides,
+  OVERRIDES,
   type TableRows,
 } from '@quorumlite/migrations'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -35,7 +38,12 @@ To resume after a failure or interruption, rerun the same command.`)
     )
     .option(
       '--baseline <NAME>',
-      'if there is no migration history, mark the files up to and including NAME as applied without running them',
+      "for a database with tables but no migration history, mark the files up to and including NAME as applied without running them, or run all with 'none'",
+    )
+    .option(
+      '--override <NAME=OVERRIDE>',
+      `override a refusal for the migration NAME with one of ${OVERRIDES.join(', ')}; repeatable`,
+      addOverride,
     )
     .option(
       '--migrations-table <NAME>',
@@ -85,6 +93,7 @@ To resume after a failure or interruption, rerun the same command.`)
         timeoutMs: flags.timeout ?? MIGRATION_TIMEOUT_MS,
         signal: io.signal,
         ...(baseline !== undefined && { baseline }),
+        ...(flags.override && { overrides: flags.override }),
         ...(migrationsTable && { migrationsTable }),
         ...(flags.doubleQuotedStrings && { doubleQuotedStrings: true }),
       }
@@ -112,6 +121,14 @@ To resume after a failure or interruption, rerun the same command.`)
       else printReport(result, dryRun, io)
       if (result.failed.length > 0) setExitCode(1)
     })
+}
+
+function addOverride(text: string, earlier: MigrationOverrides = {}): MigrationOverrides {
+  const [, name = '', override] = /^(.+)=([^=]*)$/s.exec(text) ?? []
+  if (!isOverride(override))
+    throw usage(`It must be a migration name, followed by = and one of ${OVERRIDES.join(', ')}.`)
+  const others = Object.hasOwn(earlier, name) ? earlier[name]! : []
+  return { ...earlier, [name]: [...others, override] }
 }
 
 async function migrateOne(

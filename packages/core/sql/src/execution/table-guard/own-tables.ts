@@ -1,23 +1,7 @@
 import type { Connection } from '@quorumlite/sqlite'
-import { foldName, LEASE_TABLE, QuorumliteError } from '@quorumlite/wire'
+import { foldName, OWN_TABLES, QuorumliteError } from '@quorumlite/wire'
 import { columnsOf, countRows, hasTable } from './schema-queries.ts'
 
-/**
- * The tables that quorumlite's features keep in an application's database, and what each one holds.
- * An application may have its own table with a `sync_` name, so those must also have `columns`.
- */
-const OWN_TABLES: ReadonlyMap<string, { holds: string; columns?: readonly string[] }> = new Map([
-  [LEASE_TABLE, { holds: 'the leases and fencing tokens of runExclusively()' }],
-  ['quorumlite_migrations', { holds: 'the migration history' }],
-  ['quorumlite_outbox', { holds: 'undelivered outbox messages' }],
-  ['quorumlite_inbox', { holds: 'the IDs of delivered outbox messages' }],
-  ['sync_database', { holds: 'offline sync state', columns: ['number', 'tenant', 'id'] }],
-  ['sync_device', { holds: 'offline sync state', columns: ['user', 'device', 'last', 'failures'] }],
-  [
-    'sync_rejected',
-    { holds: 'offline sync state', columns: ['user', 'device', 'number', 'first'] },
-  ],
-])
 const HINT =
   "Exclude the table from your schema tool, for example with drizzle-kit's `tablesFilter`. To drop or change it on purpose, run PRAGMA writable_schema = ON first, in the same script or transaction."
 

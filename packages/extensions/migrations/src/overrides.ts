@@ -1,0 +1,29 @@
+// An applied migration cannot be edited, yet it must still run on new databases. So the caller can
+// override each refusal for one migration: docs/reference/migrations.md#overriding-a-refusal
+
+import { type OptionRule, rule } from '@quorumlite/wire'
+
+export const OVERRIDES = ['allow-drop', 'ignore-directives', 'run-all', 'skip-ambiguous'] as const
+
+export type Override = (typeof OVERRIDES)[number]
+
+/** Maps the name of a migration to the overrides that apply to it. */
+export type MigrationOverrides = Readonly<Record<string, readonly Override[]>>
+
+export const OVERRIDES_RULE: OptionRule = rule.where(
+  `an object that maps migration names to arrays of ${OVERRIDES.join(', ')}`,
+  (value) =>
+    rule.anyObject.accepts(value) &&
+    Object.values(value as object).every((list) => Array.isArray(list) && list.every(isOverride)),
+)
+
+export function isOverride(value: unknown): value is Override {
+  return OVERRIDES.includes(value as Override)
+}
+
+/** The end of a hint: the option and the flag that apply an override to a migration. */
+export function passOverride({ name }: { readonly name: string }, override: Override): string {
+  const value = `${name}=${override}`
+  const argument = /^[\w./=-]+$/.test(value) ? value : `'${value.replaceAll("'", "'\\''")}'`
+  return `set \`overrides: { ${JSON.stringify(name)}: ["${override}"] }\` (--override ${argument})`
+}
