@@ -209,7 +209,7 @@ describe.each([
         if (hasFeed) await enableChanges(remote)
         const insert = async (db: Database, number: number) => {
           await pause(random.below(100))
-          if (number % 5 === 4) return void (await addJob(db))
+          if (number % 5 === 4) return addJob(db)
           const tx = await db.begin(number % 10 === 3 ? { long: true } : CONCURRENT)
           for (let i = random.below(4); i >= 0; i--) {
             const id = await addJob(tx, `Job ${number}.${i}`)
@@ -217,7 +217,7 @@ describe.each([
             await tx.execute('update job set n = ? where id = ?', [number, id])
           }
           await tx.execute("insert into job (n) select value from json_each('[1, 2]')")
-          await tx.commit()
+          return tx.commit()
         }
         const clients = [choose(context), choose(context), embedded[1]]
         await Promise.all(Array.from({ length: 40 }, (_, i) => insert(random.pick(clients), i)))
