@@ -286,50 +286,47 @@ describe.each([
 })
 
 test('a conflict of keys costs the other transactions of a grant nothing', () =>
-  run(async ({ embedded: [db], remote }) => {
-    const [before, slow, after] = await Promise.all([1, 2, 3].map(() => db.begin(CONCURRENT)))
-    await addJob(before!, 'before')
-    await slow!.execute(PAY, [80])
-    await addJob(after!, 'after')
+  run(async ({ embedded: [db], remote, pause }) => {
+    const [before, slow] = [await db.begin(CONCURRENT), await db.begin(CONCURRENT)]
+    await addJob(before)
+    await slow.execute(PAY, [80])
     await remote.execute(PAY, [1])
-    const balances = () => db.transaction((tx) => valuesOf(tx, 'select balance from ledger'))
-    const outcomes = await Promise.allSettled([
-      balances(),
-      before!.commit(),
-      slow!.commit(),
-      after!.commit(),
-      Promise.resolve().then(balances),
-    ])
-    expect(outcomes.map((it) => ('reason' in it ? it.reason.code : it.value))).toEqual([
-      [100, 99],
-      undefined,
-      'TRANSACTION_CONFLICT',
-      undefined,
-      [100, 99],
-    ])
-    expect(await valuesOf(remote, 'select tag from job order by id')).toEqual(['before', 'after'])
+    // The result is the same with both transactions and with neither, but not with only one.
+    const sql = 'select (select count(*) from ledger) - (select count(*) from job)'
+    const read = () => db.transaction((tx) => valuesOf(tx, sql))
+    const holder = await remote.begin()
+    const ends = Promise.allSettled([read(), before.commit(), slow.commit(), pause(10).then(read)])
+    await pause(20)
+    await holder.rollback()
+    const outcomes = (await ends).map((it) => ('reason' in it ? it.reason.code : it.value))
+    expect(outcomes).toEqual([[2], undefined, 'TRANSACTION_CONFLICT', [1]])
   }))
 
 test('a transaction that is left out is never reported as committed', () =>
-  run(async ({ embedded: [db], remote, pause }) => {
-    // One of these delays ends the wait between the commit and the report of its conflict.
-    for (let delayMs = 0; delayMs < 12; delayMs += 0.5) {
-      await remote.execute(SCHEMA)
-      const controller = new AbortController()
-      const slow = await db.begin({ ...CONCURRENT, signal: controller.signal })
-      const other = await db.begin(CONCURRENT)
-      await slow.execute(PAY, [80])
-      await addJob(other)
-      await remote.execute(PAY, [1])
-      const ends = [slow.commit().catch((error) => error), other.commit()]
-      await pause(delayMs)
-      controller.abort()
-      const [error] = await Promise.all(ends)
-      expect(error.outcome ?? error.code).toMatch(
-        /^(not-executed|TRANSACTION_(CONFLICT|LOST)|ABORTED)$/,
-      )
-      expect(
-        await valuesOf(remote, 'select balance from ledger union all select n from job'),
-      ).toEqual([100, 99, 0])
-    }
+  run(async ({ cluster, remote, pause }) => {
+    const controller = new AbortController()
+    // The first caller stops waiting while the second transaction is replayed in their grant.
+    await using client = await cluster.connectingEmbedded(
+      (cluster.leader()! + 1) % 3,
+      { outcomeGraceMs: 0 },
+      (writer) => ({
+        run(statement, clock) {
+          if (statement.sql.includes('job')) controller.abort()
+          return writer.run(statement, clock)
+        },
+      }),
+    )
+    const db = client.database(remote.name)
+    await db.query('select 1').then(() => pause(100))
+    const slow = await db.begin({ ...CONCURRENT, signal: controller.signal })
+    const other = await db.begin(CONCURRENT)
+    await slow.execute(PAY, [80])
+    await addJob(other)
+    await remote.execute(PAY, [1])
+    const [error] = await Promise.all([slow.commit().catch((it) => it), other.commit()])
+    // The other caller may already have let the cluster delete the outcome.
+    const answer = await error.ask().catch((it) => it)
+    expect(answer.kind ?? answer.code).toMatch(/^(not-executed|NUMBER_TOO_OLD)$/)
+    const rows = await valuesOf(remote, 'select balance from ledger union all select n from job')
+    expect(rows).toEqual([100, 99, 0])
   }))
