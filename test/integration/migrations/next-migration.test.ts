@@ -10,7 +10,7 @@ import { LEASE_DEFINITION, type QuorumliteError } from '@quorumlite/wire'
 import * as fc from 'fast-check'
 import { type MigrateOptions, migrate, migrateAll } from 'quorumlite'
 import { dryRunMigrations } from 'quorumlite/admin'
-import { OUTBOX_SCHEMA } from 'quorumlite/changes'
+import { enableChanges, OUTBOX_SCHEMA } from 'quorumlite/changes'
 import { createTestDatabase } from 'quorumlite/testing'
 import { afterAll, describe, expect, test, vi } from 'vitest'
 import { scaled } from '../../support/scale.mjs'
@@ -209,9 +209,20 @@ describe('a late migration', () => {
     const db = await databaseWith()
     const deployed = { 1: `${USERS}; create virtual table words using fts5(a)`, 3: PHONE }
     await migrate(db, list(deployed))
+    await enableChanges(db)
     await expect(migrate(db, list({ ...deployed, 2: sql }))).rejects.toMatchObject(
       refusal(`migration 2 would drop or rebuild ${loss}, but the newer migration 3`),
     )
+  })
+
+  test('may rename a table that has a change feed, a trigger and a view', async () => {
+    const db = await databaseWith()
+    const others = `create view names as select name from users;
+      create trigger noted after insert on users begin select 1; end`
+    await migrate(db, list({ 1: `${USERS}; ${others}`, 3: PHONE }))
+    await enableChanges(db)
+    await migrate(db, list({ 2: 'alter table users rename to people; drop trigger noted' }))
+    expect(await rowsOf(db, 'select * from people, names')).toEqual([[1, 'a', '555', 'a']])
   })
 
   test('does not count repeatable migrations, or a baseline file that was passed over', async () => {

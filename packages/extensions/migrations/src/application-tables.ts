@@ -35,8 +35,8 @@ export async function findApplicationTable(
   return (await db.query<{ name: string }>(select, [], options))[0]?.name
 }
 
-export function needsBaseline(table: string, first: string): QuorumliteError {
+export function needsBaseline(table: string): QuorumliteError {
   const message = `the database has tables, such as ${table}, but no known migration history: set a baseline to say which migrations it already has`
-  const hint = `Set \`baseline\` (--baseline) to the name of the last migration that the database already has, such as ${first}. To run all migrations on the existing tables, set it to \`none\`.`
+  const hint = `Set \`baseline\` (--baseline) to the full name of the last migration that the database already has. To run all migrations on the existing tables, set it to \`none\`.`
   return new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
 }

@@ -7,6 +7,8 @@ import { firstWord } from '@quorumlite/wire'
 
 const NOTES = 'quorumlite_former_tables'
 
+/** Leaves out the tables that SQLite and the node can create and drop during any statement. */
+const IS_TABLE = "s.type = 'table' and s.name not like 'sqlite\\_%' escape '\\'"
 /** The columns of the `sqlite_schema` row `s`. Those of a virtual table cannot change. */
 const COLUMNS = `iif(s.rootpage = 0, '[]',
   (select json_group_array(c.name order by c.cid) from temp.pragma_table_xinfo(s.name, 'main') c))`
@@ -18,7 +20,7 @@ const COLUMNS = `iif(s.rootpage = 0, '[]',
 export const START_DROP_CHECK: string = `create table temp.${NOTES} (
     id integer primary key, name, sql, former_columns, columns, loss) without rowid;
   insert into temp.${NOTES} select s.rowid, s.name, s.sql, ${COLUMNS}, ${COLUMNS}, null
-    from main.sqlite_schema s where s.type = 'table' and s.name not like 'sqlite\\_%' escape '\\'`
+    from main.sqlite_schema s where ${IS_TABLE}`
 
 /**
  * Notes what the last statement has dropped. It cannot wait until the end, because the next table
@@ -30,7 +32,7 @@ const NOTE_DROPS = `update temp.${NOTES} as t set sql = n.sql, columns = n.colum
       select 'column ' || t.name || '.' || (t.former_columns ->> c.key) from temp.json_each(t.columns) c
       where c.value not in (select value from temp.json_each(n.columns))) end
   from (select o.id, s.sql, ${COLUMNS} as columns
-    from temp.${NOTES} o left join main.sqlite_schema s on s.rowid = o.id
+    from temp.${NOTES} o left join main.sqlite_schema s on s.rowid = o.id and ${IS_TABLE}
     where o.loss is null and o.sql is not s.sql) n
   where n.id = t.id`
 

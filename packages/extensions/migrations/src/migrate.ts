@@ -133,7 +133,7 @@ export async function applyMissing(
       baseline === undefined
         ? await readAppliedByOtherTool(db, migrations, done, options)
         : upTo(baseline, migrations).filter(() => table !== undefined)
-    if (!earlier && table !== undefined && pending[0]) throw needsBaseline(table, pending[0].name)
+    if (!earlier && table !== undefined && pending.length > 0) throw needsBaseline(table)
     if (earlier?.length) records = await recordBaseline(db, earlier, options)
     pending = findPending(migrations, records)
   }
