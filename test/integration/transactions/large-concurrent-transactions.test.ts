@@ -14,8 +14,9 @@ const MIB = 1024 * 1024
 async function run(
   where: string,
   body: (db: Client, cluster: InlineCluster) => Promise<void>,
+  connectionMemoryBytes: number = 128 * MIB,
 ): Promise<void> {
-  const limits = { transactionPagesMax: (20 * MIB) / 4096, connectionMemoryBytes: 16 * MIB }
+  const limits = { transactionPagesMax: (20 * MIB) / 4096, connectionMemoryBytes }
   const cluster = await InlineCluster.start({ seed: 1, nodes: 1, node: { limits } })
   onTestFinished(() => cluster.close())
   const db = await cluster.run(
@@ -44,6 +45,19 @@ describe.each(['embedded', 'remote'])('a large concurrent transaction, %s', (whe
     }),
   )
 
+  test('commits if it outgrows its page cache on a version that is no longer the newest', () =>
+    run(where, async (db) => {
+      await db.execute('create table other (v)')
+      await db.execute('insert into other values (zeroblob(8000000))')
+      const tx = await db.begin(CONCURRENT)
+      for (let key = 1; key <= 18; key++) {
+        await tx.execute('insert into t values (?, zeroblob(?))', [key, MB])
+        if (key === 10) await db.execute('insert into other values (1)')
+      }
+      await tx.commit()
+      expect(await valuesOf(db, 'select sum(length(v)) from t')).toEqual([18 * MB])
+    }))
+
   test('fails beyond the limit as a default transaction does', () =>
     run(where, async (db) => {
       const errorOf = (concurrent: boolean): Promise<unknown> =>
@@ -58,22 +72,26 @@ describe.each(['embedded', 'remote'])('a large concurrent transaction, %s', (whe
 })
 
 test('large concurrent transactions that do not fit in memory together stop evicting each other', () =>
-  run('remote', async (db, cluster) => {
-    const [count, statements] = [4, 40]
-    const steps = vi.spyOn(StatementRunner.prototype, 'step')
-    onTestFinished(() => steps.mockRestore())
-    const engine = cluster.machines[0]!.engine!
-    let [key, bytesMax] = [0, 0]
-    const work = async (tx: Transaction): Promise<void> => {
-      for (let i = 0; i < statements; i++) {
-        // Generated keys would add runs of their own, for reservations and conflicts.
-        await tx.execute('insert into t values (?, zeroblob(200000))', [++key])
-        bytesMax = Math.max(bytesMax, engine.connectionBytes)
+  run(
+    'remote',
+    async (db, cluster) => {
+      const [count, statements] = [4, 40]
+      const steps = vi.spyOn(StatementRunner.prototype, 'step')
+      onTestFinished(() => steps.mockRestore())
+      const engine = cluster.machines[0]!.engine!
+      let [key, bytesMax] = [0, 0]
+      const work = async (tx: Transaction): Promise<void> => {
+        for (let i = 0; i < statements; i++) {
+          // Generated keys would add runs of their own, for reservations and conflicts.
+          await tx.execute('insert into t values (?, zeroblob(200000))', [++key])
+          bytesMax = Math.max(bytesMax, engine.connectionBytes)
+        }
       }
-    }
-    await Promise.all(Array.from({ length: count }, () => db.transaction(work, CONCURRENT)))
-    expect(await valuesOf(db, 'select count(*) from t')).toEqual([count * statements])
-    expect(steps.mock.calls.length / (count * statements)).toBeLessThan(7)
-    // The private connections, and the page cache of the connection that holds the write lock.
-    expect(bytesMax).toBeLessThan((16 + 20) * MIB)
-  }))
+      await Promise.all(Array.from({ length: count }, () => db.transaction(work, CONCURRENT)))
+      expect(await valuesOf(db, 'select count(*) from t')).toEqual([count * statements])
+      expect(steps.mock.calls.length / (count * statements)).toBeLessThan(7)
+      // The private connections, and the page cache of the connection that holds the write lock.
+      expect(bytesMax).toBeLessThan((16 + 20) * MIB)
+    },
+    16 * MIB,
+  ))

@@ -179,10 +179,12 @@ export function wasStopped({ code }: Failure): boolean {
 
 /**
  * Whether the changes of a private connection have outgrown its page cache. SQLite then spills pages to
- * the WAL, which only the holder of the write lock may write. Such a connection does no other I/O.
+ * the WAL, which only the holder of the write lock may write. Such a connection does no other I/O. If
+ * its version is outdated, SQLite may fail earlier, with SQLITE_PROTOCOL, as it restarts the WAL.
  */
 export function isCacheSpill({ code, sqliteCode }: Failure): boolean {
-  return code === 'SQL_ERROR' && (sqliteCode & 0xff) === SQLITE_IOERR
+  const primaryCode = sqliteCode & 0xff
+  return code === 'SQL_ERROR' && (primaryCode === SQLITE_IOERR || primaryCode === SQLITE_PROTOCOL)
 }
 
 /** Builds the error for a request that was cancelled through `ThreadSignals`. */
