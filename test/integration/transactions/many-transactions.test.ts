@@ -27,12 +27,12 @@ let workMs = 0
 let busyUntilMs = 0
 
 beforeAll(async () => {
-  const { attempt } = ThreadBudget.prototype
+  const attempt = Reflect.get(ThreadBudget.prototype, 'attempt')
   ThreadBudget.prototype.attempt = function <T>(work: () => T) {
     busyUntilMs = Math.max(busyUntilMs, cluster.clock.nowMs()) + workMs
     return attempt.call(this, work) as T
   }
-  const { step } = StatementRunner.prototype
+  const step = Reflect.get(StatementRunner.prototype, 'step')
   StatementRunner.prototype.step = function (...given) {
     runCount++
     return step.apply(this, given)
