@@ -73,7 +73,8 @@ test('top fills a terminal, follows its size, and gives it back', async () => {
   streams.output.emit('resize')
   expect(streams.takeText()).toHaveLength(24 * 30)
   streams.output.emit('error', new Error('the terminal is gone'))
-  expect(await exit).toEqual({ code: 0, out: '', err: '' })
+  const err = 'quorumlite: cannot write to standard output: the terminal is gone'
+  expect(await exit).toEqual({ code: 1, out: '', err })
   expect(written.mock.calls[0]![0]).toContain('\x1b[?1049h')
   expect(written.mock.lastCall![0]).toContain('\x1b[?1049l')
 })

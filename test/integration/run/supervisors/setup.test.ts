@@ -5,6 +5,7 @@
 import { spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
+import { Subprocess } from '@quorumlite/harness/subprocess'
 import { makeDirectory } from '@quorumlite/harness/temporary-directory'
 import { describe, expect, test } from 'vitest'
 import { FakeS3 } from '../../../support/fake-s3.ts'
@@ -115,12 +116,21 @@ describe.runIf(CAN_RUN)('the set-up', () => {
 
   test.runIf(HAS_PYTHON)('is reported if a file has changed without an event', async () => {
     const { machine, readStored } = await startWithMapping('exit')
+    await machine.request('/check')
+    expect(await readStored()).toBe('First')
+    // The supervisor does not inspect a process that is not the program's.
+    const script = `import mmap, os, sys
+mapping = mmap.mmap(os.open('note', os.O_RDWR), 0); mapping[0] = ord('T'); sys.stdin.read()`
+    await using _outsider = new Subprocess(['python3', '-c', script], {
+      cwd: machine.directory,
+      stdin: true,
+    })
     // If the program starts slowly, only the second pass of the scrubber finds the change.
     await expect
       .poll(() => machine.log, { timeout: 180_000 })
       .toContain('note changed without a file system notification')
     expect(await machine.metric('missed_changes_total')).toBe(1)
-    await expect.poll(readStored).toBe('First')
+    await expect.poll(readStored).toBe('Tirst')
   })
 
   test('is refused if another supervisor has the directory, or the port of the program', async () => {
