@@ -26,10 +26,7 @@ npm ci --prefer-offline --no-audit --no-fund
 npm run --silent build
 git restore --source "$commit" -- 'docs/*.md' README.md packages/quorumlite/README.md
 
-# The only changes to the examples are upgrade steps that the changelog lists.
-sed -i "s/schema: 'ada' }/schema: 'ada', mixedTypes: true }/" docs/guides/duckdb.md
-# The example's comment asks for this with Kysely 0.29.
-sed -i "/Migrator } from/s#'kysely' //#'kysely/migration' //#" docs/guides/kysely.md
+# An example may be changed here only by an upgrade step that the changelog or a changeset lists.
 
 failed=()
 for name in "$@"; do "check_$name" || failed+=("$name"); done
