@@ -142,16 +142,25 @@ describe.each(['rambler', 'db-tool', 'Migrator2', 'my tool', 'deploy', 'größe'
       const up = form.replace('NAME', name)
       const down = form.replace(/up/i, (it) => toDown[it]!).replace('NAME', name)
       const { run, log } = await start()
-      await run({
+      const files = {
         '1.sql': `${up}\n${ONE}\n${down}\n${UNDO}`,
         '2.sql': `${down}\n${UNDO}\n${up}\n${TWO}`,
-      })
+      }
+      const isDirective = /^(--NAME:|-- \+)/.test(form) && !name.includes(' ')
+      if (!isDirective) await untouched.expectRefusal(files, 'cannot tell')
+      const skips = ['skip-ambiguous'] as const
+      await run(files, isDirective ? {} : { overrides: { '1.sql': skips, '2.sql': skips } })
       expect(await log()).toEqual([1, 2])
     })
   },
 )
 
 test.each([
+  [
+    '1.sql',
+    `-- round up\n${ONE}\n-- round down\n${UNDO}`,
+    { 'skip-ambiguous': [1], 'run-all': [] },
+  ],
   ['1.sql', `${ONE}\n-- rollback\n${TWO}`, { 'skip-ambiguous': [1], 'run-all': [1, 2] }],
   ['1.sql', `-- Down\n${ONE}\n-- Up\n${TWO}`, { 'skip-ambiguous': [2], 'run-all': [1, 2] }],
   ['1.sql', `-- a up\n${ONE}\n-- a down\n${TWO}`, { 'skip-ambiguous': [1], 'run-all': [1, 2] }],

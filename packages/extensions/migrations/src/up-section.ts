@@ -132,7 +132,6 @@ function readComments(sections: readonly Section[]): Reading {
   const lastChange = sections.findLastIndex(hasChange)
   const lastDestructive = sections.findLastIndex((it) => it.isDestructive)
   const lastUp = sections.findLastIndex(({ marker }, i) => isUp(marker) && i <= lastChange)
-  const firstPair = sections.findIndex(({ marker }) => marker?.form === 'pair')
   let up: SectionMarker | undefined
   let next = 0
   for (const [i, section] of sections.entries()) {
@@ -162,11 +161,8 @@ function readComments(sections: readonly Section[]): Reading {
     )
     next = end < 0 ? sections.length : end
     const range = sections.slice(i, next)
-    // Remarks such as "thumbs up" and "thumbs down" are a pair too.
-    const isUndo =
-      isPair && marker.isOnOwnLine && firstPair <= firstChange && undoes(range, sections)
-    if (isUndo) for (const it of range) down.add(it)
-    else if (range.some(hasChange)) doubts.push(ambiguous(range))
+    // A pair is never skipped unasked, because remarks such as "round up" and "round down" are one too.
+    if (range.some(hasChange)) doubts.push(ambiguous(range))
   }
   return { down, doubts }
 }
