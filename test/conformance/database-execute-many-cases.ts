@@ -103,6 +103,7 @@ export function testExecuteMany(on: DatabaseHarness): void {
     const options = { commit: 'chunk', chunkRows: 10, signal: abort.signal, onCommit } as const
     await expect(db.executeMany(INSERT, endless(), options)).rejects.toMatchObject({
       code: 'ABORTED',
+      details: { committedRows: 30 },
     })
     expect(readWhenClosed).toBe(40)
     expect(await stored(db)).toEqual(numbered(30))

@@ -56,6 +56,11 @@ test.each([
   expect(await shell(line)).toEqual({ code: 1, stderr })
 })
 
+test('a write whose output does not fit is reported as committed', async () => {
+  const result = await shell("ql sql 'delete from done' > /dev/full")
+  expect(result).toEqual({ code: 1, stderr: expect.stringContaining('the write was committed') })
+})
+
 test('SIGHUP shuts a node down gracefully', async () => {
   const flags = ['--data', directoryForTest(), '--bootstrap', '--listen', '127.0.0.1:0']
   await using node = Subprocess.node([MAIN, 'start', ...flags])

@@ -221,8 +221,10 @@ export class RemoteDatabase implements Database {
       )
     } catch (error) {
       const own = callError(error, this.context, sql)
-      if (own instanceof QuorumliteError && committedRows > 0)
+      if (own instanceof QuorumliteError && committedRows > 0) {
         own.message += ` (the first ${committedRows} rows were committed)`
+        Object.assign(own, { details: { ...own.details, committedRows } })
+      }
       throw own
     }
   }

@@ -14,6 +14,11 @@ export interface ErrorDetails {
   /** For `executeMany`, the zero-based index of the failed row. */
   readonly rowIndex?: number
   /**
+   * For `executeMany` with `commit: 'chunk'`, the number of rows that earlier chunks have committed,
+   * if any. The error's outcome is that of the next chunk alone.
+   */
+  readonly committedRows?: number
+  /**
    * The table and columns of the violated constraint, taken from SQLite's error message. Set for
    * CONSTRAINT_UNIQUE, _PRIMARYKEY, _NOTNULL and _DATATYPE. SQLite does not report them for foreign
    * key violations.

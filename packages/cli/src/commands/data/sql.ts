@@ -125,6 +125,9 @@ async function executeStatement(
   if (attach) throw writeWithAttachments()
   const result = await client.execute(sql, undefined, call)
   const { changes, lastInsertRowid, columns, rows, position } = result
+  io.streams?.output.once('error', ({ code }: NodeJS.ErrnoException) => {
+    if (code !== 'EPIPE') io.err('quorumlite: the write was committed')
+  })
   if (options.json) {
     const { index } = position
     io.out(toJson({ changes, lastInsertRowid, columns, rows: toJsonRows(rows), index }))
