@@ -157,6 +157,20 @@ test('an object binds $N by name, and cannot hold NaN', async () => {
   expect(() => db.local.query('select :a', { a: real(NaN) })).toThrow('parameter :a is NaN')
 })
 
+test('a call cannot replace the parameters of its statement', async () => {
+  const { db } = fixture.ql
+  const statement = { sql: 'select ? a', params: [1] }
+  await expect(db.query(statement, [2])).rejects.toThrow('has its own parameters')
+  expect(() => db.local.query(statement, [2])).toThrow('has its own parameters')
+  expect(await db.query({ ...statement, params: [] }, [2])).toEqual([{ a: 2 }])
+})
+
+test('a Date or a promise is not a set of options', async () => {
+  const { access } = fixture.ql.cluster
+  for (const options of [new Date(), Promise.resolve({})])
+    await expect(access.createToken('app', options as never)).rejects.toThrow('a plain object')
+})
+
 test('Sequelize binds by name, and cannot mix that with ?', async () => {
   const { dialectModule } = sequelizeOptions(remote)
   const bind = { $1: 'x', $2: 'y' }

@@ -22,7 +22,6 @@ export {
   QUERY_RULES,
   REPORT,
   SET_SIZE_LIMIT,
-  STATEMENT_OBJECT,
   TRANSACTION,
 } from './api/calls.ts'
 export {
@@ -42,7 +41,7 @@ export {
 } from './api/conflicting-options.ts'
 export { NEVER_SHED } from './connections/call-admission.ts'
 export { namesInSqliteOrder, toRow, toRows } from './encoding/decode-result.ts'
-export { encodeQuery } from './encoding/encode-statement.ts'
+export { encodeQuery, parametersOf } from './encoding/encode-statement.ts'
 export { connectEmbedded, connectWithHooks } from './connect.ts'
 export type { ResultMeter } from './gateway-hooks.ts'
 export { MIGRATION_TIMEOUT_MS, OPERATION_TIMEOUT_MS, UPLOAD_KEPT_BYTES_MAX } from './limits.ts'

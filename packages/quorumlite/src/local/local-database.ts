@@ -1,5 +1,5 @@
 import type { OperationOptions, Row, StatementInput } from '@quorumlite/client'
-import { COPY_WAIT_FOR, LOCAL_READ, STATEMENT_OBJECT, toRow } from '@quorumlite/client/internal'
+import { COPY_WAIT_FOR, LOCAL_READ, parametersOf, toRow } from '@quorumlite/client/internal'
 import { readError, type LocalDatabases } from '@quorumlite/node'
 import type { Connection, Statement } from '@quorumlite/sqlite'
 import {
@@ -393,9 +393,8 @@ function toStatement(
   input: StatementInput,
   params: SqlParameters | undefined,
 ): { sql: string; parameters: SqlParameters } {
-  if (typeof input === 'string') return { sql: input, parameters: params ?? NO_PARAMETERS }
-  STATEMENT_OBJECT.check('a statement object', input)
-  return { sql: input.sql, parameters: params ?? input.params ?? NO_PARAMETERS }
+  const sql = typeof input === 'string' ? input : input.sql
+  return { sql, parameters: parametersOf(input, params) ?? NO_PARAMETERS }
 }
 
 function isThenable(value: unknown): boolean {

@@ -55,15 +55,14 @@ export function encodeStatement(
       `invalid SQL statement: expected a string, got ${typeof input}`,
     )
   }
-  const { sql, params: ownParams } = typeof input === 'string' ? { sql: input } : input
-  const given = params === undefined ? ownParams : params
+  const sql = typeof input === 'string' ? input : input.sql
   if (typeof sql !== 'string') {
     throw new QuorumliteError(
       'INVALID_ARGUMENT',
       `invalid SQL statement: expected a string, got ${typeof sql}`,
     )
   }
-  if (typeof input !== 'string') STATEMENT_OBJECT.check('a statement object', input)
+  const given = parametersOf(input, params)
   if (Buffer.byteLength(sql) > SQL_TEXT_BYTES_MAX) {
     const message = `the SQL text exceeds ${SQL_TEXT_BYTES_MAX} bytes`
     throw limitExceeded('INVALID_ARGUMENT', 'sqlTextBytesMax', message)
@@ -73,6 +72,25 @@ export function encodeStatement(
       ? NO_PARAMETERS
       : encodeParameters(given, checkBytes, numbersToBind(sql, given))
   return columnTypes === true ? { sql, parameters, columnTypes } : { sql, parameters }
+}
+
+/**
+ * Checks a statement object, and returns either its parameters or those of the call.
+ *
+ * @throws QuorumliteError INVALID_PARAMETER if both have some; OptionError
+ */
+export function parametersOf(
+  input: StatementInput,
+  params: SqlParameters | undefined,
+): SqlParameters | undefined {
+  if (typeof input === 'string') return params
+  STATEMENT_OBJECT.check('a statement object', input)
+  const own = input.params
+  if (params === undefined) return own
+  if (!own || own === params || Object.keys(own).length === 0) return params
+  const message = 'the statement has its own parameters, so the call cannot have others'
+  const hint = 'To pass options, use `undefined` as the second argument.'
+  throw new QuorumliteError('INVALID_PARAMETER', message, { hint })
 }
 
 /**

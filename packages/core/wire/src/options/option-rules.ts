@@ -101,7 +101,14 @@ export const callback: OptionRule = where('a function', (value) => typeof value 
 export const signal: OptionRule = where('an AbortSignal', withMethods('addEventListener').accepts)
 /** A rule for an object of options. It refuses arrays and Maps, whose entries would be ignored. */
 export const anyObject: OptionRule = required(
-  where('a plain object', (it) => typeof it === 'object' && !!it && !(Symbol.iterator in it)),
+  where(
+    'a plain object',
+    // A Date or a promise has no fields, so it would pass for an empty set of options.
+    (it) =>
+      typeof it === 'object' &&
+      !!it &&
+      !(Symbol.iterator in it || it instanceof Date || it instanceof Promise),
+  ),
 )
 
 /** The rule for every option, flag and environment variable that takes a path or a URL. */
