@@ -132,11 +132,13 @@ test('a slow query ends a shared snapshot only for the transactions that have it
   withLocalCluster(
     `create table t as ${NUMBERS} select zeroblob(3000) from n, n m limit 2000`,
     async (context) => {
-      const { db, cluster } = context
+      const { db, cluster, pause } = context
       const work = async (): Promise<void> => {
         await using slow = await db.begin({ readOnly: true })
         await using sharing = await db.begin({ readOnly: true })
         await sharing.query('select 1')
+        // The next statement has to begin a time slice, or it would wait for the real clock.
+        await pause(1)
         // The time runs out while SQLite reads a page, which makes it end the transaction.
         let nowMs = cluster.clock.nowMs()
         const fastClock = vi.spyOn(cluster.clock, 'nowMs').mockImplementation(() => (nowMs += 0.6))
