@@ -53,6 +53,7 @@ const HELD = { args: [...ARGS, '--limit', `clusterVersionMax=${PREVIOUS_VERSION}
  */
 const FEATURES: Record<number, (() => Promise<unknown>) | null> = {
   7: () => clusterOf(client).access.grant('bi', 'read', 'main', { table: 'probe' }),
+  8: null,
 }
 
 let cluster: ProcessCluster

@@ -17,6 +17,7 @@ import {
   type HandshakeFrame,
   OWN_VERSIONS,
   PROTOCOL_VERSION,
+  PROTOCOL_VERSION_MIN,
   QuorumliteError,
 } from '@quorumlite/wire'
 import { beforeEach, describe, expect, it } from 'vitest'
@@ -284,7 +285,7 @@ describe('a handshake is refused', () => {
   it('if the peer is older than the previous release', async () => {
     const { started, served } = await run(async (channel) => {
       const side = rawSide(channel)
-      side.send(hello({ version: PROTOCOL_VERSION - 2, versionMin: 1 }))
+      side.send(hello({ version: PROTOCOL_VERSION_MIN - 1, versionMin: 1 }))
       return side.next()
     }, accept)
     expect(failure(served).code).toBe('PROTOCOL_VERSION')

@@ -4,8 +4,8 @@ import type { ClientRequestBody, WriteOperation } from './messages/client-reques
 import type { FleetChange } from './messages/fleet.ts'
 
 /** The highest protocol version of this code. */
-export const PROTOCOL_VERSION = 8
-/** The lowest one that it accepts from a peer: that of the previous release. */
+export const PROTOCOL_VERSION = 9
+/** The lowest one that it accepts from a peer. */
 export const PROTOCOL_VERSION_MIN = 7
 
 /** The formats that all members of a cluster have to understand. */
@@ -32,6 +32,7 @@ const CLUSTER_FORMATS: readonly ClusterFormats[] = [
   { protocol: 6, stateFormat: 7 },
   { protocol: 7, stateFormat: 8 },
   { protocol: 8, stateFormat: 9 },
+  { protocol: 9, stateFormat: 10 },
 ]
 
 /** From this cluster version on, every leader skips the keys of concurrent transactions. */
