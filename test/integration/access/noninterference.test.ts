@@ -1,17 +1,24 @@
 // Two databases differ only in what a principal may not read. Its random statements must have the
-// same results and errors in both, through every interface.
+// same results and errors in both, through every interface, and change hidden rows only as the
+// triggers say.
 
-import { join } from 'node:path'
-import { writeFileSync } from 'node:fs'
 import type { Database } from '@quorumlite/client'
-import { enableChanges, liveQuery } from '@quorumlite/feed'
+import { enableChanges } from '@quorumlite/feed'
 import { createSeededRandom, randomInteger, type SeededRandom } from '@quorumlite/runtime'
-import { connect } from 'quorumlite'
 import { expect, onTestFinished, test } from 'vitest'
-import { quorumlite } from '../../support/command-line.ts'
 import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
-import { send, startGateway } from '../http/gateway-fixture.ts'
+import { startGateway } from '../http/gateway-fixture.ts'
+import { interfacesOf, outcomeOf, type Way } from './principal-interfaces.ts'
+import {
+  contentsSql,
+  DEFINITIONS,
+  randomWrite,
+  Reference,
+  rowsSql,
+  TABLES,
+  tablesSql,
+} from './triggered-writes.ts'
 
 const SCHEMA = `
   create table users (id integer primary key, team, name text, secret, hint as (secret % 7));
@@ -171,20 +178,17 @@ function statementsFrom(random: SeededRandom) {
   }
 }
 
-async function collect(rows: AsyncIterable<unknown>, countMax = Infinity) {
-  const all: unknown[] = []
-  for await (const row of rows) if (all.push(row) === countMax) break
-  return all
+async function start() {
+  const gateway = await startGateway()
+  onTestFinished(() => gateway.close())
+  for (const name of ['one', 'two']) await gateway.ql.client.createDatabase(name)
+  return { gateway, ql: gateway.ql, access: gateway.ql.cluster.access }
 }
 
 test("a principal's statements do not depend on what it may not read", async () => {
-  const gateway = await startGateway()
-  onTestFinished(() => gateway.close())
-  const { ql, url, directory } = gateway
-  const { access } = ql.cluster
+  const { gateway, ql, access } = await start()
   const random = createSeededRandom(SEED).fork('statements')
   for (const name of ['one', 'two']) {
-    await ql.client.createDatabase(name)
     await ql.database(name).execute(SCHEMA)
     await enableChanges(ql.database(name))
     for (const [role, table, columns] of GRANTS)
@@ -193,60 +197,7 @@ test("a principal's statements do not depend on what it may not read", async () 
     await fill(ql.database(name), random.fork(name))
   }
   await access.grant('bi', 'read', 'main')
-  const { token } = await access.createToken('bi')
-  const tokenFile = join(directory, 'token')
-  writeFileSync(tokenFile, token, { mode: 0o600 })
-  const { addresses } = ql.node
-  await using bi = await connect({ addresses, token, timeoutMs: 120_000 })
-
-  const execute = async (db: Pick<Database, 'execute'>, sql: string) => {
-    const { rows, changes, lastInsertRowid } = await db.execute(sql, [], { integers: 'bigint' })
-    return [rows, changes, lastInsertRowid]
-  }
-  const transact = (name: string, sql: string, options: object) =>
-    bi.database(name).transaction((tx) => execute(tx, sql), options)
-  // Log positions and durations are left out.
-  const http = async (name: string, path: string, body?: unknown) =>
-    (await (await send(`${url}/db/${name}${path}`, token, body)).text()).replaceAll(
-      /"(replication_index|query_duration_ms|raft_index)":"?[\d.]+/g,
-      '',
-    )
-  type Way = (name: string, sql: string) => Promise<unknown>
-  const anyWays: Record<string, Way> = {
-    execute: (name, sql) => execute(bi.database(name), sql),
-    transaction: (name, sql) => transact(name, sql, { concurrent: false }),
-    long: (name, sql) => transact(name, sql, { long: true }),
-    // Reserved keys leave gaps that depend on timing, and would differ between the two databases.
-    concurrent: (name, sql) =>
-      transact(name, sql.replace('into notes (team', 'into keyless (team'), { concurrent: true }),
-    libsql: (name, sql) =>
-      http(name, '/v3/pipeline', {
-        requests: [{ type: 'execute', stmt: { sql } }, { type: 'close' }],
-      }),
-    rqlite: (name, sql) => http(name, '/db/request', [sql]),
-  }
-  const readWays: Record<string, Way> = {
-    ...anyWays,
-    query: (name, sql) => bi.database(name).query(sql),
-    stream: (name, sql) => collect(bi.database(name).stream(sql)),
-    describe: (name, sql) => bi.database(name).describe(sql),
-    attach: (name, sql) => bi.query(sql, [], { attach: { other: name } }),
-    snapshot: (name, sql) =>
-      bi.database(name).transaction((tx) => tx.query(sql), { readOnly: true }),
-    live: (name, sql) => collect(liveQuery(bi.database(name), sql), 1),
-    plan: (name, sql) => bi.database(name).query(`explain query plan ${sql}`),
-  }
-  const rareWays: Record<string, Way> = {
-    cli: (name, sql) =>
-      quorumlite('sql', '--connect', addresses[0]!, '--token', tokenFile, '--db', name, sql),
-    dump: (name) => http(name, '/dump'),
-  }
-  const outcomeOf = (way: Way, name: string, sql: string) =>
-    way(name, sql).then(
-      (result) =>
-        JSON.stringify(result, (_, it: unknown) => (typeof it === 'bigint' ? `${it}` : it)),
-      ({ code, message }: Error & { code: string }) => `${code}: ${message}`,
-    )
+  const { anyWays, readWays, rareWays } = await interfacesOf(gateway, 'bi')
 
   const next = statementsFrom(random)
   const count = scaled(400, { nightly: 10_000 })
@@ -257,6 +208,7 @@ test("a principal's statements do not depend on what it may not read", async () 
     const [label, way] = ways[i % ways.length]!
     const one = await outcomeOf(way, 'one', sql)
     expect(await outcomeOf(way, 'two', sql), `${label}: ${sql}`).toBe(one)
+    expect(one, label).not.toContain('NOT_FOUND')
     if (one.includes('permission denied')) counts.denied++
     else if (!/error/i.test(one)) counts.allowed++
   }
@@ -264,4 +216,136 @@ test("a principal's statements do not depend on what it may not read", async () 
   expect(counts.allowed).toBeGreaterThan(count / 3)
   const hiddenOf = (name: string) => ql.database(name).query('select id from users order by secret')
   expect(await hiddenOf('one')).not.toEqual(await hiddenOf('two'))
+})
+
+test("a principal's writes change hidden rows only as the triggers' own text does", async () => {
+  const { gateway, ql, access } = await start()
+  const random = createSeededRandom(SEED).fork('writes')
+  for (const name of ['one', 'two']) {
+    await ql.database(name).execute(tablesSql() + DEFINITIONS)
+    for (const table of ['french', 'outer_french', 'tags'])
+      await access.grant('clerk', 'write', name, { table })
+  }
+  const ways = Object.entries((await interfacesOf(gateway, 'clerk')).anyWays)
+  const references = new Map<string, Reference>()
+  const reset = async (name: string) => {
+    const rows = rowsSql(random)
+    const triggers = [...DEFINITIONS.matchAll(/create view (\w+)|create trigger (\w+) [ab]/g)]
+    const drops = triggers.map(([, view, trigger]) =>
+      view ? `drop view ${view};` : `drop trigger ${trigger};`,
+    )
+    const deletes = TABLES.map((table) => `delete from ${table};`)
+    await ql.database(name).execute([...drops, ...deletes, rows, DEFINITIONS].join(''))
+    references.set(name, new Reference(rows))
+  }
+  const contentsOf = async (name: string) => {
+    const results = await ql.database(name).batch(TABLES.map(contentsSql))
+    const rows = results.map((result) => result.rows.map((row) => Object.values(row)))
+    return Object.fromEntries(TABLES.map((table, i) => [table, rows[i]]))
+  }
+
+  const count = scaled(200, { nightly: 5000 })
+  let successes = 0
+  for (let i = 0; i < count; i++) {
+    if (i % 25 === 0) for (const name of ['one', 'two']) await reset(name)
+    const write = randomWrite(random)
+    const [label, way] = ways[i % ways.length]!
+    const outcomes: string[] = []
+    for (const [name, reference] of references) {
+      const outcome = await outcomeOf(way, name, write.sql)
+      const context = `${label}: ${write.sql}: ${outcome}`
+      const hasSucceeded = reference.apply(write)
+      expect(await contentsOf(name), context).toEqual(reference.contents)
+      expect(!/error|constraint|permission/i.test(outcome), context).toBe(hasSucceeded)
+      successes += Number(hasSucceeded) / references.size
+      outcomes.push(outcome)
+    }
+    expect(outcomes[1], `${label}: ${write.sql}`).toBe(outcomes[0])
+  }
+  expect(successes).toBeGreaterThan(count / 5)
+  expect(successes).toBeLessThan(count * 0.9)
+})
+
+/** Each of these reads the data of the schema that replaces `SCHEMA`. */
+const SCHEMA_READERS = [
+  "select id from vector_top_k('SCHEMA.face_v', vector32('[1,0]'), 9)",
+  "select rowid as id from pragma_foreign_key_check('claim', 'SCHEMA')",
+  "select integrity_check as id from pragma_integrity_check('claim', 'SCHEMA')",
+  "select quick_check as id from pragma_quick_check('claim', 'SCHEMA')",
+  "select j.id from json_each(json_array('SCHEMA')) j where exists (select 1 from pragma_foreign_key_check('claim', j.value))",
+]
+
+test('a definition has no authority over another database', async () => {
+  const { gateway, ql, access } = await start()
+  const random = createSeededRandom(SEED).fork('attached')
+  const fillWith = (db: Database, secret: number) =>
+    db.execute(
+      `create table product (id integer primary key);
+      create table face (email text primary key, v f32_blob(2)) without rowid;
+      create index face_v on face (libsql_vector_idx(v));
+      create table claim (id integer primary key, product references product);
+      create virtual table shapes using rtree (id, a, b);
+      create view faces as select id from vector_top_k('shop.face_v', vector32('[1,0]'), 9);
+      insert into face values ('${secret}', vector32('[1,0]')); insert into claim values (${secret}, 9)`,
+      [],
+      { foreignKeysOff: true },
+    )
+  for (const name of ['one', 'two']) {
+    await fillWith(ql.database(name), randomInteger(random, 1e6, 1e9))
+    for (const table of ['product', 'faces']) await access.grant('analyst', 'read', name, { table })
+  }
+  await fillWith(ql.db, 7)
+  await access.grant('analyst', 'write', 'main')
+  const { client } = await interfacesOf(gateway, 'analyst')
+
+  /** Returns queries that read a schema through the analyst's own definitions. */
+  const define = async (prefix: string, schema: string, readers: string[]) => {
+    const queries: string[] = []
+    for (const [i, reader] of readers.entries()) {
+      const name = `${prefix}${i}`
+      await client.execute(`create view ${name} as ${reader.replaceAll('SCHEMA', schema)};
+        create view ${name}_outer as with c as (select 1 as k, id from ${name}) select * from c;
+        create virtual table ${name}_fts5 using fts5 (id, content = ${name}_outer, content_rowid = k);
+        create view ${name}_rows as select 1 as rowid, id from ${name};
+        create virtual table ${name}_fts4 using fts4 (id, content=${name}_rows)`)
+      queries.push(...['', '_outer', '_fts5', '_fts4'].map((it) => `select id from ${name}${it}`))
+    }
+    return [...queries, `select count(*) > 0 from pages('${schema}')`]
+  }
+  await client.execute('create virtual table pages using dbstat')
+  const attachShop: Way = (name, sql) => client.query(sql, [], { attach: { shop: name } })
+  const attachOwn: Way = (name, sql) =>
+    client.database(name).transaction((tx) => tx.query(sql), {
+      readOnly: true,
+      attach: { own: 'main' },
+    })
+  const hiddenReaders = [...SCHEMA_READERS, "select rtreecheck('SCHEMA', 'shapes') as id"]
+  const unqualified = ['select page_count as id from pragma_page_count']
+  const everywhere = ['select quick_check as id from pragma_quick_check']
+  for (const [way, prefix, hidden, own, more] of [
+    [attachShop, 'a', 'shop', 'main', everywhere],
+    [attachOwn, 'b', 'main', 'own', [...everywhere, ...unqualified]],
+  ] as const) {
+    for (const sql of await define(`${prefix}_hidden`, hidden, [...hiddenReaders, ...more])) {
+      const one = await outcomeOf(way, 'one', sql)
+      expect.soft(one, sql).toMatch(/^(PERMISSION_DENIED|SQL_ERROR): /)
+      expect.soft(await outcomeOf(way, 'two', sql), sql).toBe(one)
+      if (!sql.includes('_fts')) expect.soft(one, sql).toContain('PERMISSION_DENIED')
+    }
+    const ownQueries = await define(`${prefix}_own`, own, SCHEMA_READERS)
+    for (const sql of ownQueries.filter((it) => !it.includes('_fts')))
+      expect.soft(await outcomeOf(way, 'one', sql), sql).toMatch(/^\[\{/)
+  }
+  // A granted view keeps its authority over its own database, and every schema can be described.
+  const [{ email }] = (await ql.database('one').query('select email from face')) as [
+    { email: string },
+  ]
+  expect(await attachShop('one', 'select id from shop.faces')).toEqual([{ id: email }])
+  await client.execute(
+    "create view described as select name from pragma_table_info('face', 'shop')",
+  )
+  expect(await attachShop('one', 'select * from described')).toHaveLength(2)
+  await access.grant('analyst', 'read', 'two')
+  const attach = { shop: 'two', partly: 'one' }
+  expect(await client.query('select id from a_hidden0', [], { attach })).toHaveLength(1)
 })

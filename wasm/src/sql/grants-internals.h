@@ -121,7 +121,19 @@ int ql_is_granted_function(sqlite3 *db, const char *name) {
 ** read to where it can: into a readable table or column, or into an error. INSTEAD OF triggers are
 ** exempt because they define a view, and the reads of foreign key actions as in PostgreSQL. */
 
-void ql_begin_trigger(Parse *parse, const Trigger *trigger) {
+/* SQLite lets a statement's conflict clause override those of the triggers that it fires, and treats
+** DO UPDATE as OR ABORT. A principal's clause ends at its own statement. A foreign key action, which
+** has no name, always gets OR ABORT. */
+int ql_conflict_clause_for(const Parse *parse, const Trigger *trigger, int clause) {
+  return parse->grants.restriction && trigger->zName ? OE_Default : clause;
+}
+
+/* SQLite would let OR REPLACE delete a row without the triggers that record or refuse a deletion. */
+int ql_replace_fires_triggers(const Parse *parse, int clause) { return parse->grants.restriction && clause == OE_Replace; }
+
+void ql_begin_trigger(Parse *parse, const Trigger *trigger, SubProgram *program) {
+  parse->grants.program = &program->grants;
+  program->grants.is_fired_by_view = parse->pOuterParse->grants.belongs_to_view;
   parse->grants.belongs_to_view = IsView(parse->pTriggerTab) || parse->pOuterParse->grants.belongs_to_view;
   if (grants_restriction(parse) && !parse->grants.belongs_to_view) parse->grants.trigger = trigger->zName;
 }
@@ -144,9 +156,37 @@ static void grants_check_flow(Parse *parse, const ql_parse_grants *state) {
 /* An effect also counts for the triggers that have fired this one. */
 void ql_note_visible_effect(Parse *parse) {
   for (Parse *each = parse; each && each->pToplevel; each = each->pOuterParse) {
-    each->grants.has_visible_effect = 1;
+    each->grants.has_visible_effect = each->grants.program->has_visible_effect = 1;
     grants_check_flow(parse, &each->grants);
   }
+}
+
+/* A program that was compiled for a view has not been checked. */
+int ql_may_reuse_program(const Parse *parse, const SubProgram *program) {
+  return !grants_restriction(parse) || program->grants.is_fired_by_view == parse->grants.belongs_to_view;
+}
+
+/* Follows the calls of a program, because it may call one that was incomplete when it was compiled. */
+static int grants_reaches_visible_effect(SubProgram *program) {
+  if (program->grants.is_visited) return 0;
+  program->grants.is_visited = 1;
+  /* A trigger that is still being compiled will be running, so SQLite will not fire it again. */
+  if (!program->aOp) return 0;
+  if (program->grants.has_visible_effect) return 1;
+  for (const VdbeOp *op = program->aOp; op < program->aOp + program->nOp; op++) {
+    if (op->opcode == OP_Program && grants_reaches_visible_effect(op->p4.pProgram)) return 1;
+  }
+  return 0;
+}
+
+/* The effects of a trigger count for each step that fires it, and not only for the first. */
+void ql_reuse_program(Parse *parse, SubProgram *program) {
+  const Parse *top = parse->pToplevel;
+  if (!top || !top->grants.restriction) return;
+  for (const TriggerPrg *each = top->pTriggerPrg; each; each = each->pNext) {
+    if (each->pProgram) each->pProgram->grants.is_visited = 0;
+  }
+  if (grants_reaches_visible_effect(program)) ql_note_visible_effect(parse);
 }
 
 /* ---- Reads */
@@ -298,6 +338,75 @@ int ql_last_rowid_flag(Parse *parse, const Table *table) {
   if (!parse->grants.restriction || (grants_of_column(parse, table, -1) & QL_MAY_READ)) return OPFLAG_LASTROWID;
   parse->grants.hides_rowid = 1;
   return 0;
+}
+
+/* ---- Other databases
+**
+** A definition can name only tables of its own database, but a virtual table such as vector_top_k,
+** dbstat or a pragma gets a schema as a value. It then compiles a statement for that schema when its
+** scan starts. That statement may read the database whose definition has led to the virtual table,
+** and those that the principal may read entirely. */
+
+int ql_authority_of(sqlite3 *db, const SrcItem *item) {
+  const Table *table = item->pSTab;
+  if (!(table->tabFlags & TF_Eponymous)) return QL_AUTHORITY_SCHEMA + sqlite3SchemaToIndex(db, table->pSchema);
+  if (ql_is_granted_table_function(table->zName)) return QL_AUTHORITY_ANY;
+  if (!item->fg.fromDDL || !item->fg.fixedSchema) return QL_AUTHORITY_NONE;
+  return QL_AUTHORITY_SCHEMA + sqlite3SchemaToIndex(db, item->u4.pSchema);
+}
+
+int ql_filter_virtual(sqlite3 *db, const VdbeOp *op, sqlite3_vtab_cursor *cursor, int plan, int argc, sqlite3_value **argv) {
+  sqlite3_vtab *table = cursor->pVtab;
+  const int outer = db->iAuthority;
+  db->iAuthority = op->p5;
+  const int code = table->pModule->xFilter(cursor, plan, op->p4.z, argc, argv);
+  db->iAuthority = outer;
+  /* dbstat does not pass on the message of its statement. */
+  if (code == SQLITE_ERROR && !table->zErrMsg && strncmp(sqlite3_errmsg(db), QL_DENIED, sizeof QL_DENIED - 1) == 0) {
+    table->zErrMsg = sqlite3_mprintf("%s", sqlite3_errmsg(db));
+  }
+  return code;
+}
+
+/* Whether a running statement must not read all of a schema. Statements that SQLite runs for it have
+** no restriction of their own. A connection with attached databases serves one principal at a time. */
+static int grants_hides_schema(sqlite3 *db, int schema) {
+  if (db->nDb <= 2 || schema == 1) return 0;
+  for (const Vdbe *each = db->pVdbe; each; each = each->pVNext) {
+    if (each->eVdbeState != VDBE_RUN_STATE || !each->zSql || ql_skip_restriction(each->zSql) == each->zSql) continue;
+    if (!ql_reads_schema(each->zSql, db->aDb[schema].zDbSName)) return 1;
+  }
+  return 0;
+}
+
+/* Patch 02 makes every query verify `main`, so a query uses that schema only if it opens a cursor. */
+static int grants_uses_schema(const Parse *parse, int schema) {
+  const Vdbe *program = parse->pVdbe;
+  if (schema != 0 || parse->nSelect == 0) return DbMaskTest(parse->cookieMask, schema) || DbMaskTest(program->btreeMask, schema);
+  for (const VdbeOp *op = program->aOp; op < program->aOp + program->nOp; op++) {
+    if ((op->opcode == OP_OpenRead || op->opcode == OP_ReopenIdx) && op->p3 == schema) return 1;
+  }
+  return 0;
+}
+
+void ql_check_nested_statement(Parse *parse) {
+  sqlite3 *db = parse->db;
+  if (db->iAuthority == QL_AUTHORITY_ANY || db->nDb <= 2 || !parse->pVdbe || parse->nErr) return;
+  /* Loading a schema or connecting a virtual table returns no rows to the principal. */
+  if (db->init.busy || db->pVtabCtx) return;
+  for (int i = 0; i < db->nDb; i++) {
+    if (db->iAuthority == QL_AUTHORITY_SCHEMA + i || !grants_uses_schema(parse, i) || !grants_hides_schema(db, i)) continue;
+    grants_deny(parse, "to read database %s through a definition in another database", db->aDb[i].zDbSName);
+  }
+}
+
+/* ql_is_granted_function does not see the view from which a full-text table reads its content. */
+int ql_check_named_schema(sqlite3_context *context, const char *name) {
+  sqlite3 *db = sqlite3_context_db_handle(context);
+  const int schema = sqlite3FindDbName(db, name);
+  if (schema < 0 || !grants_hides_schema(db, schema)) return 0;
+  sqlite3_result_error(context, QL_DENIED "to call rtreecheck()", -1);
+  return 1;
 }
 
 /* ---- quorumlite_readable() */

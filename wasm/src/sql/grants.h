@@ -12,10 +12,23 @@
 enum { QL_MAY_READ = 1, QL_MAY_WRITE = 2 };
 enum { QL_ONE_COLUMN, QL_ANY_COLUMN, QL_WHOLE_TABLE };
 
+/* What a virtual table may read in addition to the schemas that the principal may read entirely:
+** anything, nothing, or the schema whose number is added to QL_AUTHORITY_SCHEMA. */
+enum { QL_AUTHORITY_ANY, QL_AUTHORITY_NONE, QL_AUTHORITY_SCHEMA };
+
+/* What is known of a compiled trigger, which SQLite reuses within its statement. Patch 12 adds it to
+** `SubProgram`. */
+typedef struct {
+  unsigned char has_visible_effect;
+  unsigned char is_fired_by_view;
+  unsigned char is_visited;
+} ql_program_grants;
+
 /* The state of one compilation, of a statement or of a trigger. Patch 12 adds it to `Parse`. */
 typedef struct {
   const char *restriction; /* 0 for a trigger, and for a statement that is not checked */
   const char *trigger;     /* the name of a trigger whose reads are followed */
+  ql_program_grants *program; /* 0 for a statement */
   /* Something that the trigger has read and the principal may not. The column is 0 for a table. */
   const char *hidden_table, *hidden_column;
   unsigned char is_in_body;        /* the trigger's WHEN clause has been compiled */
@@ -42,6 +55,7 @@ int ql_is_granted_table_function(const char *name);
 struct sqlite3;
 struct sqlite3_context;
 struct sqlite3_value;
+struct sqlite3_vtab_cursor;
 
 /* Whether SQLite is compiling the text of a restricted principal. */
 int ql_is_restricted(struct sqlite3 *db);
@@ -57,8 +71,10 @@ struct IdList;
 struct Parse;
 struct Select;
 struct SrcItem;
+struct SubProgram;
 struct Table;
 struct Trigger;
+struct VdbeOp;
 struct WhereLoop;
 struct WhereLoopBuilder;
 
@@ -73,11 +89,22 @@ int ql_check_insert(struct Parse *parse, const struct Table *table, const struct
                     const struct ExprList *values, const struct Select *select);
 int ql_check_update(struct Parse *parse, const struct Table *table, const struct ExprList *changes);
 int ql_check_delete(struct Parse *parse, const struct Table *table);
-void ql_begin_trigger(struct Parse *parse, const struct Trigger *trigger);
+int ql_conflict_clause_for(const struct Parse *parse, const struct Trigger *trigger, int clause);
+int ql_replace_fires_triggers(const struct Parse *parse, int clause);
+int ql_may_reuse_program(const struct Parse *parse, const struct SubProgram *program);
+void ql_reuse_program(struct Parse *parse, struct SubProgram *program);
+void ql_begin_trigger(struct Parse *parse, const struct Trigger *trigger, struct SubProgram *program);
 void ql_begin_trigger_step(struct Parse *parse);
 void ql_note_visible_effect(struct Parse *parse);
 int ql_is_barrier(struct Parse *parse, const struct SrcItem *item);
 int ql_last_rowid_flag(struct Parse *parse, const struct Table *table);
 int ql_insert_index_loop(struct WhereLoopBuilder *builder, struct WhereLoop *loop);
+/* Returns QL_AUTHORITY_* for a virtual table in a FROM clause. */
+int ql_authority_of(struct sqlite3 *db, const struct SrcItem *item);
+int ql_filter_virtual(struct sqlite3 *db, const struct VdbeOp *op, struct sqlite3_vtab_cursor *cursor, int plan, int argc,
+                      struct sqlite3_value **argv);
+void ql_check_nested_statement(struct Parse *parse);
+/* Returns 1 after a denial, which becomes the result of the function. */
+int ql_check_named_schema(struct sqlite3_context *context, const char *schema);
 
 #endif

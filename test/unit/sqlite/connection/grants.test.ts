@@ -39,6 +39,18 @@ const SCHEMA = `
   create trigger passes_on after delete on logged begin insert into relay values (old.secret); end;
   create table relay (v);
   create trigger returns after insert on relay begin insert into copies (name) values (new.v); end;
+  create table repeated (id integer primary key, a, b, secret);
+  create trigger repeats after update of a on repeated begin
+    insert into bell values (1); insert into bell select 1 where old.secret; end;
+  create table bell (v);
+  create trigger rings after insert on bell begin insert into copies (name) values (1); end;
+  create table detour (v);
+  create view relay_form as select v from detour;
+  create trigger fills instead of insert on relay_form begin insert into detour values (1); end;
+  create trigger reads_secret after insert on detour begin
+    insert into copies (name) select secret from repeated; end;
+  create trigger takes_detour after update of b on repeated begin
+    insert into relay_form values (1); insert into detour values (1); end;
   create view form as select id, name from secrets where name = 'shown';
   create trigger edits instead of update on form begin
     select raise(abort, 'locked') from secrets where password = 7;
@@ -56,6 +68,7 @@ const GRANTS: [string, 'read' | 'write', string][] = [
   ['lines', 'write', 'text'],
   ['search', 'write', '* name body'],
   ['logged', 'write', '* id a b c d'],
+  ['repeated', 'write', 'id a b'],
   ['child', 'read', 'note'],
   ['form', 'write', '* id name'],
   ['merged', 'read', '* id password'],
@@ -84,12 +97,12 @@ owner.exec(`${SCHEMA}; pragma writable_schema = on;
 const writer = store.connect({ view: 'speculative', writable: true, profile: 'writer' })
 
 /** The rows of the last statement, or the error's message. Nothing is committed. */
-function run(sql: string) {
+function run(sql: string, prefix = restriction) {
   writer.begin()
   writer.allowTemporaryObjects(1 << 20)
   try {
     let rows: unknown
-    for (const statement of writer.statements(restriction + sql, { hostControl: true }))
+    for (const statement of writer.statements(prefix + sql, { hostControl: true }))
       rows = statement.all().flat()
     return rows
   } catch (error) {
@@ -193,7 +206,17 @@ const DENIED = {
   'to read column logged.secret, which trigger tests_secret would disclose': [
     'update logged set d = 1',
   ],
-  'to read column logged.secret, which trigger passes_on would disclose': ['delete from logged'],
+  'to read column logged.secret, which trigger passes_on would disclose': [
+    'delete from logged',
+    'replace into logged (id) values (1)',
+  ],
+  // SQLite compiles a trigger once for all the steps that fire it.
+  'to read column repeated.secret, which trigger repeats would disclose': [
+    'update repeated set a = 1',
+  ],
+  'to read column repeated.secret, which trigger reads_secret would disclose': [
+    'update repeated set b = 1',
+  ],
 }
 
 test('denies what is not granted', () => {
@@ -276,6 +299,15 @@ test('a subquery is not a barrier, and an unknown column is not a denial', () =>
     expect.stringMatching(/^SEARCH users/),
   ])
   expect(run('select nope from lines')).toBe('no such column: nope')
+})
+
+test('only an unrestricted conflict clause reaches a trigger, whichever was compiled first', () => {
+  const sql = 'insert or ignore into logged (id) values (1), (2); update or ignore logged set a = 1'
+  owner.exec('create unique index one_entry on log (1)')
+  const runs = [restriction, '', restriction, ''].map((prefix) => run(sql, prefix))
+  owner.exec('drop index one_entry')
+  const failure = expect.stringContaining('UNIQUE constraint failed') as string
+  expect(runs).toEqual([failure, [], failure, []])
 })
 
 test('an insert does not reveal a hidden key', () => {

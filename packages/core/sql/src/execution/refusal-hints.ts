@@ -73,6 +73,8 @@ function remedyFor(message: string, sql: string): string {
     return 'Table grants never allow this statement. It requires a role on the whole database.'
   if (message.startsWith('permission denied to delete from '))
     return "Deleting or replacing rows requires the role 'write' on the whole table, granted without --columns."
+  if (message.startsWith('permission denied to read database '))
+    return "A view or virtual table can read only its own database, and those for which the principal has the role 'read'."
   const hasStar = message.startsWith('permission denied to read column ') && ALL_COLUMNS.test(sql)
   const remedy = hasStar ? 'Name the columns instead of using *, or ask' : 'Ask'
   return `This principal can use only the tables and columns that were granted to it. ${remedy} an administrator for a grant.`
