@@ -51,32 +51,16 @@ describe.skipIf(!CHROMIUM)('changes in the console', () => {
   })
 
   const rowsOf = (sql: string) => client.query(sql, [], { values: true })
-  const cell = (name: string | RegExp) => tab.page.getByRole('gridcell', { name, exact: true })
   const editor = () => tab.page.getByRole('textbox', { name: 'SQL' })
-  const submit = (name: string) => tab.dialog.getByRole('button', { name, exact: true }).click()
 
   async function openTable(name: string, setup?: string): Promise<void> {
     if (setup) await client.execute(setup)
-    await tab.page.evaluate("location.hash = '#/databases'")
-    await tab.page.getByRole('button', { name: 'New database' }).waitFor()
-    await tab.page.evaluate(`location.hash = '#/databases/main/${name}'`)
-    await tab.row(1)
-  }
-
-  async function typeInto(name: string | RegExp, text: string): Promise<void> {
-    await cell(name).dblclick()
-    await tab.page.getByRole('grid').getByRole('textbox').fill(text)
-    await tab.press('Enter')
-  }
-
-  async function save(): Promise<void> {
-    await tab.click('Review and save')
-    await tab.confirm('Save')
+    await tab.openTable('main', name)
   }
 
   async function failToSave(message: string): Promise<void> {
     await tab.click('Review and save')
-    await submit('Save')
+    await tab.submit('Save')
     await tab.see(message)
     await tab.confirm('Cancel')
   }
@@ -144,14 +128,14 @@ describe.skipIf(!CHROMIUM)('changes in the console', () => {
       'doc',
       `create table doc (id integer primary key, body); insert into doc values (1, '${'x'.repeat(2000)}a')`,
     )
-    await cell(/xxx/).dblclick()
+    await tab.cell(/xxx/).dblclick()
     await tab.dialog.getByLabel('Value').fill('mine')
     await tab.confirm('Stage')
     await client.execute("update doc set body = replace(body, 'a', 'b')")
     await failToSave('Nothing was saved')
     await discard()
 
-    await cell(/xxx/).click()
+    await tab.cell(/xxx/).click()
     await tab.press('Delete')
     await tab.see('1 row not saved')
     await client.execute("update doc set body = replace(body, 'b', 'c')")
@@ -166,22 +150,22 @@ describe.skipIf(!CHROMIUM)('changes in the console', () => {
       `create table typed (note text, a integer, b integer, data blob);
       insert into typed values ('one\r\ntwo\nthree\r\n', 11, 22, null)`,
     )
-    await cell(/one/).dblclick()
+    await tab.cell(/one/).dblclick()
     await tab.dialog.getByLabel('Value').press('Control+End')
     await tab.press('!')
     await tab.confirm('Stage')
-    await typeInto('NULL', "x'00ff'")
-    await typeInto('22', 'NULL')
-    await typeInto('11', '9223372036854775809')
+    await tab.typeInto('NULL', "x'00ff'")
+    await tab.typeInto('22', 'NULL')
+    await tab.typeInto('11', '9223372036854775809')
     await tab.see('cannot be stored exactly')
     await tab.confirm('Cancel')
-    await typeInto('11', '1,000')
-    await submit('Stage')
+    await tab.typeInto('11', '1,000')
+    await tab.submit('Stage')
     await tab.see('Choose a type.')
     await tab.dialog.getByLabel('Value').fill('1000')
     await tab.dialog.getByRole('radio', { name: 'integer' }).check()
     await tab.confirm('Stage')
-    await save()
+    await tab.save()
     expect(await rowsOf('select note, a, b, quote(data) from typed')).toEqual([
       ['one\r\ntwo\nthree\r\n!', 1000, null, "X'00FF'"],
     ])
@@ -194,7 +178,7 @@ describe.skipIf(!CHROMIUM)('changes in the console', () => {
       create table link (id references tag (id) on delete cascade);
       insert into tag values ('a', 1), ('A', 2); insert into link values (1), (1), (2)`,
     )
-    await cell('a').click()
+    await tab.cell('a').click()
     await tab.press('Delete')
     await tab.click('Review and save')
     await tab.see('delete 2 rows in link')
@@ -207,7 +191,7 @@ describe.skipIf(!CHROMIUM)('changes in the console', () => {
       'email',
       `create table email (a unique on conflict replace); insert into email values ('ann'), ('bob')`,
     )
-    await typeInto('bob', 'ann')
+    await tab.typeInto('bob', 'ann')
     await failToSave('UNIQUE constraint failed')
     expect(await rowsOf('select a from email order by a')).toEqual([['ann'], ['bob']])
     await client.execute('drop table email')
@@ -228,7 +212,7 @@ describe.skipIf(!CHROMIUM)('changes in the console', () => {
     })
     await failToSave('may have been applied')
     await tab.page.unrouteAll({ behavior: 'wait' })
-    await save()
+    await tab.save()
     expect(await rowsOf('select id from item')).toEqual([[1], [2]])
   })
 
@@ -251,7 +235,7 @@ describe.skipIf(!CHROMIUM)('changes in the console', () => {
     await tab.click('New principal')
     await tab.dialog.getByLabel('Name').fill('ada')
     await tab.dialog.locator('[name=database]').selectOption('*')
-    await submit('Create')
+    await tab.submit('Create')
     await tab.see('ada already exists')
     await tab.confirm('Cancel')
     expect(await cluster.access.principals()).toMatchObject([{ grants: [{ role: 'admin' }] }])
@@ -259,7 +243,7 @@ describe.skipIf(!CHROMIUM)('changes in the console', () => {
     await tab.follow('Databases')
     await tab.click('New database')
     await tab.dialog.getByLabel('Name').fill('main')
-    await submit('Create')
+    await tab.submit('Create')
     await tab.see('Choose a different name.')
     expect(await tab.dialog.textContent()).not.toContain('ifNotExists')
     await tab.confirm('Cancel')
@@ -272,7 +256,7 @@ describe.skipIf(!CHROMIUM)('changes in the console', () => {
     await tab.row(1)
     await editor().fill('select a draft')
     await openTable('kept', "create table kept (a); insert into kept values ('old')")
-    await typeInto('old', 'mine')
+    await tab.typeInto('old', 'mine')
     await cluster.access.revokeToken(token)
     await tab.page.evaluate("location.hash = '#/activity'")
     await tab.see('This token is invalid, expired or revoked.')
@@ -287,7 +271,7 @@ describe.skipIf(!CHROMIUM)('changes in the console', () => {
     await tab.see('select 42')
     expect(await editor().textContent()).toBe('select a draft')
     await openTable('kept')
-    await save()
+    await tab.save()
     expect(await rowsOf('select a from kept')).toEqual([['mine']])
   })
 

@@ -61,14 +61,51 @@ export class ConsoleTab implements AsyncDisposable {
     return this.page.getByRole('button', { name, exact: true }).click()
   }
 
+  submit(name: string): Promise<void> {
+    return this.dialog.getByRole('button', { name, exact: true }).click()
+  }
+
   /** Submits the open dialog, and waits until it has closed. */
   async confirm(name: string): Promise<void> {
-    await this.dialog.getByRole('button', { name, exact: true }).click()
+    await this.submit(name)
     await this.dialog.waitFor({ state: 'detached' })
   }
 
   async press(...keys: string[]): Promise<void> {
     for (const key of keys) await this.page.keyboard.press(key)
+  }
+
+  /** Presses Tab until an element has the focus. */
+  async tabTo(target: Locator): Promise<void> {
+    await target.and(this.page.locator(':not(:disabled)')).waitFor()
+    const focused = target.and(this.page.locator(':focus'))
+    for (let presses = 0; (await focused.count()) === 0; presses++) {
+      expect(presses, 'presses of Tab').toBeLessThan(100)
+      await this.press('Tab')
+    }
+  }
+
+  /** Opens a table by way of another page, so that the list of tables is loaded again. */
+  async openTable(database: string, table: string): Promise<void> {
+    await this.page.evaluate("location.hash = '#/databases'")
+    await this.page.getByRole('group', { name: 'Databases' }).waitFor()
+    await this.page.evaluate(`location.hash = '#/databases/${database}/${table}'`)
+    await this.row(1)
+  }
+
+  cell(name: string | RegExp): Locator {
+    return this.page.getByRole('gridcell', { name, exact: true })
+  }
+
+  async typeInto(cell: string | RegExp, text: string): Promise<void> {
+    await this.cell(cell).dblclick()
+    await this.page.getByRole('grid').getByRole('textbox').fill(text)
+    await this.press('Enter')
+  }
+
+  async save(): Promise<void> {
+    await this.click('Review and save')
+    await this.confirm('Save')
   }
 
   see(text: string | RegExp): Promise<void> {

@@ -104,6 +104,21 @@ test('databases are created, copied, exported, imported and dropped', async () =
   expect(databases.map(({ name }) => name)).toEqual(['first', 'imported', 'main'])
 })
 
+test('a token lists its own table grants by their current names', async () => {
+  await node.ql.db.execute('create table granted (a, b); create table other (c)')
+  const { access } = node.ql.cluster
+  await access.grant('own', 'write', 'main', { table: 'granted', columns: ['a'] })
+  await access.grant('else', 'read', 'main', { table: 'other' })
+  await node.ql.db.execute('alter table granted rename a to renamed')
+  const { token } = await access.createToken('own')
+  expect(await call(token, 'GET /databases/main/grants')).toEqual({
+    tableGrants: [{ table: 'granted', role: 'write', columns: ['renamed'], wholeTable: false }],
+  })
+  expect(await call(token, 'GET /databases/first/grants')).toBe(DENIED)
+  for (const name of ['own', 'else']) await access.removePrincipal(name)
+  await node.ql.db.execute('drop table granted; drop table other')
+})
+
 test('a token is created, sees only its own, and gets 401 everywhere after its revocation', async () => {
   await call(admin, 'PUT /principals/bob/grants/main', { role: 'write' })
   const expiresAt = '2999-01-01T00:00:00Z'

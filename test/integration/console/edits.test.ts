@@ -1,5 +1,6 @@
 // The statements behind the grid, through a real gateway, against a model of the rows.
 
+import { isDeepStrictEqual } from 'node:util'
 import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { Gateway } from '../../../packages/extensions/console/src/api/gateway.ts'
@@ -13,11 +14,10 @@ import {
   type Table,
 } from '../../../packages/extensions/console/src/sql/schema.ts'
 import { StagedEdits } from '../../../packages/extensions/console/src/sql/staged-edits.ts'
-import {
-  type Filter,
-  TableQuery,
-} from '../../../packages/extensions/console/src/sql/table-query.ts'
+import { type Filter, isUnclear } from '../../../packages/extensions/console/src/sql/filter.ts'
+import { TableQuery } from '../../../packages/extensions/console/src/sql/table-query.ts'
 import { Excerpt, toLiteral, type Value } from '../../../packages/extensions/console/src/values.ts'
+import { scaled } from '../../support/scale.mjs'
 import { SEED } from '../../support/seed.ts'
 import { type ServedNode, serveNode } from './served-node.ts'
 
@@ -48,6 +48,13 @@ async function create(definition: string, rows: Value[][]): Promise<Table> {
 
 const values: fc.Arbitrary<Value> = fc.oneof(
   fc.constantFrom<Value>(null, 2n ** 63n - 1n, -(2n ** 63n), '', '1', "'", 'ü'.repeat(600)),
+  fc.constantFrom<Value>(
+    '\ufeffa',
+    'a\0b',
+    'a\ufffd',
+    `a\0${'\ufffd'.repeat(600)}`,
+    '\ufffd😀'.repeat(300),
+  ),
   fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n),
   fc.double({ noNaN: true, noDefaultInfinity: true, noInteger: true }),
   fc.string({ unit: 'grapheme' }),
@@ -113,7 +120,8 @@ test.each([
   ["set a = 'ONE' where k = 1", true],
   ["set b = 'other' where k = 2", true],
   ['set k = 7 where k = 1', true],
-  ["set b = 'other' where k = 1", false],
+  ["set b = 'other' where k = 1", true],
+  ["set b = 'x' where k = 1", false],
 ])('after another client has run "update %s", saving conflicts: %s', async (change, conflicts) => {
   const rows = [
     [1n, 'one', 'x'],
@@ -129,7 +137,7 @@ test.each([
   const error = await edits.save(client).catch((cause: { code: string }) => cause.code)
   expect([error, edits.size]).toEqual(conflicts ? ['CONFLICT', 2] : [undefined, 0])
   const after = await node.ql.db.query(`select * from ${NAME}`)
-  expect(after).toEqual(conflicts ? before : [{ k: 1, a: 'mine', b: 'other' }])
+  expect(after).toEqual(conflicts ? before : [{ k: 1, a: 'mine', b: 'x' }])
 })
 
 test.each<[Filter['operator'], string, bigint[]]>([
@@ -138,7 +146,7 @@ test.each<[Filter['operator'], string, bigint[]]>([
   ['=', "x'00ff'", [5n]],
   ['=', '9007199254740993', [6n]],
   ['contains', '%', [3n]],
-  ['<', '6', [1n]],
+  ['<', '6', [1n, 2n]],
   ['is null', '', [4n]],
 ])('the filter %s %s', async (operator, text, keys) => {
   const cells = [5n, '5', '5%', null, Uint8Array.of(0, 255), 2n ** 53n + 1n]
@@ -174,6 +182,168 @@ async function load(definition: string, values: Value[][], more?: string) {
 }
 
 const stored = () => node.ql.db.query(`select * from ${NAME}`, [], { values: true })
+
+test.each([
+  '(k integer primary key, a, b)',
+  '(k text primary key, a, b)',
+  '(k primary key, a, b) without rowid',
+  '(k, a, b)',
+])('an edit of %s reaches only a row that is as the user saw it', async (definition) => {
+  const few = fc.constantFrom<Value>(
+    null,
+    'x',
+    'X',
+    1n,
+    'p\ufffd',
+    'q\ufffd',
+    'y'.repeat(2000),
+    'z'.repeat(2000),
+  )
+  const pair = fc.tuple(few, few)
+  const step = fc.record({
+    seen: pair,
+    mine: fc.constantFrom('set', 'delete', 'none'),
+    // Another client leaves the row alone, deletes it, or gives its key to a new record.
+    theirs: fc.oneof(fc.constantFrom('none' as const, 'delete' as const), pair),
+    choice: fc.constantFrom('keep' as const, 'drop' as const),
+  })
+  const property = fc.property(fc.array(step, { minLength: 3, maxLength: 4 }), async (steps) => {
+    const keyOf = (i: number): Value => (definition.includes('text') ? `${i}` : BigInt(i))
+    const { query, rows, edits } = await load(
+      definition,
+      steps.map(({ seen }, i) => [keyOf(i), ...seen]),
+    )
+    const now = steps.map(({ seen, theirs }) =>
+      theirs === 'none' ? seen : theirs === 'delete' ? undefined : theirs,
+    )
+    for (const [i, { mine }] of steps.entries()) {
+      if (mine === 'set') edits.update(rows[i]!, 2, 'first')
+      if (mine === 'delete') edits.toggleDeletion(rows[i]!)
+      const params = [keyOf(i), ...(now[i] ?? [])]
+      const sql = now[i]
+        ? `update ${NAME} set a = ?2, b = ?3 where k = ?1`
+        : `delete from ${NAME} where k = ?`
+      await node.ql.db.execute(sql, params)
+    }
+    // Editing a reloaded row again must not make the first edit apply to it.
+    for (const row of await query.rows(0, 100))
+      if (steps[Number(row.cells[0])]!.mine === 'set') edits.update(row, 2, 'mine')
+
+    const conflicting = [...steps.keys()].filter(
+      (i) => steps[i]!.mine !== 'none' && !isDeepStrictEqual(now[i], steps[i]!.seen),
+    )
+    if (conflicting.length > 0) {
+      const before = await stored()
+      await expect(edits.save(client)).rejects.toMatchObject({ code: 'CONFLICT' })
+      expect(await stored()).toEqual(before)
+    }
+    await edits.findConflicts(client)
+    const found = new Map(edits.conflicts.map((it) => [Number(it.edit.row!.cells[0]), it]))
+    expect([...found.keys()].toSorted()).toEqual(conflicting)
+    for (const [i, conflict] of found) edits.resolve(conflict, steps[i]!.choice)
+    if (edits.size > 0) await edits.save(client)
+
+    const expected = steps.flatMap(({ mine, choice }, i) => {
+      const applied = conflicting.includes(i) && choice === 'drop' ? 'none' : mine
+      if (!now[i] || applied === 'delete') return []
+      return [[keyOf(i), now[i][0], applied === 'set' ? 'mine' : now[i][1]]]
+    })
+    const options = { values: true, integers: 'bigint' } as const
+    expect(await node.ql.db.query(`select * from ${NAME} order by k`, [], options)).toEqual(
+      expected,
+    )
+  })
+  await fc.assert(property, { seed: SEED, numRuns: scaled(6, { nightly: 200 }) })
+})
+
+test('a row with 1,500 columns is compared in full', async () => {
+  const cells = Array.from({ length: 1_500 }, (_, i) => BigInt(i))
+  const { rows, edits } = await load(`(${cells.map((i) => `c${i}`).join()})`, [cells])
+  edits.update(rows[0]!, 0, 'mine')
+  await node.ql.db.execute(`update ${NAME} set c1499 = 0`)
+  await expect(edits.save(client)).rejects.toMatchObject({ code: 'CONFLICT' })
+  await node.ql.db.execute(`update ${NAME} set c1499 = 1499`)
+  await edits.save(client)
+  expect((await stored())[0]![0]).toBe('mine')
+})
+
+test('an edit does not reach a row that another edit has moved to its key', async () => {
+  const { rows, edits } = await load(
+    `(k integer primary key, parent references ${NAME} on delete cascade, a)`,
+    [
+      [1n, null, 'parent'],
+      [2n, 1n, 'child'],
+      [3n, null, 'other'],
+    ],
+  )
+  edits.toggleDeletion(rows[0]!)
+  edits.update(rows[2]!, 0, 2n)
+  edits.update(rows[1]!, 2, 'for the child')
+  await expect(edits.trial(client)).rejects.toMatchObject({ code: 'SKIPPED' })
+})
+
+test('a lost save is not reported as done because another record has its values', async () => {
+  const { rows, edits } = await load('(k integer primary key, name, state)', [[1n, 'Bob', 'open']])
+  edits.update(rows[0]!, 2, 'paid')
+  const spy = vi.spyOn(client, 'transaction').mockRejectedValue(noResponse(true))
+  await expect(edits.save(client)).rejects.toMatchObject({ code: 'NO_RESPONSE' })
+  spy.mockRestore()
+  await node.ql.db.execute(`replace into ${NAME} values (1, 'Carla', 'paid')`)
+  await expect(edits.save(client)).rejects.toMatchObject({ code: 'CONFLICT' })
+})
+
+test.each(['real', 'integer', 'decimal(9, 2)', 'date', '', 'text'])(
+  'a filter on numbers in a column of type "%s" compares them by value, or asks',
+  async (type) => {
+    const amounts = fc.integer({ min: -3e6, max: 3e6 }).map((cents) => cents / 100)
+    const numbers = await fc.sample(amounts, { seed: SEED, numRuns: 30 })
+    const cells = [...numbers, 'n/a', null]
+    const table = await create(
+      `(k, a ${type})`,
+      cells.map((cell, i) => [BigInt(i), cell]),
+    )
+    const orders = {
+      '<': (a: number, b: number) => a < b,
+      '≤': (a: number, b: number) => a <= b,
+      '>': (a: number, b: number) => a > b,
+      '≥': (a: number, b: number) => a >= b,
+    }
+    const property = fc.property(
+      fc.constantFrom(...(Object.keys(orders) as (keyof typeof orders)[])),
+      fc.oneof(amounts, fc.constantFrom(...numbers)),
+      fc.constantFrom('', 'en-US', 'de-DE', 'fr-FR', 'de-CH', 'ar-EG'),
+      fc.constantFrom('', '', ' €', '%'),
+      async (operator, bound, locale, unit) => {
+        const digits = locale
+          ? bound.toLocaleString(locale, { minimumFractionDigits: 2 })
+          : `${bound}`
+        const typed = { column: 1, operator, text: digits + unit }
+        const asks = await isUnclear(client, table, typed)
+        if (!locale && !unit) expect(asks).toBe(type === 'text')
+        const query = new TableQuery(client, table, [asks ? { ...typed, value: bound } : typed])
+        expect((await query.rows(0, 100)).map(({ cells: [k] }) => Number(k))).toEqual(
+          [...numbers.keys()].filter((i) => orders[operator](numbers[i]!, bound)),
+        )
+      },
+    )
+    await fc.assert(property, { seed: SEED, numRuns: scaled(12, { nightly: 500 }) })
+  },
+)
+
+test('a filter compares dates as text, and asks about a year', async () => {
+  const table = await create('(k, a date)', [
+    [1n, '2023-05-01'],
+    [2n, '2024-05-01'],
+  ])
+  const year = { column: 1, operator: '>', text: '2024' } as const
+  const day = { ...year, text: '2024-01-01' }
+  expect([await isUnclear(client, table, year), await isUnclear(client, table, day)]).toEqual([
+    true,
+    false,
+  ])
+  for (const filter of [{ ...year, value: '2024' }, day])
+    expect(await new TableQuery(client, table, [filter]).rows(0, 9)).toMatchObject([{ key: [2n] }])
+})
 
 test.each([
   ['text', `'${'x'.repeat(2000)}a'`, `'${'x'.repeat(2000)}b'`],

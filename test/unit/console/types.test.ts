@@ -1,7 +1,10 @@
 // `npm run types` checks this file.
 
 import { expectTypeOf, test } from 'vitest'
-import type { Resources } from '../../../packages/extensions/console/src/api/types.ts'
+import type {
+  OwnGrants as ReadGrants,
+  Resources,
+} from '../../../packages/extensions/console/src/api/types.ts'
 import type {
   Me,
   PrincipalList,
@@ -14,7 +17,10 @@ import type {
   FigureList,
   SlowStatementList,
 } from '../../../packages/extensions/http/src/api/cluster.ts'
-import type { DatabaseList } from '../../../packages/extensions/http/src/api/databases.ts'
+import type {
+  DatabaseList,
+  OwnGrants,
+} from '../../../packages/extensions/http/src/api/databases.ts'
 import type { FleetPlan, FleetState } from '../../../packages/extensions/http/src/api/fleet.ts'
 import type { StatementList } from '../../../packages/extensions/http/src/api/statements.ts'
 
@@ -37,4 +43,5 @@ type Responses = { [Path in keyof Schemas]: NonNullable<Schemas[Path]['~types']>
 
 test('the schemas of the gateway have all that the console reads', () => {
   expectTypeOf<Responses>().toExtend<Resources>()
+  expectTypeOf<NonNullable<(typeof OwnGrants)['~types']>['output']>().toExtend<ReadGrants>()
 })

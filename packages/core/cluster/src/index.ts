@@ -29,6 +29,6 @@ export {
 export type { RolePolicy } from './role-policy-request.ts'
 export type { ClusterStatements, StatementStatistics } from './statements.ts'
 export type { ClusterStatus, NodeReport } from './status.ts'
-export type { GrantOptions, TableGrantInfo } from './table-grants.ts'
+export { type GrantOptions, resolveTableGrants, type TableGrantInfo } from './table-grants.ts'
 export type { MemberMetrics } from './metrics.ts'
 export { type Figures, type NodeFigures, toFigures } from './node-figures.ts'

@@ -3,7 +3,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks'
 import { Gateway } from './api/gateway.ts'
 import { forgetQueries } from './runs/history.ts'
 import { SignIn } from './pages/sign-in.tsx'
-import { SessionContext } from './session.ts'
+import { GRANTS_EVERY_MS, SessionContext } from './session.ts'
 import { Shell } from './shell.tsx'
 import { applyTheme, currentTheme } from './theme.ts'
 import { Button } from './ui/controls.tsx'
@@ -18,7 +18,6 @@ import { UserWork } from './user-work.ts'
  * it.
  */
 const TOKEN_KEY = 'quorumlite.token'
-const GRANTS_EVERY_MS = 10_000
 
 /** The work of the latest principal. It is dropped when another principal signs in. */
 let work = UserWork.stored()

@@ -1,6 +1,7 @@
 import { createContext } from 'preact'
-import { useContext } from 'preact/hooks'
+import { useContext, useMemo } from 'preact/hooks'
 import type { Gateway } from './api/gateway.ts'
+import { SqlClient } from './api/sql-client.ts'
 import type { AccessRole, Me } from './api/types.ts'
 import type { UserWork } from './user-work.ts'
 
@@ -19,6 +20,20 @@ export const SessionContext = createContext<Session | undefined>(undefined)
 export function useSession(): Session {
   return useContext(SessionContext)!
 }
+
+/** Returns a client for a database, which is replaced when the user's role on it changes. */
+export function useSqlClient(database: string): SqlClient {
+  const { gateway, me } = useSession()
+  const isRestricted = !hasRole(me, 'read', database)
+  const mayChangeSchema = hasRole(me, 'write', database)
+  return useMemo(
+    () => new SqlClient(gateway, database, { isRestricted, mayChangeSchema }),
+    [database, isRestricted, mayChangeSchema],
+  )
+}
+
+/** How often the user's own roles are loaded again. */
+export const GRANTS_EVERY_MS = 10_000
 
 export const ALL_DATABASES = '*'
 export const ROLES: readonly AccessRole[] = ['read', 'write', 'admin']

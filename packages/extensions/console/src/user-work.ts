@@ -55,15 +55,14 @@ export class UserWork {
     return [...this.runs.values()].some(({ isWrite, outcome }) => isWrite && !outcome)
   }
 
-  /**
-   * Returns the unsaved edits of a table. Existing edits keep the columns that they were made for,
-   * even if the table has been altered since.
-   */
+  /** Returns the unsaved edits of a table, which was described just now. */
   editsOf(database: string, table: Table): StagedEdits {
     const tables = this.#edits.get(database) ?? new Map<string, StagedEdits>()
     this.#edits.set(database, tables)
-    if (!tables.get(table.name)?.size) tables.set(table.name, new StagedEdits(table))
-    return tables.get(table.name)!
+    const edits = tables.get(table.name) ?? new StagedEdits(table)
+    tables.set(table.name, edits)
+    edits.follow(table)
+    return edits
   }
 
   /** Discards the edits of tables that no longer exist, and returns the names of those tables. */

@@ -72,7 +72,7 @@ export function parseAs(type: ValueType, text: string): Value | undefined {
 const DECIMAL = /^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i
 
 /** https://sqlite.org/datatype3.html#determination_of_column_affinity */
-function affinityOf(declaredType: string): 'integer' | 'text' | 'none' | 'real' | 'numeric' {
+export function affinityOf(declaredType: string): 'integer' | 'text' | 'none' | 'real' | 'numeric' {
   if (/int/i.test(declaredType)) return 'integer'
   if (/char|clob|text/i.test(declaredType)) return 'text'
   if (/^(any)?$|blob/i.test(declaredType)) return 'none'

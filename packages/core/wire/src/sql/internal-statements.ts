@@ -53,6 +53,12 @@ export const TABLE_SHAPES_SQL = `select t.name, t.wr,
 
 export const FILTER_ANSWER_SQL = 'SELECT ? AS feed_filter'
 
+export const TABLE_COLUMNS_SQL = `SELECT name, type, "notnull" AS required, hidden
+  FROM temp.pragma_table_xinfo(?, 'main') WHERE hidden <> 1`
+
+/** Returns a row if a table has a foreign key to itself. */
+export const SELF_REFERENCES_SQL = `SELECT 1 FROM temp.pragma_foreign_key_list(?1, 'main') WHERE "table" = ?1 COLLATE NOCASE`
+
 const INTERNAL: ReadonlySet<string> = new Set([
   KEEP_CHILD_ROWS,
   // It is compiled as a part of a script.
@@ -63,6 +69,8 @@ const INTERNAL: ReadonlySet<string> = new Set([
   RELATION_NAMES_SQL,
   KEY_ORDER_SQL,
   TABLE_SHAPES_SQL,
+  TABLE_COLUMNS_SQL,
+  SELF_REFERENCES_SQL,
   FILTER_ANSWER_SQL,
   FEED_FILTER_SQL,
   FEED_HEAD_SQL,

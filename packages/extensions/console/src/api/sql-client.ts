@@ -48,21 +48,35 @@ type CursorEntry =
   | { type: 'replication_index' }
   | { type: 'step_error' | 'error'; step?: number; error: ErrorBody }
 
+/** The console's own queries contain this name, by which the Statements page recognizes them. */
+export const OWN_NAME = 'quorumlite_console'
+
+/** Statement statistics leave out comments, so a query is labeled with a table that it never uses. */
+export function asOwnQuery(sql: string): string {
+  return sql.startsWith('select ') ? `with ${OWN_NAME} as (select 0) ${sql}` : sql
+}
+
 /** Runs SQL on one database through the gateway. No call leaves a Hrana stream open there. */
 export class SqlClient {
   /** Whether the user may read only the tables and columns that were granted. */
   readonly isRestricted: boolean
+  readonly mayChangeSchema: boolean
   readonly #gateway: Gateway
   readonly #database: string
 
-  constructor(gateway: Gateway, database: string, isRestricted = false) {
+  constructor(
+    gateway: Gateway,
+    database: string,
+    { isRestricted = false, mayChangeSchema = true } = {},
+  ) {
     this.isRestricted = isRestricted
+    this.mayChangeSchema = mayChangeSchema
     this.#gateway = gateway
     this.#database = database
   }
 
   async query(statement: Statement, signal?: AbortSignal): Promise<Value[][]> {
-    const request = { type: 'execute', stmt: toWire(statement) }
+    const request = { type: 'execute', stmt: toWire(labeled(statement)) }
     const { result } = await this.#request<{ result: { rows: WireValue[][] } }>(request, { signal })
     return result.rows.map((row) => row.map(decode))
   }
@@ -78,7 +92,7 @@ export class SqlClient {
     mode: 'read' | 'write' | 'trial',
   ): Promise<Value[][][]> {
     const end = mode === 'trial' ? 'ROLLBACK' : 'COMMIT'
-    const steps = inSequence([{ sql: 'BEGIN' }, ...statements, { sql: end }])
+    const steps = inSequence([{ sql: 'BEGIN' }, ...statements.map(labeled), { sql: end }])
     const failed = { type: 'not', cond: { type: 'ok', step: steps.length - 1 } }
     const rollback = { condition: failed, stmt: { sql: 'ROLLBACK' } }
     const { result } = await this.#request<{ result: BatchResult }>(
@@ -145,6 +159,10 @@ export class SqlClient {
   #path(endpoint: string): string[] {
     return ['d', this.#database, 'v3', endpoint]
   }
+}
+
+function labeled(statement: Statement): Statement {
+  return { ...statement, sql: asOwnQuery(statement.sql) }
 }
 
 /** Each step runs only if the one before it has succeeded. */

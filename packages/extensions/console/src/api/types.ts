@@ -14,6 +14,11 @@ export interface TableGrant extends Grant {
   readonly wholeTable: boolean
 }
 
+/** The table grants of the user in one database. */
+export interface OwnGrants {
+  readonly tableGrants: readonly Omit<TableGrant, 'database'>[]
+}
+
 export interface Principal {
   readonly name: string
   readonly grants: readonly Grant[]

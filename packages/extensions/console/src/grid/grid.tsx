@@ -1,4 +1,4 @@
-import { ArrowDown, ArrowUp, KeyRound } from 'lucide'
+import { ArrowDown, ArrowUp, KeyRound, TriangleAlert } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Order } from '../sql/table-query.ts'
@@ -21,6 +21,8 @@ export interface GridRow {
   readonly cells: readonly (Cell | undefined)[]
   readonly state?: 'new' | 'deleted' | undefined
   readonly isEdited?: (column: number) => boolean
+  /** Set if the row's unsaved edit has a conflict. Returns the stored value, if it is a new one. */
+  readonly conflict?: ((column: number) => Cell | undefined) | undefined
 }
 
 /** The position of a cell. Row -1 is the header. */
@@ -42,6 +44,8 @@ interface GridProps {
    * for the whole value in a dialog.
    */
   readonly onOpen: (whole: boolean) => void
+  /** Called when the user types a character on the active cell. */
+  readonly onType?: (character: string) => void
   readonly onDelete?: (() => void) | undefined
   /** An editor to show in place of the active cell. */
   readonly editor?: ComponentChildren
@@ -79,7 +83,8 @@ export function Grid(props: GridProps) {
     if (target) onMove(target)
     else if (event.key === 'Enter' && active.row < 0) onSort?.(active.column)
     else if (event.key === 'Enter' || event.key === 'F2') onOpen(event.shiftKey)
-    else if (event.key !== 'Delete' && event.key !== 'Backspace') return
+    else if (isCharacter(event) && props.onType) props.onType(event.key)
+    else if (!isDeletion(event)) return
     else if (!event.repeat) props.onDelete?.()
     event.preventDefault()
   }
@@ -132,17 +137,19 @@ export function Grid(props: GridProps) {
   const cellOf = (row: GridRow | undefined, index: number, column: number) => {
     const cell = row?.cells[column]
     const isActive = index === active.row && column === active.column
+    const stored = row?.conflict?.(column)
     const absent = <span class={row ? 'value null' : 'placeholder'}>{row && 'DEFAULT'}</span>
     return (
       <div
         key={column}
         {...cellProps(index, column)}
-        class={`cell ${row?.isEdited?.(column) ? 'edited' : ''}`}
+        class={`cell ${row?.isEdited?.(column) ? 'edited' : ''} ${stored === undefined ? '' : 'changed'}`}
         role="gridcell"
         onClick={() => isActive || onMove({ row: index, column })}
         onDblClick={() => props.editor || onOpen(false)}
       >
         {(isActive && props.editor) || (cell === undefined ? absent : <CellView cell={cell} />)}
+        {stored !== undefined && row?.isEdited?.(column) && <small>now {summarize(stored)}</small>}
       </div>
     )
   }
@@ -176,13 +183,19 @@ export function Grid(props: GridProps) {
               return (
                 <div
                   key={index}
-                  class={`row ${row?.state ?? ''} ${index === active.row ? 'active' : ''}`}
+                  class={`row ${row?.state ?? ''} ${row?.conflict ? 'conflict' : ''} ${index === active.row ? 'active' : ''}`}
                   role="row"
                   aria-rowindex={index + 2}
                   aria-busy={!row}
                   style={{ top: `${y + HEADER_HEIGHT}px` }}
                 >
                   <div class="gutter" role="rowheader" aria-colindex={1}>
+                    {row?.conflict && (
+                      <>
+                        <Icon of={TriangleAlert} size={12} />
+                        <span class="unseen">Conflict in row </span>
+                      </>
+                    )}
                     {row?.label ?? '…'}
                   </div>
                   {shownColumns.map((column) => cellOf(row, index, column))}
@@ -193,6 +206,16 @@ export function Grid(props: GridProps) {
       </div>
     </div>
   )
+}
+
+function isCharacter(event: KeyboardEvent): boolean {
+  const isShortcut = event.metaKey || (event.ctrlKey && !event.getModifierState('AltGraph'))
+  return /^\S$/u.test(event.key) && !isShortcut
+}
+
+/** Backspace alone does not count, because a user presses it to correct text. */
+function isDeletion({ key, ctrlKey, metaKey }: KeyboardEvent): boolean {
+  return key === 'Delete' || (key === 'Backspace' && (ctrlKey || metaKey))
 }
 
 /** Clamps a value to a range. If the limits contradict each other, `most` wins. */

@@ -34,8 +34,10 @@ interface ValueDialogProps {
   readonly value: Value
   /** The type that decides the column's affinity. */
   readonly declaredType?: string
-  /** Whether `value` was typed into the cell, and the user has yet to choose its type. */
-  readonly isUnclear?: boolean
+  /** Set if `value` was typed, and the user has yet to choose its type. */
+  readonly question?: string
+  /** The text of the button that submits. */
+  readonly action?: string
   /** Whether `value` has the bytes of a text that is not valid UTF-8. */
   readonly isInvalidText?: boolean
   /** Receives the edited value. Without this callback, the dialog is read-only. */
@@ -44,8 +46,8 @@ interface ValueDialogProps {
 
 /** A dialog that shows a whole value with its type, and optionally lets the user edit both. */
 export function ValueDialog(props: ValueDialogProps) {
-  const { column, value: initial, declaredType = '', isUnclear, onChange } = props
-  const [type, setType] = useState(isUnclear ? undefined : typeOf(initial))
+  const { column, value: initial, declaredType = '', question, action = 'Stage', onChange } = props
+  const [type, setType] = useState(question ? undefined : typeOf(initial))
   const [loaded, setLoaded] = useState(initial)
   const [typed, setTyped] = useState<EditedText>()
   const isUntouched = typed === undefined && type === typeOf(loaded)
@@ -69,13 +71,8 @@ export function ValueDialog(props: ValueDialogProps) {
     setTyped(undefined)
   }
   return (
-    <Dialog title={column} action={onChange && 'Stage'} wide onSubmit={submit}>
-      {isUnclear && (
-        <Notice tone="warning">
-          This input is ambiguous, or cannot be stored exactly in this column. Correct it, and
-          choose the type that you mean.
-        </Notice>
-      )}
+    <Dialog title={column} action={onChange && action} wide onSubmit={submit}>
+      {question && <Notice tone="warning">{question}</Notice>}
       {props.isInvalidText && (
         <Notice tone="warning">
           This text is not valid UTF-8, so its bytes are shown. If you change them, the value is
@@ -102,7 +99,7 @@ export function ValueDialog(props: ValueDialogProps) {
       >
         <textarea
           class="mono"
-          rows={10}
+          rows={question ? 2 : 10}
           autofocus
           spellcheck={false}
           readOnly={!onChange || isLarge}

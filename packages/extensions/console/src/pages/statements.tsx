@@ -1,9 +1,10 @@
 import { Gauge } from 'lucide'
 import { useState } from 'preact/hooks'
+import { OWN_NAME } from '../api/sql-client.ts'
 import type { StatementList, StatementStatistics } from '../api/types.ts'
 import { ALL_DATABASES, hasRole, useSession } from '../session.ts'
 import { ClusterChoice } from '../ui/cluster-choice.tsx'
-import { Button, Card, CodeBlock, ListTable, PageHeader } from '../ui/controls.tsx'
+import { Button, Card, CodeBlock, ListTable, PageHeader, Switch } from '../ui/controls.tsx'
 import { Dialog, showDialog, toast } from '../ui/dialogs.tsx'
 import { formatCount, formatDuration, formatTime } from '../ui/format.ts'
 import { SqlText } from '../ui/sql-text.tsx'
@@ -22,14 +23,18 @@ const ORDERS = {
 
 const HEADINGS = ['#Calls', '#Total', '#Mean', '#Max', '#Rows', '#Errors', '#Write lock', '']
 const REFRESH_MS = 5_000
+const SHOWN_MAX = 50
+/** More are loaded than shown, because the console's own queries are then left out. */
+const LOADED_MAX = 200
 
 export function StatementsPage() {
   const { gateway, me } = useSession()
   const [sort, setSort] = useState('total')
   const [database, setDatabase] = useState(ALL_DATABASES)
+  const [showsOwn, setShowsOwn] = useState(false)
   const scope = database === ALL_DATABASES ? {} : { database }
   const list = useResource(
-    (signal) => gateway.get('statements', signal, { ...scope, sort }),
+    (signal) => gateway.get('statements', signal, { ...scope, sort, limit: `${LOADED_MAX}` }),
     [sort, database],
     REFRESH_MS,
   )
@@ -75,16 +80,27 @@ export function StatementsPage() {
             <option value={order}>By {title.toLowerCase()}</option>
           ))}
         </select>
+        <Switch
+          isOn={showsOwn}
+          title="Include the queries that the console runs to show tables"
+          onChange={setShowsOwn}
+        >
+          Console queries
+        </Switch>
         {hasRole(me, 'admin', database) && (
           <Button onClick={() => showDialog(resetDialog)}>Reset</Button>
         )}
       </PageHeader>
-      <Loaded from={list}>{(data) => <Statements list={data} />}</Loaded>
+      <Loaded from={list}>{(data) => <Statements list={data} showsOwn={showsOwn} />}</Loaded>
     </div>
   )
 }
 
-function Statements({ list: { statements, since, unanswered } }: { list: StatementList }) {
+function Statements({ list, showsOwn }: { list: StatementList; showsOwn: boolean }) {
+  const { since, unanswered } = list
+  const statements = list.statements
+    .filter(({ sql }) => showsOwn || !sql.includes(OWN_NAME))
+    .slice(0, SHOWN_MAX)
   return (
     <>
       {unanswered.length > 0 && (

@@ -1,15 +1,16 @@
 import { type ErrorBody, GatewayError, isInDoubt } from '../api/gateway-error.ts'
 import { type SqlClient, type Statement, StatementError } from '../api/sql-client.ts'
-import { toLiteral, type Value } from '../values.ts'
+import type { Value } from '../values.ts'
 import { createFences, type InsertFence } from './insert-fence.ts'
-import { type Bind, isRow, withArgs } from './row-conditions.ts'
+import { type Bind, withArgs } from './row-conditions.ts'
 import { actionOf, isGone, isUnchanged, isUpdated, type RowEdit, toSql } from './row-edit.ts'
 import type { Table } from './schema.ts'
 import { type SideEffect, SideEffectCounter } from './side-effects.ts'
+import { describeRow } from './table-row.ts'
 
 export interface Trial {
   readonly effects: readonly SideEffect[]
-  /** The virtual tables that triggers may write to. */
+  /** The tables that may change too, but whose rows cannot be counted. */
   readonly uncounted: readonly string[]
 }
 
@@ -49,7 +50,7 @@ export class EditTransaction {
 
   async commit(client: SqlClient, reviewed: readonly SideEffect[]): Promise<void> {
     const isRepeated = this.isInDoubt
-    if (isRepeated && (await this.#isApplied(client))) return
+    if (isRepeated && (await this.#isApplied(client, reviewed))) return
     const inserts = this.#edits.filter(({ row }) => !row)
     if (!isRepeated) this.#fences = await createFences(client, this.#table, inserts)
     const counter = await this.#counter(client)
@@ -65,7 +66,7 @@ export class EditTransaction {
       this.isInDoubt ||= isInDoubt(error)
       const isCheck = checks.some(({ failure }) => failure === error)
       // The earlier attempt may have been committed just ahead of this one.
-      if (isRepeated && isCheck && (await this.#isApplied(client))) return
+      if (isRepeated && isCheck && (await this.#isApplied(client, reviewed))) return
       // The transaction has reached the data, so an earlier attempt is settled too.
       if (error instanceof GatewayError && /^(SQLITE_|CONFLICT|SKIPPED|SIDE_)/.test(error.code))
         this.isInDoubt = false
@@ -84,12 +85,14 @@ export class EditTransaction {
 
   #checks(): Step[] {
     return this.#edits
-      .filter(({ row }) => row)
+      .filter(({ row, lostColumns }) => row ?? lostColumns?.length)
       .map((edit) =>
         assertion((bind) => isUnchanged(this.#table, edit, bind), {
           code: 'CONFLICT',
-          message: `${this.#describe(edit)} was changed or deleted after you loaded it.`,
-          hint: `${NOT_SAVED} Discard your changes to reload the rows, then edit them again.`,
+          message: edit.lostColumns?.length
+            ? `The column ${edit.lostColumns[0]!.name} was renamed or dropped after your edit.`
+            : `${this.#describe(edit)} was changed or deleted after you loaded it.`,
+          hint: `${NOT_SAVED} Your changes are kept, so resolve the conflict and save again.`,
         }),
       )
   }
@@ -110,26 +113,34 @@ export class EditTransaction {
 
   /** Each change is verified, because a trigger can skip it with RAISE(IGNORE). */
   #changes(): Step[] {
-    return this.#edits.flatMap((edit) => [
-      withArgs((bind) => toSql(this.#table, edit, bind)),
+    const table = this.#table
+    const verify = (edit: RowEdit, condition: (bind: Bind) => string): Step =>
+      assertion(condition, {
+        code: 'SKIPPED',
+        message: `${this.#describe(edit)} would not be written, because of a trigger or another of your changes.`,
+        hint: NOT_SAVED,
+      })
+    const apply = (edit: RowEdit): Step[] => [
+      withArgs((bind) => toSql(table, edit, bind)),
       // An earlier deletion may have cascaded to a row that is itself marked for deletion.
-      assertion(
-        (bind) => (edit.isDeleted ? isGone(this.#table, edit.row!, bind) : 'changes() = 1'),
-        {
-          code: 'SKIPPED',
-          message: `${this.#describe(edit)} would not be written, because of a trigger or another of your changes.`,
-          hint: NOT_SAVED,
-        },
-      ),
-    ])
+      verify(edit, (bind) => (edit.isDeleted ? isGone(table, edit.row!, bind) : 'changes() = 1')),
+    ]
+    const deletions = this.#edits.filter(({ isDeleted }) => isDeleted)
+    const others = this.#edits.filter(({ isDeleted }) => !isDeleted)
+    // If a deletion cascades to an edited row, another edit could move its own row to the free key.
+    const remain = (deletions.length > 0 ? others : [])
+      .filter(({ row }) => row)
+      .map((edit) => verify(edit, (bind) => `not ${isGone(table, edit.row!, bind)}`))
+    return [...deletions.flatMap(apply), ...remain, ...others.flatMap(apply)]
   }
 
-  async #isApplied(client: SqlClient): Promise<boolean> {
+  async #isApplied(client: SqlClient, reviewed: readonly SideEffect[]): Promise<boolean> {
     const table = this.#table
+    const keepsOthers = !reviewed.some(({ table: name }) => name === table.name)
     const conditions = this.#fences.map(({ isPresent }) => isPresent)
     for (const edit of this.#edits) {
       if (!edit.row) continue
-      if (!edit.isDeleted) conditions.push((bind) => isUpdated(table, edit, bind))
+      if (!edit.isDeleted) conditions.push((bind) => isUpdated(table, edit, keepsOthers, bind))
       // A new row can take the key of a deleted one.
       else if (this.#fences.length > 0)
         conditions.push((bind) => `not ${isUnchanged(table, edit, bind)}`)
@@ -140,7 +151,7 @@ export class EditTransaction {
   }
 
   #describe({ row }: RowEdit): string {
-    return row ? `The row with ${isRow(this.#table, row, toLiteral)}` : 'A new row'
+    return row ? `The row with ${describeRow(this.#table, row)}` : 'A new row'
   }
 }
 

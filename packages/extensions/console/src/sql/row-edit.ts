@@ -1,7 +1,7 @@
 import { quoteName } from '@quorumlite/wire/browser'
-import { type Value } from '../values.ts'
+import type { Cell, Value } from '../values.ts'
 import { type Bind, countOf, isAsLoaded, isAsShown, isExactly, isRow } from './row-conditions.ts'
-import type { Table } from './schema.ts'
+import { indexOfColumn, type Table } from './schema.ts'
 import type { Action } from './side-effects.ts'
 import type { TableRow } from './table-row.ts'
 
@@ -11,6 +11,34 @@ export interface RowEdit {
   /** New values, by the index of their column. */
   readonly values: Map<number, Value>
   isDeleted: boolean
+  /** The columns that the table has lost since the edit, and that the row or the edit had. */
+  readonly lostColumns?: readonly LostColumn[]
+}
+
+interface LostColumn {
+  readonly name: string
+  readonly seen: Cell | undefined
+  readonly value: Value | undefined
+}
+
+/** Returns the edit for a table that has been altered. Columns are matched by their names. */
+export function forAlteredTable(edit: RowEdit, before: Table, after: Table): RowEdit {
+  const { row, values, isDeleted } = edit
+  const sources = after.columns.map(({ name }) => indexOfColumn(before.columns, name))
+  const moved = <T>(byColumn: ReadonlyMap<number, T>): Map<number, T> =>
+    new Map(sources.flatMap((from, i) => (byColumn.has(from) ? [[i, byColumn.get(from)!]] : [])))
+  const lost = before.columns.flatMap(({ name }, i) =>
+    !sources.includes(i) && (row || values.has(i))
+      ? { name, seen: row?.cells[i], value: values.get(i) }
+      : [],
+  )
+  const cells = sources.map((from) => row?.cells[from] ?? null)
+  return {
+    row: row && { key: row.key, cells, wholes: moved(row.wholes) },
+    values: moved(values),
+    isDeleted,
+    lostColumns: [...(edit.lostColumns ?? []), ...lost],
+  }
 }
 
 export function actionOf({ row, isDeleted }: RowEdit): Action {
@@ -34,19 +62,18 @@ export function toSql(table: Table, { row, values, isDeleted }: RowEdit, bind: B
 }
 
 /**
- * Returns a condition that holds if an existing row still has the values that the edit replaces. In
- * a table without a primary key all columns are compared, because VACUUM can change its rowids.
+ * Returns a condition that holds if an existing row still has all values that the user saw. Its key
+ * does not identify it: a new row can reuse the key of a deleted one, and VACUUM can change rowids.
  */
-export function isUnchanged(table: Table, { row, values, isDeleted }: RowEdit, bind: Bind): string {
-  const hasNoKey = table.columns.every(({ keyPosition }) => keyPosition === 0)
+export function isUnchanged(table: Table, edit: RowEdit, bind: Bind): string {
+  const { row, values, isDeleted, lostColumns = [] } = edit
+  if (lostColumns.length > 0) return '0'
   const conditions = [isRow(table, row!, bind)]
-  for (const [i, { name, keyPosition, isGenerated }] of table.columns.entries()) {
-    if (isGenerated) continue
-    const isReplaced = isDeleted || values.has(i)
-    if (isReplaced) conditions.push(isAsLoaded(name, row!, i, bind))
-    // A deletion is decided on what the grid shows, which is older than a whole value.
-    if (isDeleted ? row!.wholes.has(i) : !isReplaced && (hasNoKey || keyPosition > 0))
-      conditions.push(isAsShown(name, row!, i, bind))
+  for (const [i, { name }] of table.columns.entries()) {
+    const isWhole = row!.wholes.has(i) && (isDeleted || values.has(i))
+    if (isWhole) conditions.push(isAsLoaded(name, row!, i, bind))
+    // A whole value is loaded later than its row, and the user has seen it only if it is edited.
+    if (!isWhole || isDeleted) conditions.push(isAsShown(name, row!, i, bind))
   }
   return `${countOf(table, conditions)} = 1`
 }
@@ -55,13 +82,18 @@ export function isGone(table: Table, row: TableRow, bind: Bind): string {
   return `${countOf(table, [isRow(table, row, bind)])} = 0`
 }
 
-/** Returns a condition that holds if an updated row has its new values. */
-export function isUpdated(table: Table, { row, values }: RowEdit, bind: Bind): string {
+/**
+ * Returns a condition that holds if an updated row has its new values.
+ *
+ * @param keepsOthers whether no trigger changes the row's other columns, which then identify it
+ */
+export function isUpdated(table: Table, edit: RowEdit, keepsOthers: boolean, bind: Bind): string {
+  const { row, values } = edit
   const { columns } = table
   const changesKey = [...values.keys()].some((i) => columns[i]!.keyPosition > 0)
-  const conditions = columns.flatMap(({ name, keyPosition }, i) => {
+  const conditions = columns.flatMap(({ name, keyPosition, isGenerated }, i) => {
     if (values.has(i)) return isExactly(name, values.get(i)!, bind)
-    return keyPosition > 0 ? isAsShown(name, row!, i, bind) : []
+    return keyPosition > 0 || (keepsOthers && !isGenerated) ? isAsShown(name, row!, i, bind) : []
   })
   return `${countOf(table, changesKey ? conditions : [isRow(table, row!, bind), ...conditions])} > 0`
 }

@@ -24,6 +24,8 @@ export interface Table extends TableEntry {
   readonly columns: readonly Column[]
   /** The columns that identify a row. Empty if none do, as in a view. */
   readonly key: readonly KeyColumn[]
+  /** Whether the user may not read all columns of the primary key. `key` is then empty. */
+  readonly isKeyHidden: boolean
   /** Whether a constraint may skip or replace rows instead of failing. */
   readonly hasConflictClause: boolean
 }
@@ -36,7 +38,10 @@ interface KeyColumn {
 
 export interface TableDetails {
   readonly foreignKeys: readonly { from: string; table: string; to: string; onDelete: string }[]
-  /** The statements that created the table, its indexes and its triggers. */
+  /**
+   * The statements that created the table, its indexes and its triggers. There are none for a user
+   * with table grants, because they can mention anything that is hidden.
+   */
   readonly definitions: readonly { type: string; name: string; sql: string }[]
 }
 
@@ -90,7 +95,7 @@ export async function describeTable(
       ).map(([name, collation]) => ({ name: name as string, collation: collation as string }))
     : keyOf(entry, columns).map((name) => ({ name }))
   const hasConflictClause = /\bconflict\b[^]*\b(ignore|replace)\b/i.test(definition)
-  return { ...entry, columns, key: isKeyHidden ? [] : key, hasConflictClause }
+  return { ...entry, columns, key: isKeyHidden ? [] : key, isKeyHidden, hasConflictClause }
 }
 
 /**
@@ -108,6 +113,13 @@ function keyOf({ hasRowid }: TableEntry, columns: readonly Column[]): string[] {
     .map(({ name }) => name)
 }
 
+/** Returns -1 if there is no such column. SQLite ignores the case of ASCII letters in names. */
+export function indexOfColumn(columns: readonly Column[], name: string): number {
+  const fold = (text: string): string => text.replace(/[A-Z]/g, (letter) => letter.toLowerCase())
+  const exact = columns.findIndex((column) => column.name === name)
+  return exact >= 0 ? exact : columns.findIndex((column) => fold(column.name) === fold(name))
+}
+
 /** Returns the type that decides a column's affinity. ANY has none only in a STRICT table. */
 export function typeForAffinity({ isStrict }: Table, { type }: Column): string {
   return !isStrict && /^any$/i.test(type) ? 'numeric' : type
@@ -121,9 +133,12 @@ export async function readDetails(
   const read = (sql: string) => client.query({ sql, args: [table] }, signal) as Promise<string[][]>
   const [keys, definitions] = await Promise.all([
     read(
-      `select "from", "table", coalesce("to", ''), on_delete from temp.pragma_foreign_key_list(?)`,
+      `select "from", "table", iif(${isReadable(client, '"table", "to"')}, coalesce("to", ''), ''), on_delete
+        from temp.pragma_foreign_key_list(?) where ${isReadable(client, '"table"')}`,
     ),
-    read(`select type, name, sql from sqlite_schema where tbl_name = ? collate nocase and sql not null
+    client.isRestricted
+      ? []
+      : read(`select type, name, sql from sqlite_schema where tbl_name = ? collate nocase and sql not null
       order by type not in ('table', 'view'), type, name`),
   ])
   return {

@@ -2,7 +2,7 @@
 // Temporary triggers do the counting, so the numbers come from SQLite itself.
 
 import { quoteName } from '@quorumlite/wire/browser'
-import type { SqlClient, Statement } from '../api/sql-client.ts'
+import { OWN_NAME, type SqlClient, type Statement } from '../api/sql-client.ts'
 import { type Value } from '../values.ts'
 import type { Bind } from './row-conditions.ts'
 import { listTables, type TableEntry } from './schema.ts'
@@ -16,11 +16,14 @@ export interface SideEffect {
   readonly rows: number
 }
 
-const COUNTS = 'quorumlite_console_counts'
+const COUNTS = `${OWN_NAME}_counts`
 
 /** The statements that count side effects within one transaction. */
 export class SideEffectCounter {
-  /** The virtual tables that triggers may write to. SQLite allows no trigger that counts their rows. */
+  /**
+   * The tables that may change, but cannot get a counting trigger: virtual tables, and all tables if
+   * the user may not create triggers.
+   */
   readonly uncounted: readonly string[]
   /** Runs before the edits. It is empty if they cannot have side effects. */
   readonly start: readonly Statement[]
@@ -35,14 +38,21 @@ export class SideEffectCounter {
     table: string,
     actions: readonly Action[],
   ): Promise<SideEffectCounter> {
-    return new SideEffectCounter(await reachableFrom(client, table), table, actions)
+    const reached = await reachableFrom(client, table)
+    return new SideEffectCounter(reached, client.mayChangeSchema, table, actions)
   }
 
-  private constructor(reached: readonly TableEntry[], table: string, actions: readonly Action[]) {
+  private constructor(
+    reached: readonly TableEntry[],
+    mayCount: boolean,
+    table: string,
+    actions: readonly Action[],
+  ) {
     const namesOf = (kind: TableEntry['kind']): string[] =>
       reached.filter((entry) => entry.kind === kind).map(({ name }) => name)
-    this.uncounted = namesOf('virtual')
-    const counters = namesOf('table').flatMap((name) => ACTIONS.map((action) => ({ name, action })))
+    this.uncounted = [...namesOf('virtual'), ...(mayCount ? [] : namesOf('table'))]
+    const counted = mayCount ? namesOf('table') : []
+    const counters = counted.flatMap((name) => ACTIONS.map((action) => ({ name, action })))
     const statements = counters.flatMap(({ name, action }, i) => {
       const direct = name === table ? actions.filter((each) => each === action).length : 0
       return [

@@ -1,29 +1,10 @@
 import { quoteName } from '@quorumlite/wire/browser'
 import type { SqlClient, Statement } from '../api/sql-client.ts'
-import { toCaselessGlob } from './caseless-glob.ts'
-import { type Bind, collate, isRow, withArgs } from './row-conditions.ts'
+import { type Filter, toCondition } from './filter.ts'
+import { collate, columnOf, isRow, withArgs } from './row-conditions.ts'
 import type { Table } from './schema.ts'
-import type { TableRow, WholeValue } from './table-row.ts'
-import { type Cell, Excerpt, fromHex, parseBlobLiteral, parseFor, type Value } from '../values.ts'
-
-export const OPERATORS = [
-  '=',
-  '≠',
-  '<',
-  '≤',
-  '>',
-  '≥',
-  'contains',
-  'starts with',
-  'is null',
-  'is not null',
-] as const
-
-export interface Filter {
-  readonly column: number
-  readonly operator: (typeof OPERATORS)[number]
-  readonly text: string
-}
+import { EXCERPT_BYTES, EXCERPT_CHARS, type TableRow, type WholeValue } from './table-row.ts'
+import { type Cell, Excerpt, fromHex, type Value } from '../values.ts'
 
 export interface Order {
   readonly column: number
@@ -67,17 +48,14 @@ export class TableQuery {
   }
 
   async rows(offset: number, limit: number, signal?: AbortSignal): Promise<TableRow[]> {
-    const { key, columns } = this.#table
-    const terms = [
-      ...key.map(({ name }) => columnOf(name)),
-      ...columns.map(({ name }) => excerptOf(columnOf(name))),
-    ]
-    const rows = await this.#client.query(this.#select(terms, offset, limit), signal)
-    return rows.map((row) => ({
-      key: row.slice(0, key.length),
-      cells: row.slice(key.length).map(toCell),
-      wholes: new Map(),
-    }))
+    const rows = await this.#client.query(this.#select(this.#rowTerms(), offset, limit), signal)
+    return rows.map((values) => this.#toRow(values))
+  }
+
+  /** Loads the row that now has the key of `row`. */
+  async find(row: TableRow): Promise<TableRow | undefined> {
+    const [values] = await this.#client.query(this.#selectByKey(this.#rowTerms(), row))
+    return values && this.#toRow(values)
   }
 
   /**
@@ -85,13 +63,12 @@ export class TableQuery {
    * row no longer exists.
    */
   async value(row: TableRow, offset: number, column: number): Promise<Value | undefined> {
-    const { name, key, columns } = this.#table
+    const { key, columns } = this.#table
     const term = columnOf(columns[column]!.name)
     const isText = `typeof(${term}) = 'text'`
     const terms = [isText, `iif(${isText}, cast(${term} as blob), ${term})`]
-    const byKey = (bind: Bind): string =>
-      `select ${terms.join(', ')} from ${quoteName(name)} as t where ${isRow(this.#table, row, bind)}`
-    const statement = key.length > 0 ? withArgs(byKey) : this.#select(terms, offset, 1)
+    const statement =
+      key.length > 0 ? this.#selectByKey(terms, row) : this.#select(terms, offset, 1)
     const [found] = await this.#client.query(statement)
     if (!found) return undefined
     const whole = found[0]
@@ -101,42 +78,38 @@ export class TableQuery {
     return whole.value
   }
 
+  #rowTerms(): string[] {
+    const { key, columns } = this.#table
+    return [
+      ...key.map(({ name }) => columnOf(name)),
+      ...columns.map(({ name }) => excerptOf(columnOf(name))),
+    ]
+  }
+
+  #toRow(values: readonly Value[]): TableRow {
+    const { length } = this.#table.key
+    return {
+      key: values.slice(0, length),
+      cells: values.slice(length).map(toCell),
+      wholes: new Map(),
+    }
+  }
+
+  #selectByKey(terms: readonly string[], row: TableRow): Statement {
+    const from = `from ${quoteName(this.#table.name)} as t`
+    return withArgs(
+      (bind) => `select ${terms.join(', ')} ${from} where ${isRow(this.#table, row, bind)}`,
+    )
+  }
+
   #select(terms: readonly string[], offset: number, limit: number): Statement {
     const sql = `select ${terms.join(', ')} ${this.#from.sql}${this.#orderBy} limit ? offset ?`
     return { sql, args: [...this.#from.args, BigInt(limit), BigInt(offset)] }
   }
 }
 
-/**
- * Returns the column name qualified with the table's alias, because SQLite would read an unknown
- * unqualified name in double quotes as a string.
- */
-function columnOf(name: string): string {
-  return `t.${quoteName(name)}`
-}
-
-function toCondition({ columns }: Table, { column, operator, text }: Filter): Statement {
-  const { name, type } = columns[column]!
-  const term = columnOf(name)
-  if (operator === 'is null' || operator === 'is not null') return { sql: `${term} ${operator}` }
-  if (operator === 'contains' || operator === 'starts with') {
-    const isAnywhere = operator === 'contains'
-    // LIKE ignores case only in ASCII.
-    if (/[^\0-\x7f]/.test(text))
-      return { sql: `${term} glob ?`, args: [`${isAnywhere ? '*' : ''}${toCaselessGlob(text)}*`] }
-    const pattern = `${isAnywhere ? '%' : ''}${text.replace(/[\\%_]/g, '\\$&')}%`
-    return { sql: `${term} like ? escape '\\'`, args: [pattern] }
-  }
-  const value = parseBlobLiteral(text) ?? parseFor(type, text)
-  // Both forms are compared, because a column without affinity may hold the number or its text.
-  if (operator === '=') return { sql: `${term} in (?, ?)`, args: [value, text] }
-  if (operator === '≠') return { sql: `coalesce(${term} not in (?, ?), 1)`, args: [value, text] }
-  const symbol = { '<': '<', '≤': '<=', '>': '>', '≥': '>=' }[operator]
-  return { sql: `${term} ${symbol} ?`, args: [value] }
-}
-
 function excerptOf(term: string): string {
-  const start = `iif(typeof(${term}) = 'blob', 'b' || hex(substr(${term}, 1, 32)), 't' || substr(${term}, 1, 200))`
+  const start = `iif(typeof(${term}) = 'blob', 'b' || hex(substr(${term}, 1, ${EXCERPT_BYTES})), 't' || substr(${term}, 1, ${EXCERPT_CHARS}))`
   const size = `octet_length(${term})`
   return `iif(${size} > ${CELL_BYTES_MAX}, '${MARK}' || ${size} || ${start}, ${term})`
 }

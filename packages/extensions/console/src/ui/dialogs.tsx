@@ -2,7 +2,7 @@
 
 import { CircleCheck } from 'lucide'
 import type { VNode } from 'preact'
-import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { Button, type Children, Field, Icon } from './controls.tsx'
 import { ErrorNotice } from './states.tsx'
 import { useCounter } from './use-resource.ts'
@@ -22,6 +22,11 @@ export function showDialog(dialog: VNode | undefined): void {
   render()
 }
 
+/** Returns a function that shows an error in a dialog. */
+export function showError(title: string): (error: Error) => void {
+  return (error) => showDialog(<Dialog title={title} children={<ErrorNotice error={error} />} />)
+}
+
 export function toast(text: string | undefined): void {
   shown.toast = text
   clearTimeout(toastTimer)
@@ -31,6 +36,12 @@ export function toast(text: string | undefined): void {
 
 export function Overlays() {
   render = useCounter()[1]
+  // A browser returns the focus to the button that has opened a dialog, but that button may be gone.
+  useEffect(() => {
+    if (shown.dialog || shown.opened === 0 || document.activeElement !== document.body) return
+    const find = (selector: string) => document.querySelector<HTMLElement>(selector)
+    ;(find('[role=grid]') ?? find('main'))?.focus({ preventScroll: true })
+  }, [shown.opened])
   return (
     <>
       <div key={shown.opened}>{shown.dialog}</div>
@@ -89,7 +100,7 @@ export function Dialog(props: DialogProps) {
       // A browser lets the user close a dialog even while it is busy. The error is then shown in a
       // new dialog, so that it is not lost.
       if (element.current?.open) setError(cause as Error)
-      else showDialog(<Dialog title={title} children={<ErrorNotice error={cause as Error} />} />)
+      else showError(title)(cause as Error)
     }
     setWork(undefined)
   }

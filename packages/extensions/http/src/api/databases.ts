@@ -1,6 +1,8 @@
 import type { Client, OperationOptions } from '@quorumlite/client'
-import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import { resolveTableGrants } from '@quorumlite/cluster'
+import { PAGE_BYTES, QuorumliteError, TABLE_ROLES } from '@quorumlite/wire'
 import * as v from 'valibot'
+import { anyStatus } from '../any-status.ts'
 import { Count, described, Done, endpoint, FILE } from './define-endpoint.ts'
 
 export const DatabaseList = v.object({
@@ -21,7 +23,42 @@ export const DatabaseList = v.object({
   ),
 })
 
+export const OwnGrants = v.object({
+  tableGrants: v.array(
+    v.object({
+      table: v.string(),
+      role: v.picklist(TABLE_ROLES),
+      columns: v.array(v.string()),
+      wholeTable: described(v.boolean(), 'With the `write` role, this allows deletes.'),
+    }),
+  ),
+})
+
 export const DATABASE_ENDPOINTS = [
+  endpoint(
+    {
+      method: 'GET',
+      path: '/databases/:database/grants',
+      operationId: 'listOwnGrants',
+      summary: "List the token's own roles on the tables and views of a database",
+      needs: 'a role on the database or on one of its tables',
+      isForReaders: true,
+      result: OwnGrants,
+    },
+    async ({ client, param, signal }) => {
+      const { caller } = await anyStatus(client, signal)
+      const held = caller!.tableGrants?.filter((it) => it.database === param('database')) ?? []
+      const principal = { ...caller!, tableGrants: held }
+      const grants = (await resolveTableGrants(client, [principal], { signal }))(principal)
+      const tableGrants = grants.map(({ table, role, columns, wholeTable }) => ({
+        table,
+        role,
+        columns: [...columns],
+        wholeTable,
+      }))
+      return { tableGrants }
+    },
+  ),
   endpoint(
     {
       method: 'GET',

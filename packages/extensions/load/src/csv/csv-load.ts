@@ -1,5 +1,10 @@
 import type { Transaction } from '@quorumlite/client'
-import { QuorumliteError, quoteName, type SqlParameter } from '@quorumlite/wire'
+import {
+  QuorumliteError,
+  quoteName,
+  SELF_REFERENCES_SQL,
+  type SqlParameter,
+} from '@quorumlite/wire'
 import { type Chunks, decodeText } from '../input/decode-text.ts'
 import { interrupted } from '../input/open-input.ts'
 import type { Layout } from './find-layout.ts'
@@ -173,8 +178,7 @@ async function prepareTable(
     return
   }
   // A row may refer to a later row of the file.
-  const ownKeys = `SELECT 1 FROM temp.pragma_foreign_key_list(?1, 'main') WHERE "table" = ?1 COLLATE NOCASE`
-  if ((await tx.query(ownKeys, [table])).length === 0) return
+  if ((await tx.query(SELF_REFERENCES_SQL, [table])).length === 0) return
   await tx.execute('PRAGMA defer_foreign_keys = ON').catch((error: unknown) => {
     // Table grants do not allow deferring, so each row is then checked when it is inserted.
     if (!(error instanceof QuorumliteError) || error.code !== 'PERMISSION_DENIED') throw error

@@ -1,5 +1,5 @@
 import type { Database, OperationOptions } from '@quorumlite/client'
-import { foldName, quoteName } from '@quorumlite/wire'
+import { foldName, quoteName, TABLE_COLUMNS_SQL } from '@quorumlite/wire'
 
 export interface TableColumn {
   readonly table: string
@@ -16,8 +16,7 @@ export async function readColumns(
   options?: OperationOptions,
 ): Promise<TableColumn[]> {
   const rows = await db.query<{ name: string; type: string; required: number; hidden: number }>(
-    `SELECT name, type, "notnull" AS required, hidden FROM temp.pragma_table_xinfo(?, 'main')
-     WHERE hidden <> 1`,
+    TABLE_COLUMNS_SQL,
     [table],
     options,
   )

@@ -3,6 +3,8 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 interface CellEditorProps {
   readonly label: string
   readonly text: string
+  /** The character with which the user has begun to replace `text`. */
+  readonly typed?: string | undefined
   readonly onDone: (text?: string) => void
 }
 
@@ -14,10 +16,11 @@ export function CellEditor(props: CellEditorProps) {
   // The first props stay in effect, because a refresh may move another row under the editor.
   const [{ label, text, onDone }] = useState(props)
   const input = useRef<HTMLInputElement>(null)
-  const typed = useRef<string | undefined>(undefined)
+  const typed = useRef(props.typed)
   useLayoutEffect(() => {
     input.current!.focus({ preventScroll: true })
-    input.current!.select()
+    if (typed.current === undefined) input.current!.select()
+    else input.current!.value = typed.current
   }, [])
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.isComposing || !['Enter', 'Escape', 'Tab'].includes(event.key)) return

@@ -1,8 +1,8 @@
 import { Eye, SquareTerminal, Table2, Upload } from 'lucide'
-import { useMemo, useState } from 'preact/hooks'
-import { SqlClient } from '../../api/sql-client.ts'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import type { SqlClient } from '../../api/sql-client.ts'
 import { linkTo } from '../../route.ts'
-import { hasRole, useSession } from '../../session.ts'
+import { hasRole, useSession, useSqlClient } from '../../session.ts'
 import { describeTable, listTables, type TableEntry } from '../../sql/schema.ts'
 import { Badge, Button, Choice, Icon } from '../../ui/controls.tsx'
 import { showDialog } from '../../ui/dialogs.tsx'
@@ -10,17 +10,15 @@ import { useSearch } from '../../ui/search.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
 import { useResource } from '../../ui/use-resource.ts'
 import { CsvDialog } from './csv-dialog.tsx'
-import { type RowChoice, TableData } from './table-data.tsx'
+import type { RowChoice } from './row-choice.ts'
+import { TableData } from './table-data.tsx'
 import { TableSchema } from './table-schema.tsx'
 
 export function DatabasePage(props: { database: string; table: string | undefined }) {
   const { database } = props
   const { gateway, me } = useSession()
   const [loads, setLoads] = useState(0)
-  const client = useMemo(
-    () => new SqlClient(gateway, database, !hasRole(me, 'read', database)),
-    [database],
-  )
+  const client = useSqlClient(database)
   const tables = useResource((signal) => listTables(client, signal), [client, loads])
   const search = useSearch('Find a table', tables.data ?? [], ({ name }) => name)
   const chosen =
@@ -86,6 +84,7 @@ export function DatabasePage(props: { database: string; table: string | undefine
                   client={client}
                   database={database}
                   entry={chosen}
+                  reloadEntry={tables.reload}
                 />
               ) : (
                 <Empty icon={Table2} title="Table not found">
@@ -105,11 +104,20 @@ const VIEWS = [
   ['schema', 'Schema'],
 ] as const
 
-function TablePane(props: { client: SqlClient; database: string; entry: TableEntry }) {
-  const { client, database, entry } = props
+function TablePane(props: {
+  client: SqlClient
+  database: string
+  entry: TableEntry
+  reloadEntry: () => void
+}) {
+  const { client, database, entry, reloadEntry } = props
   const [view, setView] = useState<'data' | 'schema'>('data')
-  const [choice, setChoice] = useState<RowChoice>({ filters: [] })
+  const [choice, setChoice] = useState<RowChoice>({ columns: [], filters: [] })
   const table = useResource((signal) => describeTable(client, entry, signal), [])
+  const firstEntry = useRef(entry).current
+  useEffect(() => {
+    if (entry !== firstEntry) table.reload()
+  }, [entry])
   return (
     <section class="main-pane">
       <header class="toolbar">
@@ -128,6 +136,7 @@ function TablePane(props: { client: SqlClient; database: string; entry: TableEnt
               table={described}
               choice={choice}
               onChoose={setChoice}
+              reloadTable={reloadEntry}
             />
           ) : (
             <TableSchema client={client} database={database} table={described} />

@@ -1,22 +1,51 @@
 import { ListFilter, X } from 'lucide'
-import { useState } from 'preact/hooks'
-import type { Column } from '../../sql/schema.ts'
-import { type Filter, OPERATORS } from '../../sql/table-query.ts'
+import { useRef, useState } from 'preact/hooks'
+import type { SqlClient } from '../../api/sql-client.ts'
+import { ValueDialog } from '../../grid/value-dialog.tsx'
+import { type Filter, isUnclear, operandOf, OPERATORS } from '../../sql/filter.ts'
+import type { Table } from '../../sql/schema.ts'
+import { toLiteral, toText, type Value } from '../../values.ts'
 import { Button, Icon } from '../../ui/controls.tsx'
+import { showDialog, showError } from '../../ui/dialogs.tsx'
 
 interface FilterProps {
-  readonly columns: readonly Column[]
+  readonly table: Table
   readonly filters: readonly Filter[]
   readonly onChange: (filters: readonly Filter[]) => void
 }
 
-export function FilterForm({ columns, filters, onChange }: FilterProps) {
+export function FilterForm(props: FilterProps & { client: SqlClient }) {
+  const { client, table } = props
+  const { columns } = table
   const [filter, setFilter] = useState<Filter>({ column: 0, operator: '=', text: '' })
   const needsText = !filter.operator.startsWith('is ')
+  const latest = useRef(props)
+  latest.current = props
+  const isChecking = useRef(false)
+  const add = (added: Filter): void => {
+    latest.current.onChange([...latest.current.filters, added])
+    setFilter((now) => (now.text === filter.text ? { ...now, text: '' } : now))
+  }
+  const { name } = columns[filter.column]!
+  const question = (
+    <ValueDialog
+      column={`${name} ${filter.operator}`}
+      value={filter.text}
+      action="Filter"
+      question="This input can be compared as a number or as text, with different results. Write a number without thousands separators and with a decimal point, and choose the type that you mean."
+      onChange={(value) => add(withValue(filter, value))}
+    />
+  )
   const submit = (event: Event): void => {
     event.preventDefault()
-    onChange([...filters, needsText ? filter : { ...filter, text: '' }])
-    setFilter({ ...filter, text: '' })
+    if (isChecking.current) return
+    isChecking.current = true
+    isUnclear(client, table, filter)
+      .then((asks) =>
+        asks ? showDialog(question) : add(needsText ? filter : { ...filter, text: '' }),
+      )
+      .catch(showError('Filter'))
+      .finally(() => (isChecking.current = false))
   }
   return (
     <form class="filter" onSubmit={submit}>
@@ -54,13 +83,27 @@ export function FilterForm({ columns, filters, onChange }: FilterProps) {
   )
 }
 
-export function FilterChips({ columns, filters, onChange }: FilterProps) {
+function withValue(filter: Filter, value: Value): Filter {
+  if (value !== null) return { ...filter, text: toText(value), value }
+  const { column, operator } = filter
+  if (operator !== '=' && operator !== '≠')
+    throw new Error('NULL is neither less nor greater than a value.')
+  return { column, operator: operator === '=' ? 'is null' : 'is not null', text: '' }
+}
+
+/** Shows each value as an SQL literal, so that the user sees how it was understood. */
+export function FilterChips({ table, filters, onChange }: FilterProps) {
+  const { columns } = table
+  const textOf = (filter: Filter): string => {
+    const operand = operandOf(table, filter)
+    return operand === undefined ? filter.text : toLiteral(operand)
+  }
   if (filters.length === 0) return null
   return (
     <div class="toolbar chips">
       {filters.map((filter) => (
         <span class="chip">
-          <b>{columns[filter.column]!.name}</b> {filter.operator} {filter.text}
+          <b>{columns[filter.column]!.name}</b> {filter.operator} {textOf(filter)}
           <button
             type="button"
             aria-label={`Remove the filter on ${columns[filter.column]!.name}`}

@@ -1,25 +1,30 @@
 import { Maximize2, Plus, RefreshCw, Rows3, Trash2, Undo2 } from 'lucide'
 import { useCallback, useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { quoteName } from '@quorumlite/wire/browser'
-import type { SqlClient } from '../../api/sql-client.ts'
+import { asOwnQuery, type SqlClient } from '../../api/sql-client.ts'
 import { Grid, type GridRow, type Position } from '../../grid/grid.tsx'
 import { ValueDialog } from '../../grid/value-dialog.tsx'
-import { hasAccess, useSession } from '../../session.ts'
+import { useSession } from '../../session.ts'
+import type { Filter } from '../../sql/filter.ts'
 import { type Table, typeForAffinity } from '../../sql/schema.ts'
-import { type Filter, type Order, TableQuery } from '../../sql/table-query.ts'
-import { isInexact, type TableRow } from '../../sql/table-row.ts'
+import type { StagedEdits } from '../../sql/staged-edits.ts'
+import { TableQuery } from '../../sql/table-query.ts'
+import { differs, isInexact, type TableRow } from '../../sql/table-row.ts'
 import { parseEdit, toText, type Value } from '../../values.ts'
 import { Badge, Button, Switch } from '../../ui/controls.tsx'
-import { Dialog, showDialog } from '../../ui/dialogs.tsx'
+import { showDialog, showError, toast } from '../../ui/dialogs.tsx'
 import { formatCount, plural } from '../../ui/format.ts'
 import { LiveBadge } from '../../ui/live-badge.tsx'
 import { Empty, ErrorNotice, Loading } from '../../ui/states.tsx'
 import { type LiveState, useLiveQuery } from '../../ui/use-live-query.ts'
-import { useCounter } from '../../ui/use-resource.ts'
+import { useCounter, useResource } from '../../ui/use-resource.ts'
 import { CellEditor } from './cell-editor.tsx'
+import { ConflictDialog } from './conflict-dialog.tsx'
 import { EditActions } from './edit-actions.tsx'
 import { FilterChips, FilterForm } from './filter-bar.tsx'
 import { RowCache } from './row-cache.ts'
+import { forColumns, type RowChoice } from './row-choice.ts'
+import { useWriteAccess } from './write-access.ts'
 
 const START: Position = { row: 0, column: 0 }
 /**
@@ -28,11 +33,8 @@ const START: Position = { row: 0, column: 0 }
  */
 const LIVE_PAUSE_MS = 300
 
-/** Which rows are shown, and in which order. */
-export interface RowChoice {
-  readonly filters: readonly Filter[]
-  readonly order?: Order | undefined
-}
+const QUESTION =
+  'This input is ambiguous, or cannot be stored exactly in this column. Correct it, and choose the type that you mean.'
 
 interface TableDataProps {
   readonly client: SqlClient
@@ -40,6 +42,8 @@ interface TableDataProps {
   readonly table: Table
   readonly choice: RowChoice
   readonly onChoose: (choice: RowChoice) => void
+  /** Loads the definition of `table` again. */
+  readonly reloadTable: () => void
 }
 
 /**
@@ -48,16 +52,33 @@ interface TableDataProps {
  */
 export function TableData(props: TableDataProps) {
   const { client, database, onChoose } = props
-  const { filters, order } = props.choice
-  const { me, work } = useSession()
+  const { work } = useSession()
   const edits = useMemo(() => work.editsOf(database, props.table), [props.table])
   const { table, inserts } = edits
   const { columns } = table
+  const { filters, order } = useMemo(
+    () => forColumns(props.choice, columns),
+    [props.choice, columns],
+  )
+  useEffect(() => {
+    if (filters.length === props.choice.filters.length) return
+    toast('Removed a filter on a column that no longer exists')
+    onChoose({ columns, filters, order })
+  }, [filters])
+  const access = useWriteAccess(database, table)
   /** The rows that will be marked for deletion once their large values are loaded. */
   const marking = useRef(new Set<TableRow>()).current
-  const [active, setActive] = useState(START)
-  const [isEditing, setEditing] = useState(false)
-  const [round, refresh] = useCounter()
+  const [position, setActive] = useState(START)
+  const active = useMemo(
+    () => ({ ...position, column: Math.min(position.column, columns.length - 1) }),
+    [position, columns],
+  )
+  const [editing, setEditing] = useState<{ typed?: string }>()
+  const [round, reloadRows] = useCounter()
+  const refresh = (): void => {
+    props.reloadTable()
+    reloadRows()
+  }
   const [, render] = useCounter()
   const frame = useRef<HTMLDivElement>(null)
   const query = useMemo(
@@ -72,9 +93,11 @@ export function TableData(props: TableDataProps) {
   )
   earlier.current = rows
   // Live updates are paused while the user edits, because the rows must not move.
-  const isHeld = isEditing || edits.size > 0 || marking.size > 0
-  const live = useWrites(database, table, isLive, rows.isLoaded && !isHeld, refresh)
+  const isHeld = editing !== undefined || edits.size > 0 || marking.size > 0
+  const live = useWrites(database, table, isLive, rows.isLoaded && !isHeld, reloadRows)
   useEffect(() => rows.start(), [rows])
+  // A failure is not shown, because saving makes the same comparison.
+  useResource(() => edits.findConflicts(client), [rows])
   // The previous row count is kept during a refresh until the rows are counted again, so that the
   // user keeps their place in the table.
   const kept = useMemo<{ length: number; total?: number | undefined }>(
@@ -88,32 +111,29 @@ export function TableData(props: TableDataProps) {
     [rows],
   )
 
-  const rowAt = (index: number): GridRow | undefined => {
-    const stored = rows.at(index - inserts.length)
-    const edit = inserts[index] ?? (stored && edits.of(stored))
-    const label = stored ? formatCount(index - inserts.length + 1) : 'new'
-    if (!edit) return stored && { label, cells: stored.cells }
-    const { values, isDeleted } = edit
-    return {
-      label,
-      cells: columns.map((_, i) => (values.has(i) ? values.get(i) : stored?.cells[i])),
-      state: isDeleted ? 'deleted' : stored ? undefined : 'new',
-      isEdited: (i) => values.has(i),
-    }
-  }
+  const rowAt = (index: number): GridRow | undefined =>
+    toGridRow(edits, index, rows.at(index - inserts.length))
 
-  const mayWrite = hasAccess(me, 'write', database) && table.key.length > 0 && !edits.isLocked
-  const stored = rows.at(active.row - inserts.length)
+  const loaded = rows.at(active.row - inserts.length)
+  const edit = inserts[active.row] ?? (loaded && edits.of(loaded))
+  const stored = edit?.row ?? loaded
   const row = rowAt(active.row)
-  const column = columns[active.column] ?? columns[0]!
+  const column = columns[active.column]!
   const cell = row?.cells[active.column]
-  const mayEdit = mayWrite && !column.isGenerated && row?.state !== 'deleted'
+  const mayEdit = !edits.isLocked && access.maySet(column) && row?.state !== 'deleted'
 
   const added = inserts[active.row]
+  const mayInsert = !edits.isLocked && access.mayInsert
+  const mayDelete = !edits.isLocked && (access.mayDelete || added !== undefined)
   const offset = active.row - inserts.length
   const declaredType = typeForAffinity(table, column)
 
+  // An editor or a dialog can stay open while a refresh brings other columns.
+  const checkColumns = (): void => {
+    if (edits.table !== table) throw new Error('The table was altered. Make this change again.')
+  }
   const stage = (value: Value): void => {
+    checkColumns()
     if (stored) edits.update(stored, active.column, value)
     else added?.values.set(active.column, value)
     render()
@@ -123,8 +143,6 @@ export function TableData(props: TableDataProps) {
     if (value === undefined) throw new Error('This row no longer exists.')
     return value
   }
-  const showError = (title: string) => (error: Error) =>
-    showDialog(<Dialog title={title} children={<ErrorNotice error={error} />} />)
   const dialogProps = { column: column.name, declaredType, onChange: mayEdit ? stage : undefined }
   const isPartial = isInexact(cell) && !row?.isEdited?.(active.column)
   const openDialog = async (): Promise<void> => {
@@ -132,11 +150,14 @@ export function TableData(props: TableDataProps) {
     const isInvalidText = isPartial && stored!.wholes.get(active.column)!.isInvalidText
     showDialog(<ValueDialog {...dialogProps} value={value} isInvalidText={isInvalidText} />)
   }
+  const fitsLine =
+    typeof cell === 'string' ? !/[\r\n]/.test(cell) : !cell || typeof cell !== 'object'
+  const mayEditInPlace = row && !row.conflict && mayEdit && fitsLine && !isPartial
+  const resolve = (): void => showDialog(<ConflictDialog edits={edits} onResolved={refresh} />)
   const open = (whole: boolean): void => {
     if (!row) return
-    const fitsLine =
-      typeof cell === 'string' ? !/[\r\n]/.test(cell) : !cell || typeof cell !== 'object'
-    if (mayEdit && fitsLine && !isPartial && !whole) return setEditing(true)
+    if (row.conflict) return resolve()
+    if (mayEditInPlace && !whole) return setEditing({})
     openDialog().catch(showError(column.name))
   }
   // A deletion replaces all values, so saving has to compare each of them in full.
@@ -147,6 +168,7 @@ export function TableData(props: TableDataProps) {
     marking.add(target)
     try {
       if (missing.length > 0) await Promise.all(missing.map(loadWhole))
+      checkColumns()
       if (!edits.isLocked) edits.toggleDeletion(target)
     } finally {
       marking.delete(target)
@@ -155,6 +177,7 @@ export function TableData(props: TableDataProps) {
   }
   const toggleDeletion = (): void => {
     if (added) inserts.splice(active.row, 1)
+    else if (row?.conflict) resolve()
     else if (stored && row?.state === 'deleted') edits.toggleDeletion(stored)
     else if (stored && !marking.has(stored)) markForDeletion(stored).catch(showError('Delete row'))
     render()
@@ -167,25 +190,27 @@ export function TableData(props: TableDataProps) {
   const sort = (by: number): void => {
     const descending = order?.column === by
     onChoose({
+      columns,
       filters,
       order: descending && order.descending ? undefined : { column: by, descending },
     })
     setActive({ row: -1, column: by })
   }
   const filter = (next: readonly Filter[]): void => {
-    onChoose({ filters: next, order })
+    onChoose({ columns, filters: next, order })
     setActive({ ...active, row: 0 })
   }
-  const editor = isEditing && (
+  const editor = editing && (
     <CellEditor
       label={column.name}
       text={toText((cell ?? null) as Value)}
+      typed={editing.typed}
       onDone={(text) => {
-        setEditing(false)
+        setEditing(undefined)
         if (text === undefined) return
         const value = parseEdit(declaredType, text, cell)
-        if (value === undefined) showDialog(<ValueDialog {...dialogProps} value={text} isUnclear />)
-        else stage(value)
+        if (value !== undefined && edits.table === table) stage(value)
+        else showDialog(<ValueDialog {...dialogProps} value={text} question={QUESTION} />)
       }}
     />
   )
@@ -194,9 +219,15 @@ export function TableData(props: TableDataProps) {
   return (
     <>
       <div class="toolbar">
-        <FilterForm columns={columns} filters={filters} onChange={filter} />
+        <FilterForm
+          key={JSON.stringify(columns)}
+          client={client}
+          table={table}
+          filters={filters}
+          onChange={filter}
+        />
         <span class="spacer" />
-        {mayWrite && (
+        {mayInsert && (
           <>
             <Button icon={Plus} onClick={insert}>
               Add row
@@ -204,7 +235,7 @@ export function TableData(props: TableDataProps) {
             <Button
               icon={row?.state === 'deleted' ? Undo2 : Trash2}
               label={row?.state === 'deleted' ? 'Undo delete' : 'Delete row'}
-              disabled={!row}
+              disabled={!row || !mayDelete}
               onClick={toggleDeletion}
             />
           </>
@@ -220,7 +251,7 @@ export function TableData(props: TableDataProps) {
         </Switch>
         <Button icon={RefreshCw} label="Refresh" onClick={refresh} />
       </div>
-      <FilterChips columns={columns} filters={filters} onChange={filter} />
+      <FilterChips table={table} filters={filters} onChange={filter} />
       {rows.error && <ErrorNotice error={rows.error} retry={refresh} />}
       {live.error && <ErrorNotice error={live.error} />}
       <div ref={frame} class="grid-frame">
@@ -232,7 +263,8 @@ export function TableData(props: TableDataProps) {
           active={active}
           onMove={setActive}
           onOpen={open}
-          onDelete={mayWrite ? toggleDeletion : undefined}
+          onType={(typed) => mayEditInPlace && setEditing({ typed })}
+          onDelete={mayDelete ? toggleDeletion : undefined}
           editor={editor}
           order={order}
           onSort={sort}
@@ -250,6 +282,11 @@ export function TableData(props: TableDataProps) {
         <span role="status">
           {total !== undefined ? plural(total, 'row') : !rows.error && 'Counting…'}
         </span>
+        {access.note && (
+          <span class="clipped access-note" title={access.note}>
+            {access.note}
+          </span>
+        )}
         {isLive && (isHeld ? <Badge>Paused while you edit</Badge> : <LiveBadge of={live} />)}
         <span class="spacer" />
         {edits.size > 0 ? (
@@ -261,10 +298,15 @@ export function TableData(props: TableDataProps) {
           />
         ) : (
           <span class="keys">
-            <kbd>Enter</kbd> {mayWrite ? 'edit' : 'open'}
-            {mayWrite && (
+            <kbd>Enter</kbd> {mayInsert ? 'edit' : 'open'}
+            {mayInsert && (
               <>
-                <kbd>Shift Enter</kbd> edit type, NULL or blob <kbd>Del</kbd> delete row
+                <kbd>Shift Enter</kbd> edit type, NULL or blob
+              </>
+            )}
+            {mayDelete && (
+              <>
+                <kbd>Del</kbd> delete row
               </>
             )}
           </span>
@@ -272,6 +314,28 @@ export function TableData(props: TableDataProps) {
       </footer>
     </>
   )
+}
+
+/** An edited row is shown as the user saw it, unless it is known to have changed since. */
+function toGridRow(
+  edits: StagedEdits,
+  index: number,
+  loaded: TableRow | undefined,
+): GridRow | undefined {
+  const { inserts, table } = edits
+  const edit = inserts[index] ?? (loaded && edits.of(loaded))
+  const label = loaded ? formatCount(index - inserts.length + 1) : 'new'
+  if (!edit) return loaded && { label, cells: loaded.cells }
+  const { row, values, isDeleted } = edit
+  const conflict = edits.conflictOf(edit)
+  const shown = conflict?.current ?? row
+  return {
+    label,
+    cells: table.columns.map((_, i) => (values.has(i) ? values.get(i) : shown?.cells[i])),
+    state: isDeleted ? 'deleted' : row ? undefined : 'new',
+    isEdited: (i) => values.has(i),
+    conflict: conflict && ((i) => (row && differs(row, shown!, i) ? shown!.cells[i] : undefined)),
+  }
 }
 
 /** Calls `refresh` after each write to the table, as soon as `mayRefresh` is true. */
@@ -284,7 +348,7 @@ function useWrites(
 ): LiveState {
   // This live query only signals writes. It reads the table cheaply, and `random()` gives it a new
   // result at each run.
-  const sql = `select random(), exists (select 1 from ${quoteName(name)})`
+  const sql = asOwnQuery(`select random(), exists (select 1 from ${quoteName(name)})`)
   const live = useLiveQuery(
     database,
     useMemo(() => ({ sql }), [sql]),

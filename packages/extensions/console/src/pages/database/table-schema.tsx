@@ -49,6 +49,12 @@ export function TableSchema(props: { client: SqlClient; database: string; table:
                 )}
               </ListTable>
             </Card>
+            {client.isRestricted && (
+              <p class="note">
+                Definitions, indexes and triggers are shown with the read role on the whole
+                database.
+              </p>
+            )}
             {definitions.map(({ type, name, sql }) => (
               <Card title={name} aside={<Badge>{type}</Badge>}>
                 <CodeBlock label={`Definition of ${name}`}>

@@ -1,8 +1,7 @@
 import { Database, ListTree, Play, Square, SquareTerminal } from 'lucide'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { SqlClient } from '../../api/sql-client.ts'
 import { linkTo } from '../../route.ts'
-import { hasAccess, hasRole, useSession } from '../../session.ts'
+import { hasAccess, useSession, useSqlClient } from '../../session.ts'
 import { listColumns } from '../../sql/schema.ts'
 import { isDestructive, type ScriptStatement, splitScript } from '../../sql/script.ts'
 import { Button, CodeBlock, Switch } from '../../ui/controls.tsx'
@@ -48,7 +47,7 @@ export function QueryPage({ database }: { database: string | undefined }) {
 
 function QueryEditor({ database, names }: { database: string; names: readonly string[] }) {
   const { gateway, me, work } = useSession()
-  const client = useMemo(() => new SqlClient(gateway, database, !hasRole(me, 'read', database)), [])
+  const client = useSqlClient(database)
   const schema = useResource((signal) => listColumns(client, signal), [])
   const host = useRef<HTMLDivElement>(null)
   const editor = useRef<SqlEditor>(null)
