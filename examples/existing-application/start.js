@@ -34,6 +34,7 @@ async function start(machine) {
     ['--peers', machines.map((it) => it.peer).join(',')],
     // These flags are needed only because all three supervisors share one host.
     ['--name', name, '--listen', peer, '--forward-port', '0', '--health', health],
+    process.geteuid?.() === 0 ? ['--user', 'root'] : [],
     ['--', 'actual-server'],
   ]
   // Actual is configured just as it would be on a single machine.

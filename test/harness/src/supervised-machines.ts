@@ -41,6 +41,7 @@ export function supervisorArguments(
   { ports, peers, secretFile, directory, dataDir }: SupervisedMachine,
   program: readonly string[],
   flags: readonly string[] = [],
+  isRoot: boolean = process.geteuid?.() === 0,
 ): string[] {
   const { node, forward, gate, app, health } = ports
   return [
@@ -49,6 +50,7 @@ export function supervisorArguments(
     ['--listen', `127.0.0.1:${node}`, '--health', `127.0.0.1:${health}`],
     ['--port', `127.0.0.1:${gate}`, '--app-port', `${app}`],
     forward === undefined ? [] : ['--forward-port', `${forward}`],
+    isRoot ? ['--user', 'root'] : [],
     [...flags, '--', ...program],
   ].flat()
 }

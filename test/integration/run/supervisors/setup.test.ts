@@ -16,6 +16,22 @@ import { canRunUnder, SERVICE, type StartOptions } from './support/machine.ts'
 
 const HAS_PYTHON = spawnSync('python3', ['-V']).status === 0
 
+const IS_ROOT = process.geteuid?.() === 0
+const CAP_SYS_PTRACE = 1n << 19n
+const capabilities = (): bigint =>
+  BigInt(`0x${/^CapEff:\s*(\w+)/m.exec(fs.readFileSync('/proc/self/status', 'utf8'))?.[1]}`)
+const MAY_TRACE = CAN_RUN && IS_ROOT && (capabilities() & CAP_SYS_PTRACE) !== 0n
+const AS_NOBODY = { flags: ['--user', 'nobody'], env: { DRIVER: '' } }
+
+/** Another user may not be allowed to read the repository, or the installation of Node. */
+function copyService(deployment: Deployment) {
+  const service = deployment.path('service.cjs')
+  fs.chmodSync(deployment.path('.'), 0o755)
+  fs.copyFileSync(SERVICE, service)
+  fs.copyFileSync(process.execPath, deployment.path('node'))
+  return { service, env: { PATH: `${deployment.path('.')}:${process.env['PATH']}` } }
+}
+
 /** Sets the first byte to the letter that is written to the FIFO `letters`, and answers there. */
 const WRITE_ON_REQUEST = `os.mkfifo('../letters')
 print('mapped', flush=True)
@@ -83,6 +99,39 @@ describe.runIf(CAN_RUN)('the set-up', () => {
     await expectKilled({ flags, env: { DATABASE: 'other.db' } }, 'which is excluded')
   })
 
+  test('kills a program with a second database outside, unless that is declared', async () => {
+    const deployment = await Deployment.forTest(1)
+    const [machine] = deployment.machines
+    const outside = deployment.path('outside')
+    createFiles(machine.directory)
+    createFiles(outside)
+    const env = { DATABASE: join(outside, 'app.db') }
+    await machine.start({ env, flags: ['--unreplicated', `${outside}/app`] }).logs('--unreplicated')
+    expect(await machine.isReady()).toBe(false)
+    expect(await machine.stop()).toBe(0)
+    fs.symlinkSync(outside, deployment.path('link'))
+    await machine.start({ env, flags: ['--unreplicated', deployment.path('link')] }).serves()
+  })
+
+  test.runIf(IS_ROOT)('is refused as root without --user', async () => {
+    const [machine] = (await Deployment.forTest(1)).machines
+    await machine.start({ asRoot: false }).failsWith('the program would run as root')
+  })
+
+  const WITHOUT_PTRACE = ['setpriv', '--bounding-set=-sys_ptrace']
+
+  test.runIf(IS_ROOT && canRunUnder(WITHOUT_PTRACE))(
+    'kills a program whose files it cannot inspect',
+    async () => {
+      const deployment = await Deployment.forTest(1, AS_NOBODY)
+      const [machine] = deployment.machines
+      await machine
+        .start({ ...copyService(deployment), wrapper: WITHOUT_PTRACE })
+        .logs('SYS_PTRACE')
+      expect(await machine.isReady()).toBe(false)
+    },
+  )
+
   test('is refused if a link leads to an existing database, or to its directory', async () => {
     const deployment = await Deployment.forTest(1)
     const [machine] = deployment.machines
@@ -145,36 +194,23 @@ mapping = mmap.mmap(os.open('note', os.O_RDWR), 0); mapping[0] = ord('T'); sys.s
     expect(await running.request('/check')).toBe('ok')
   })
 
-  test.runIf(process.getuid?.() === 0)(
-    'with --user keeps the secret from the program',
-    async () => {
-      const deployment = await Deployment.forTest(1, {
-        flags: ['--user', 'nobody'],
-        env: { DRIVER: '' },
-      })
-      const [machine] = deployment.machines
-      // That user may not be allowed to read the repository, or the installation of Node.
-      const service = deployment.path('service.cjs')
-      fs.chmodSync(deployment.path('.'), 0o755)
-      fs.copyFileSync(SERVICE, service)
-      fs.copyFileSync(process.execPath, deployment.path('node'))
-      const env = { PATH: `${deployment.path('.')}:${process.env['PATH']}` }
-      createFiles(machine.directory)
-      await machine.start({ service, env }).serves()
-      await machine.request('/append/0/2')
-      expect(await machine.request('/user')).not.toBe('0')
-      for (const secret of [deployment.path('cluster.secret'), join(machine.dataDir, 'run.key')])
-        await expect(machine.request(`/file/${encodeURIComponent(secret)}`)).rejects.toThrow(
-          'EACCES',
-        )
+  test.runIf(MAY_TRACE)('with --user keeps the secret from the program', async () => {
+    const deployment = await Deployment.forTest(1, AS_NOBODY)
+    const [machine] = deployment.machines
+    const { service, env } = copyService(deployment)
+    createFiles(machine.directory)
+    await machine.start({ service, env }).serves()
+    await machine.request('/append/0/2')
+    expect(await machine.request('/user')).not.toBe('0')
+    for (const secret of [deployment.path('cluster.secret'), join(machine.dataDir, 'run.key')])
+      await expect(machine.request(`/file/${encodeURIComponent(secret)}`)).rejects.toThrow('EACCES')
 
-      await machine.kill()
-      fs.rmSync(machine.directory, { recursive: true })
-      await machine.start({ service, env }).serves()
-      await machine.request('/append/0/3')
-      expect(await machine.request('/list/0')).toBe('1,2,3')
-    },
-  )
+    await machine.kill()
+    fs.rmSync(machine.directory, { recursive: true })
+    await machine.start({ service, env }).serves()
+    await machine.request('/append/0/3')
+    expect(await machine.request('/list/0')).toBe('1,2,3')
+  })
 
   test('is reported if the program daemonizes', async () => {
     const [machine] = (await Deployment.forTest(1, { env: { DAEMONIZES: '1' } })).machines

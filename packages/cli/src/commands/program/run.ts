@@ -87,6 +87,7 @@ the program, set QUORUMLITE_APP_ENV_NAME.`)
           '--archive': hasS3Archive ? undefined : flags.archive?.replace(/^file:\/\//, ''),
         },
         excludes: exclude,
+        unreplicated: flags.unreplicated ?? [],
         listen,
         appPort,
         appVersion: flags.appVersion,
@@ -169,10 +170,15 @@ function declareRunOptions(command: Command) {
       'do not replicate matching files, such as logs and caches (.gitignore syntax); repeatable',
       repeatable,
     )
+    .option(
+      '--unreplicated <DIR>',
+      'let the program write to databases in this directory outside --dir, which a failover loses; repeatable',
+      repeatable,
+    )
     .option('--tcp', 'proxy raw TCP, for programs that do not use HTTP/1')
     .option(
       '--user <NAME>',
-      'run the program as this user, so that it cannot read the cluster secret',
+      'run the program as this user, so that it cannot read the cluster secret; required if the supervisor runs as root',
     )
     .option(
       '--forward-port <PORT>',

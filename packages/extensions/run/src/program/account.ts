@@ -13,6 +13,23 @@ export interface Account {
 }
 
 /**
+ * Returns the account to switch to, if any. A program runs as root only if `user` says so, and may
+ * then switch accounts itself, so its files keep their owner.
+ */
+export function chooseAccount(user: string | undefined): Account | undefined {
+  const isRoot = process.geteuid?.() === 0
+  if (user === undefined && isRoot) {
+    throw new QuorumliteError(
+      'INVALID_ARGUMENT',
+      'the program would run as root, and could read the cluster secret',
+      { hint: "Pass --user NAME with the program's account, or --user root if it needs root." },
+    )
+  }
+  const account = user === undefined ? undefined : findAccount(user)
+  return isRoot && account?.uid === 0 ? undefined : account
+}
+
+/**
  * Finds the account for NAME, UID or UID:GID. The last form needs no entry in the user database.
  * Throws INVALID_ARGUMENT if the account is unknown, or if this process may not switch to it.
  */

@@ -25,6 +25,8 @@ export interface Context {
   readonly ownDirectory: string
   readonly dataDir: string
   readonly excludes: readonly string[]
+  /** Directories outside `directory` whose databases need not be replicated. */
+  readonly unreplicated: readonly string[]
   readonly appPort: number
   readonly appVersion: string | undefined
   readonly health: HealthOptions

@@ -145,15 +145,15 @@ export class ProgramRun {
   }
 
   async #inspect(program: Program): Promise<void> {
-    const misplaced = this.setup.checkOpenFiles(program.pids())
+    const check = (): string | undefined =>
+      this.setup.checkOpenFiles(program.pids(), this.#context.unreplicated)
+    const hadDatabase = this.setup.hasDatabase
+    const problem = check()
     this.#roundsUntilInspection = IDLE_ROUNDS
-    if (misplaced === undefined) return
+    if (problem === undefined) return
     // The program may just have created a database in the directory as well.
     await this.#replication.confirm()
-    if (this.setup.hasDatabase) return
-    this.#failIf(
-      `${misplaced}, and --dir contains no database. Configure the program to store its database in --dir, or correct --dir and --exclude`,
-    )
+    this.#failIf(hadDatabase === this.setup.hasDatabase ? problem : check())
   }
 
   async #describeExit(program: Program): Promise<string> {

@@ -81,23 +81,30 @@ export class SetupCheck {
     )
   }
 
-  /** Describes the problem if the program's only databases are not replicated. */
-  checkOpenFiles(pids: readonly number[]): string | undefined {
+  /**
+   * Describes the problem unless each database that the program writes to is replicated, excluded
+   * or within `unreplicated`, and one of them is replicated.
+   */
+  checkOpenFiles(pids: readonly number[], unreplicated: readonly string[]): string | undefined {
     const { directory } = this.#tree
-    if (pids.length > 0 && pids.every(isHidden)) {
-      this.#warnOnce(
-        `cannot inspect the program's open files, so databases outside ${directory} and writes through mmap will not be detected in time. Grant the supervisor the SYS_PTRACE capability`,
-      )
-    }
+    if (pids.length > 0 && pids.every(isHidden))
+      return `cannot inspect the program's open files to detect writes through mmap and databases outside ${directory}. Grant the supervisor the SYS_PTRACE capability, for example with docker run --cap-add SYS_PTRACE`
     const databases = listOpenDatabases(pids)
     const elsewhere = databases.filter((location) => this.#pathOf(location) === undefined)
-    const problems = elsewhere.map((location) => {
+    const describe = (location: string): string => {
       const where = isWithin(directory, location) ? 'excluded' : `outside ${directory}`
       return `the program writes to the database ${location}, which is ${where} and not replicated`
-    })
-    for (const problem of problems) this.#warnOnce(problem)
-    const usesDirectory = this.hasDatabase || elsewhere.length < databases.length
-    return usesDirectory ? undefined : problems[0]
+    }
+    const [first] = elsewhere
+    if (first === undefined) return undefined
+    if (!this.hasDatabase && elsewhere.length === databases.length)
+      return `${describe(first)}, and --dir contains no database. Configure the program to store its database in --dir, or correct --dir and --exclude`
+    const allowed = [directory, ...unreplicated.flatMap((path) => resolveLink(path) ?? [])]
+    const lost = elsewhere.find((location) => !allowed.some((path) => isWithin(path, location)))
+    if (lost !== undefined)
+      return `${describe(lost)}. Configure the program to store it in --dir or, if a failover may lose it, pass --unreplicated with its directory`
+    for (const location of elsewhere) this.#warnOnce(describe(location))
+    return undefined
   }
 
   /** Returns the replicated files that the program can write through mmap. */
@@ -155,7 +162,7 @@ function linksLeaving(tree: Tree): Map<Path, string> {
   return targets
 }
 
-function resolveLink(location: Buffer): string | undefined {
+function resolveLink(location: Buffer | string): string | undefined {
   try {
     return realpathSync.native(location)
   } catch {

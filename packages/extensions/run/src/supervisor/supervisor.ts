@@ -10,7 +10,7 @@ import { QuorumliteError, toFileError } from '@quorumlite/wire'
 import { assertLocalFileSystem, inodeOf, isWithin } from '../directory/file-system.ts'
 import { type Gate, openGate } from '../gate/gate.ts'
 import type { Log } from '../log.ts'
-import { type Account, findAccount } from '../program/account.ts'
+import { type Account, chooseAccount } from '../program/account.ts'
 import {
   APP_VARIABLE_PREFIX,
   ARCHIVE_VARIABLE,
@@ -32,6 +32,8 @@ export interface SupervisorOptions {
   /** The node's other files, such as its secret, by the flags that name them. */
   readonly nodeFiles: Readonly<Record<string, string | undefined>>
   readonly excludes: readonly string[]
+  /** Directories outside `directory` whose databases need not be replicated. */
+  readonly unreplicated: readonly string[]
   readonly listen: { readonly host?: string | undefined; readonly port: number }
   readonly appPort: number
   /** Numbers separated by dots. A machine never runs an older version than the files have seen. */
@@ -91,7 +93,7 @@ export async function openSupervisor(options: SupervisorOptions): Promise<Superv
   assertLinux()
   const { command, appPort, user, hasS3Archive } = options
   explainEnvironment(options)
-  const account = user === undefined ? undefined : findAccount(user)
+  const account = chooseAccount(user)
   const directory = prepareDirectory(options)
   const lock = await lockDirectory(directory)
   let launcher: Launcher | undefined

@@ -20,6 +20,8 @@ export interface StartOptions {
   readonly service?: string
   /** A command that runs the supervisor, such as `WITHOUT_ROOT`. */
   readonly wrapper?: readonly string[]
+  /** Whether to pass `--user root`. */
+  readonly asRoot?: boolean
 }
 
 type Ports = Required<MachinePorts>
@@ -84,6 +86,7 @@ export class Machine {
     scenario,
     service = SERVICE,
     wrapper = this.#shared.wrapper ?? [],
+    asRoot = wrapper !== WITHOUT_ROOT && process.geteuid?.() === 0,
   }: StartOptions = {}): this {
     assert(!this.isRunning)
     const { name, ports, directory, dataDir } = this
@@ -92,6 +95,7 @@ export class Machine {
       ['node', service, directory],
       // On a busy machine, a handover can take longer than the default.
       ['--name', name, '--drain-timeout', '30s', ...(this.#shared.flags ?? []), ...flags],
+      asRoot,
     )
     const partition = beside('partition.cjs')
     const QUORUMLITE_THREAD_OPTIONS = `--require ${JSON.stringify(partition)}`
