@@ -25,6 +25,28 @@ async function start(options = {}) {
   return { ...tenants, shop, token, bi, readable }
 }
 
+test('a denied statement is logged once without its text, up to the rate limit', async () => {
+  const { access, run, codeOf, bi, audits } = await start()
+  await run(access.grant('bi', 'write', 'shop', { table: 'users', columns: ['name'] }))
+  const denials = () => audits().filter(({ outcome }) => outcome === 'denied')
+  const attempts = [
+    () => bi.query('select password from users'),
+    () => bi.execute("update users set password = 'x'"),
+    () => bi.transaction((tx) => tx.query('select password from users')),
+    () => bi.createDatabase('other'),
+  ]
+  for (const [i, attempt] of attempts.entries()) {
+    expect(await codeOf(attempt())).toBe(DENIED)
+    expect(denials()).toHaveLength(i + 1)
+  }
+  for (const event of denials().slice(0, 3))
+    expect(event).toMatchObject({ principal: 'bi', code: DENIED, details: { database: 'shop' } })
+  await codeOf(Promise.allSettled(Array.from({ length: 20 }, attempts[1]!)))
+  expect(denials().length).toBeGreaterThanOrEqual(10)
+  expect(denials().length).toBeLessThan(20)
+  expect(JSON.stringify(denials())).not.toContain('password')
+})
+
 test('grants add up, are listed, and are revoked from open connections', async () => {
   const { run, access, codeOf, bi, readable, cluster, audits } = await start()
   expect(await run(bi.query('select id, name from users'))).toEqual([{ id: 1, name: 'ann' }])

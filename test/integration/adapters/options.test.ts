@@ -234,6 +234,26 @@ describe('the configuration of a Drizzle transaction', () => {
   })
 })
 
+test.each(['immediate', 'exclusive'] as const)(
+  'a Drizzle transaction with the behavior %s holds the write lock, or is refused',
+  async (behavior) => {
+    const work = () => Promise.resolve(1)
+    using transaction = vi.spyOn(node, 'transaction')
+    const db = drizzle(node, { concurrent: true })
+    await db.transaction(work, { behavior })
+    expect(transaction.mock.lastCall?.[1]).toMatchObject({ concurrent: false })
+    for (const other of [{ concurrent: true }, { readOnly: true }])
+      await expect(db.transaction(work, { behavior, ...other })).rejects.toMatchObject({
+        option: 'behavior',
+      })
+    await db.transaction(async (tx) => {
+      await expect(tx.transaction(work, { behavior })).rejects.toMatchObject({
+        option: 'concurrent',
+      })
+    })
+  },
+)
+
 test('a nested Drizzle transaction rejects its own options, but not inherited ones', async () => {
   const work = () => Promise.resolve(1)
   const config = { behavior: 'deferred', accessMode: 'read only' } as const

@@ -123,7 +123,7 @@ test('returns one cached connection for a file, and calls back each time', async
   await expect.poll(() => opened).toEqual([null, null])
 })
 
-test('refuses extensions, and accepts `interrupt` only while it is open', async () => {
+test('refuses extensions, and accepts `interrupt` only while it is open and idle', async () => {
   const { connection, all } = connect()
   // The types leave out these methods of node-sqlite3, because they have no effect.
   const untyped = connection as unknown as {
@@ -135,6 +135,9 @@ test('refuses extensions, and accepts `interrupt` only while it is open', async 
     message: expect.stringContaining('loading extensions is not supported'),
   })
   await all('select 1')
+  const running = all('select 1')
+  expect(() => untyped.interrupt()).toThrow('interrupting a statement is not supported')
+  await running
   expect(untyped.interrupt()).toBe(connection)
   await promisify(connection.close.bind(connection))()
   expect(() => untyped.interrupt()).toThrow('Database is not open')

@@ -82,6 +82,10 @@ const RULES: Record<string, (run: Run, pragma: string) => Promise<unknown>> = {
     expect(await run(`${pragma}('off')`, pragma)).toEqual(inForce)
   },
   'default only': async (run, pragma) => {
+    if (pragma.endsWith('locking_mode')) {
+      expect(await valueOf(run(`${pragma} = NORMAL`))).toBe('normal')
+      return expect(run(`${pragma} = exclusive`)).rejects.toThrow(`${pragma} is not allowed`)
+    }
     const isOn = /automatic_index|short_column_names/.test(pragma)
     const rows = await run(`${pragma} = '${isOn ? 'ON' : 'off'}'`, pragma)
     const isReadable = !/case_sensitive_like|legacy_file_format/.test(pragma)

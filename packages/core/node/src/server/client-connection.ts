@@ -132,6 +132,7 @@ export class ClientConnection implements ActiveClient {
       replica,
       login,
       events: statementEvents,
+      log: audit,
       peekUpload: (upload) => this.#uploads.peek(upload),
       findTransaction: (transaction) => this.#streamTransactions.open.get(transaction),
     })

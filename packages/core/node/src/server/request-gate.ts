@@ -169,7 +169,7 @@ export class RequestGate {
         value: errorToFailure(cause),
       })
     }
-    responder.fail(cause)
+    this.#statementAudit.refuse(responder, cause)
   }
 }
 

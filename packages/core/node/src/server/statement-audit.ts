@@ -14,16 +14,17 @@ import {
   toBuffer,
 } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
-import { isRedirect } from './access/audit-log.ts'
-import { forwardedAddress, type Login } from './access/login-identity.ts'
+import { type AuditLog, isAdministrative, isRedirect } from './access/audit-log.ts'
+import { forwardedAddress, type Login, SECRET_HOLDER } from './access/login-identity.ts'
 import type { StatementEvents } from './access/statement-events.ts'
-import { outcomesOf } from './access/statement-outcomes.ts'
+import { denialsIn, outcomesOf } from './access/statement-outcomes.ts'
 import type { ObservedResponse, Responder, ResponseBody, ResponseObserver } from './responder.ts'
 
 export interface StatementAuditOptions {
   readonly replica: Replica
   readonly login: Login
   readonly events: StatementEvents
+  readonly log: AuditLog
   /** The content of an upload that no request has taken yet. */
   readonly peekUpload: (id: number) => Uint8Array | undefined
   /** Returns an open transaction, with the name of its database. */
@@ -49,13 +50,15 @@ interface Watched extends Statements {
   readonly parts: Map<number, Uint8Array>
 }
 
-/** Audits the statements of one client stream, while its principal has auditing enabled. */
+/** Audits the statements of one client stream: all of an audited principal, otherwise the denied. */
 export class StatementAudit implements ResponseObserver {
   readonly #options: StatementAuditOptions
   readonly #watched = new WeakMap<Responder, Watched>()
   /** The HTTP client that began each transaction. The driver's own rollbacks name none. */
   readonly #beganFor = new WeakMap<object, string | undefined>()
   #hasWatched = false
+  /** The request that the gate is refusing. */
+  #refused: ClientRequestBody | undefined
 
   constructor(options: StatementAuditOptions) {
     this.#options = options
@@ -73,13 +76,20 @@ export class StatementAudit implements ResponseObserver {
     throw refusal
   }
 
+  /** Fails a request that the gate has refused, and has logged if it is denied. */
+  refuse(responder: Responder, cause: unknown): void {
+    this.#refused = responder.request
+    responder.fail(cause)
+    this.#refused = undefined
+  }
+
   onParts(responder: Responder, id: number, result: Uint8Array): void {
     this.#find(responder)?.parts.set(id, result)
   }
 
   onResponse(responder: Responder, { id, count, body, isLast }: ObservedResponse): void {
     const watched = this.#find(responder)
-    if (!watched) return
+    if (!watched) return this.#logDenials(responder, body)
     if (body.kind === 'rows') watched.rows += body.value.rowCount
     if (!isLast) return
     const begun = body.kind === 'begun' && this.#options.findTransaction(body.value.transaction)
@@ -90,6 +100,17 @@ export class StatementAudit implements ResponseObserver {
     const first = id - responder.id
     const texts = responder.count > 1 ? watched.texts.slice(first, first + count) : watched.texts
     if (texts.length > 0) this.#record(responder, watched, texts, body, watched.parts.get(id))
+  }
+
+  #logDenials({ request, forwardedFor, database }: Responder, response: ResponseBody): void {
+    const { login, log } = this.#options
+    if (login.principal === SECRET_HOLDER) return
+    for (const value of denialsIn(response)) {
+      // The request gate has logged its own refusals, and logs administrative actions.
+      if (isAdministrative(request) || this.#refused === request) return
+      const details = database === undefined ? {} : { database: validName(database) }
+      log.recordRequest(login, { body: request, forwardedFor }, { kind: 'failure', value }, details)
+    }
   }
 
   /**

@@ -36,6 +36,10 @@ const PRAGMA_HINTS: readonly (readonly [names: readonly string[], hint: string])
     'The schema version is maintained by SQLite. Use `user_version` for your own version number.',
   ],
   [['query_only'], 'To prevent writes, use `query()` or a transaction with the `readOnly` option.'],
+  [
+    ['locking_mode'],
+    'Remove this pragma. To let only one instance do some work, use `runExclusively()`.',
+  ],
   [['case_sensitive_like'], 'For case-sensitive matching, use GLOB instead of LIKE.'],
   [
     ['ignore_check_constraints'],

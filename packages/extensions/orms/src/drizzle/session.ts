@@ -34,8 +34,9 @@ import { withExactIntegers } from './nested-rows.ts'
 export type QuorumliteRunResult = RunResult<SqlValue[]>
 
 /**
- * Transaction options. Drizzle's `behavior` option has no effect: a transaction holds the write
- * lock for its entire duration, unless it is `readOnly` or `concurrent`.
+ * Transaction options. A transaction holds the write lock for its entire duration, unless it is
+ * `readOnly` or `concurrent`. Drizzle's `immediate` and `exclusive` behaviors ask for that lock, so
+ * they override the adapter's `concurrent`.
  */
 export interface QuorumliteTransactionConfig extends SQLiteTransactionConfig, TransactionOptions {
   /** As in Drizzle for PostgreSQL and MySQL. `read only` is the same as `readOnly: true`. */
@@ -260,14 +261,21 @@ class PreparedQuery extends RemotePreparedQuery {
  * @throws OptionError if the configuration contradicts itself
  */
 function toTransactionOptions(
-  { behavior: _behavior, accessMode, ...given }: QuorumliteTransactionConfig,
-  { consistency }: AdapterOptions,
+  { behavior = 'deferred', accessMode, ...given }: QuorumliteTransactionConfig,
+  { consistency, concurrent }: AdapterOptions,
 ): TransactionOptions {
   TRANSACTION.check('transaction()', given)
   const { readOnly = accessMode === 'read only' } = given
   if (accessMode && readOnly !== (accessMode === 'read only'))
     throw new OptionError('accessMode', `contradicts readOnly: ${readOnly}`)
-  const options = readOnly ? { ...given, readOnly } : given
+  const locks = behavior !== 'deferred'
+  if (locks && (readOnly || given.concurrent))
+    throw new OptionError('behavior', `contradicts ${readOnly ? 'readOnly' : 'concurrent'}: true`)
+  const options = {
+    ...given,
+    ...(readOnly && { readOnly }),
+    ...(locks && concurrent && { concurrent: false }),
+  }
   // `position` and `maxStalenessMs` may rely on the adapter's consistency level.
   const inherits = consistency && (readOnly || consistency !== 'stale')
   checkTransactionConflicts(inherits ? { consistency, ...options } : options)

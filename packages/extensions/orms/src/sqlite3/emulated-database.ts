@@ -43,6 +43,7 @@ export class EmulatedDatabase {
   #target: Target | undefined
   #lastID: number | bigint = 0
   #pendingCount = 0
+  #runningCount = 0
   readonly #idleCallbacks: (() => void)[] = []
   readonly #mutedEvents = new Set<string>()
 
@@ -102,6 +103,10 @@ export class EmulatedDatabase {
   }
 
   interrupt(): object {
+    if (this.#state === 'open' && this.#runningCount > 0)
+      throw new Error(
+        'interrupting a statement is not supported on a replicated database. Limit its time with the `timeoutMs` option instead',
+      )
     if (this.#state === 'open') return this.owner
     throw new Error(this.#state === 'closing' ? 'Database is closing' : 'Database is not open')
   }
@@ -192,7 +197,12 @@ export class EmulatedDatabase {
   async #use<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
     if (this.#state === 'closing' || this.#state === 'closed')
       throw sqlite3Error(SQLITE_MISUSE, 'Database handle is closed')
-    return work(await this.#connection)
+    this.#runningCount++
+    try {
+      return await work(await this.#connection)
+    } finally {
+      this.#runningCount--
+    }
   }
 
   /** Calls back once all calls have had their callbacks: at once, if that is so already. */

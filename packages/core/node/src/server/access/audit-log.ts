@@ -147,8 +147,9 @@ export class AuditLog {
   /** Records a request with its last response. */
   recordRequest(
     { principal, tokenId, peer, address }: Login,
-    { body: request, forwardedFor }: ClientRequest,
+    { body: request, forwardedFor }: Pick<ClientRequest, 'body' | 'forwardedFor'>,
     response: ClientResponseBody,
+    context?: Act['details'],
   ): void {
     const outcome = outcomeOf(response)
     if (outcome.outcome === 'denied') this.#denials.add()
@@ -157,12 +158,14 @@ export class AuditLog {
     else if (request.kind === 'cancelActivity' && !administersAny(principal)) {
       if (!this.#admits(`${principal.name} cancels`)) return
     }
+    const { action, details } = describe(request)
     this.record({
       principal: principal.name,
       ...(tokenId && { tokenId }),
       peer,
       address: forwardedAddress(address, forwardedFor),
-      ...describe(request),
+      action,
+      details: { ...context, ...details },
       ...outcome,
     })
   }

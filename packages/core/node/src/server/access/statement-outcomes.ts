@@ -3,6 +3,7 @@
 import {
   type ClientResponseBody,
   currentCode,
+  decodeRecordedFailure,
   decodeRecordedResult,
   decodeResultList,
   decodeStatementResult,
@@ -39,6 +40,19 @@ export function outcomesOf(
   const rows = kind === 'stepResult' ? rowsOf(decodeStatementResult(parts ?? value)) : 0
   const error = kind === 'failure' ? value.message : undefined
   return Array.from({ length: statementCount }, () => ({ ...outcomeOf(response), error, rows }))
+}
+
+/** Returns the denials in a response to SQL, without decoding any successful result. */
+export function denialsIn({ kind, value }: ClientResponseBody): Failure[] {
+  if (kind === 'failure') return isDenial(value) ? [value] : []
+  // A result that was sent in parts leaves this one empty.
+  if (kind !== 'writeResult' || value.result.length === 0) return []
+  const results = value.count === 0 ? [value.result] : decodeResultList(value.result, value.count)
+  return results.map(decodeRecordedFailure).filter(isDenial)
+}
+
+function isDenial(failure: Failure | undefined): failure is Failure {
+  return failure?.code === 'PERMISSION_DENIED'
 }
 
 /** A write is atomic, so all its statements have the same outcome. */
