@@ -9,7 +9,10 @@ export const OPEN_RULES: OptionRules<OpenOptions> = {
   database: DATABASE_NAME_RULE,
   guest: rule.boolean,
   client: rule.object(CLIENT_RULES),
-  local: rule.object<LocalDatabasesOptions>({ timeLimitMs: rule.number(1) }),
+  local: rule.object<LocalDatabasesOptions>({
+    timeLimitMs: rule.number(1),
+    maxStalenessMs: rule.number(100),
+  }),
   // The fields of `http` are validated later, by the rules in @quorumlite/http.
   http: { ...rule.anyObject, isRequired: false },
   archive: { ...rule.anyObject, isRequired: false, isSecret: true },

@@ -17,6 +17,7 @@ import { QuorumliteError, spareRefusal } from '@quorumlite/wire'
 import { DatabaseHandles } from './database-handles.ts'
 import type { FleetNode } from './fleet/index.ts'
 import { createLocalDatabase } from './local/local-database.ts'
+import { STALENESS_MS, tooStale } from './local/local-errors.ts'
 import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from './open-types.ts'
 import { createPageCache, defaultPageCacheBytes } from './page-cache.ts'
 import { InProcessTransport, knownAddresses } from './services/in-process-transport.ts'
@@ -187,6 +188,8 @@ export class QuorumliteHandle implements Quorumlite {
     // A guest's connections may belong to an owner in this thread, which keeps them open.
     if (this.#node.isClosed) throw new QuorumliteError('CLOSED', 'the node was closed')
     if (this.health().role === 'spare') throw spareRefusal(this.node.nodeId)
+    const maxStalenessMs = this.#options.local?.maxStalenessMs ?? STALENESS_MS
+    if (this.#node.local.reader.isOlderThan?.(maxStalenessMs)) throw tooStale(maxStalenessMs)
   }
 
   #createDatabase(name: string): EmbeddedDatabase {

@@ -352,6 +352,22 @@ describe('tenants', { tags: ['nightly'] }, () => {
     expect(pending).toEqual([])
   })
 
+  test('the rows of one that is no longer selected are deleted, and return with it', async () => {
+    const a = await create('a', 'create table t (n int); insert into t values (1)')
+    const b = await create('b', 'create table t (n int); insert into t values (2)')
+    for (const selected of [[a, b], [b], [a], [a, b]]) {
+      await syncToDuckDB(client, duckdb, { databases: selected.map(({ name }) => name) })
+      await expectCopied(...selected)
+      expect(await query('select count(*)::int from t')).toEqual([[selected.length]])
+    }
+    const names = new Set([a.name, b.name])
+    const options = { databases: (name: string) => names.has(name), intervalMs: 0 }
+    await using _ = await syncToDuckDB(client, duckdb, { ...options, follow: true })
+    names.delete(a.name)
+    await a.execute('insert into t values (4)')
+    await expect.poll(() => query('select n::int from t')).toEqual([[2]])
+  })
+
   test('following includes those that are created, and removes those that are dropped', async () => {
     const a = await create('a', 'create table t (n int); insert into t values (1)', false)
     const options = { databases, enableChanges: true, intervalMs: 0, onWarning }

@@ -32,6 +32,8 @@ export interface DatabaseCopierParts {
   readonly source: SyncSource
   readonly options: DuckDBSyncOptions
   readonly listener: CopyListener
+  /** The rows of any other database are deleted. */
+  readonly isSelected: (database: string) => boolean
   /** A deadline that ends when the sync ends. */
   readonly deadline: Deadline
 }
@@ -176,6 +178,7 @@ export class DatabaseCopier {
 
   async #read([database, version]: Versioned, group: { bytes: number }): Promise<Read> {
     const batches: ChangeBatch[] = []
+    if (!this.#parts.isSelected(database)) return { database, version: undefined, batches }
     // A database that the cluster has not listed is read too: it may have been created again since,
     // and another sync may have copied it.
     const rest = this.#batches(database)

@@ -12,8 +12,8 @@ import {
 export interface DuckDBSyncOptions {
   /**
    * The databases to copy into shared tables, as a list of names or a filter function. Matching
-   * databases that are created later are included, and a dropped database's rows are deleted. By
-   * default, only the source database is copied, without a tenant column.
+   * databases that are created later are included, and the rows of a database that is dropped or no
+   * longer matches are deleted. By default, only the source database is copied, without a tenant column.
    */
   readonly databases?: readonly string[] | ((name: string) => boolean) | undefined
   /**

@@ -58,7 +58,7 @@ export class SyncRounds {
   readonly #work: Wakeup
 
   constructor(parts: SyncRoundsParts) {
-    const { client, schema, source, options, deadline } = parts
+    const { source, options } = parts
     this.#parts = parts
     this.#work = new Wakeup(parts.deadline.clock)
     const { databases = [source.database!] } = options
@@ -71,7 +71,8 @@ export class SyncRounds {
         options.onProgress?.(this.status)
       },
     }
-    this.#copier = new DatabaseCopier({ client, schema, source, options, listener, deadline })
+    const isSelected = (name: string): boolean => this.#isSelected(name)
+    this.#copier = new DatabaseCopier({ ...parts, listener, isSelected })
   }
 
   get status(): DuckDBSyncStatus {
@@ -196,12 +197,14 @@ export class SyncRounds {
     const { client, source, deadline } = this.#parts
     const listener: CommitListener = {
       notice: ({ kind, name, databaseId, sequence, position }) => {
+        let isSelected: boolean
         try {
-          if (!this.#isSelected(name)) return
+          isSelected = this.#isSelected(name)
         } catch (error) {
           return deadline.end(toQuorumliteError(error))
         }
-        if (kind === 'dropped') this.#versions.delete(name)
+        if (!isSelected && !this.#versions.has(name)) return
+        if (kind === 'dropped' || !isSelected) this.#versions.delete(name)
         else this.#versions.set(name, versionOf(position, databaseId, sequence))
         // A failed database waits for its scheduled retry, because another commit will not fix it
         // unless that commit enables the feed.
@@ -234,7 +237,7 @@ export class SyncRounds {
     for (const name of [...this.#versions.keys(), ...stored.keys(), ...this.#named]) {
       const version = this.#versions.get(name)
       const isCurrent = version !== undefined && version === stored.get(name)
-      if (!isCurrent && this.#isSelected(name)) this.#due.add(name)
+      if (!isCurrent) this.#due.add(name)
     }
   }
 

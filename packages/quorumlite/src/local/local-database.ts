@@ -22,7 +22,7 @@ import { openWaSqlite, type WaSqlite } from './wa-sqlite.ts'
  *
  * Every method can throw QuorumliteError: SQL_ERROR, STATEMENT_REFUSED (if the statement writes),
  * INVALID_PARAMETER, INTEGER_OUT_OF_RANGE, INTERRUPTED (after `timeLimitMs`), SNAPSHOT_TOO_OLD,
- * DATABASE_NOT_FOUND, UNAVAILABLE, CLOSED, ENGINE_FAILED.
+ * STALE (after `maxStalenessMs`), DATABASE_NOT_FOUND, UNAVAILABLE, CLOSED, ENGINE_FAILED.
  *
  * @example
  * const { position } = await ql.db.execute('insert into job (state) values (?)', ['new'])

@@ -21,3 +21,13 @@ export function snapshotGone(cause: unknown): QuorumliteError {
     'the snapshot is no longer available: the database was replaced, or a statement had to be terminated'
   return new QuorumliteError('SNAPSHOT_TOO_OLD', message, { cause })
 }
+
+/** The default of `maxStalenessMs`, for `db.local` and for read replicas. */
+export const STALENESS_MS = 10_000
+
+export function tooStale(maxStalenessMs: number): QuorumliteError {
+  const message = `this node's copy may be missing writes from more than ${maxStalenessMs} ms ago`
+  return new QuorumliteError('STALE', message, {
+    hint: 'The node is stalled, or has no contact with a leader. Use db.query(), which can read from another node, or raise the option local.maxStalenessMs.',
+  })
+}

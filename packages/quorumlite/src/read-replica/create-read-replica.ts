@@ -3,12 +3,12 @@ import { originOf } from '@quorumlite/client/internal'
 import { importFunctions, inspectFunctions, NODE_RULES } from '@quorumlite/node'
 import { checkDatabaseName, checkOptions, type LogPosition, rule } from '@quorumlite/wire'
 import { createLocalDatabase } from '../local/local-database.ts'
+import { STALENESS_MS } from '../local/local-errors.ts'
 import { DatabaseCopy } from './database-copy.ts'
 import type { ReadReplica, ReadReplicaOptions } from './read-replica-types.ts'
 import { Replicator } from './replicator.ts'
 
 const GIB = 2 ** 30
-const STALENESS_MS = 10_000
 const TIME_LIMIT_MS = 1_000
 const OPEN_TIMEOUT_MS = 60_000
 

@@ -168,6 +168,11 @@ export interface NodeInfo {
 export interface LocalDatabasesOptions {
   /** How long a single SQLite call may block the calling thread. Default: 1,000 ms. */
   readonly timeLimitMs?: number
+  /**
+   * Reads throw STALE once the node has had no contact with a leader, or has applied no committed
+   * entry, for this long. `Infinity` disables the limit. Default: 10,000 ms.
+   */
+  readonly maxStalenessMs?: number
 }
 
 /** The databases of a node, for reads in the calling thread. */
@@ -222,6 +227,8 @@ export interface LocalReader {
   query(database: string, statement: Statement, minimum: number | 'linearizable'): LocalAttempt
   /** Counts a transaction, or a query that `query` has not answered, for the metrics and the status. */
   countPath(call: LocalCall, path: SlowPath | 'local'): void
+  /** Whether the node last knew that it was current more than `ageMs` ago. Absent in a guest process. */
+  isOlderThan?(ageMs: number): boolean
   /** Absent in a guest process. */
   readonly transactions?: LocalTransactions
 }

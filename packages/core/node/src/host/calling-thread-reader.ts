@@ -94,6 +94,10 @@ export class CallingThreadReader implements LocalReader, LocalTransactions {
     return this.#databases.reader?.isDiskSlow ?? false
   }
 
+  isOlderThan(ageMs: number): boolean {
+    return this.#lease.freshness.isOlderThan(this.#clock, ageMs)
+  }
+
   countPath(call: LocalCall, path: SlowPath | 'local'): void {
     this.#tally?.countPath(call, path)
   }

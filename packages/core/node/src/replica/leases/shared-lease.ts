@@ -1,3 +1,4 @@
+import { Freshness } from '../reads/freshness.ts'
 import { RequiredIndexes } from './required-indexes.ts'
 
 /** When a lease ends: as soon as either of the two clocks has reached its time. */
@@ -12,7 +13,8 @@ const WALL_END = 1
 const LAST_READ = 2
 const IS_ALONE = 3
 const WORDS = 4
-const HEADER_BYTES = WORDS * BigInt64Array.BYTES_PER_ELEMENT
+const WORD_BYTES = WORDS * BigInt64Array.BYTES_PER_ELEMENT
+const HEADER_BYTES = WORD_BYTES + Freshness.BYTES
 
 /**
  * The read lease of a node, in memory that the replica worker shares with the host thread. All
@@ -22,6 +24,7 @@ export class SharedLease {
   /** The shared memory, which the other thread passes to its own `SharedLease`. */
   readonly memory: SharedArrayBuffer
   readonly required: RequiredIndexes
+  readonly freshness: Freshness
   readonly #words: BigInt64Array
 
   constructor(
@@ -29,6 +32,7 @@ export class SharedLease {
   ) {
     this.memory = memory
     this.required = new RequiredIndexes(memory, HEADER_BYTES)
+    this.freshness = new Freshness(memory, WORD_BYTES)
     this.#words = new BigInt64Array(memory, 0, WORDS)
   }
 

@@ -75,7 +75,8 @@ function addTeardownSteps({ teardown, core, requests, cluster, pages }: Parts): 
 }
 
 /** Starts the Ready loop. Resolves when the databases of the checkpoint are published. */
-async function startLoop({ options, core, requests, cluster, pages }: Parts): Promise<void> {
+async function startLoop(parts: Parts): Promise<void> {
+  const { options, core, requests, cluster, pages } = parts
   const { network } = options
   const { sql, state, published, loop } = core
   const { proposals, writes, readIndexes, leases } = requests
@@ -99,6 +100,7 @@ async function startLoop({ options, core, requests, cluster, pages }: Parts): Pr
     onSoftState: () => {
       activation.endIfLost()
       waiters.refresh()
+      shareFreshness(parts)
       cluster.reporter.checkLeader()
       cluster.health.refresh()
     },
@@ -201,7 +203,7 @@ function createReplica(parts: Parts): Replica {
     term: () => raft.term,
     stalls,
     stalenessMs: () => messages.stalenessMs,
-    isAlone: () => state.confState.voters.length + state.confState.learners.length === 1,
+    isAlone: () => isAlone(core),
     outOfService: () => databases.corruption,
     refusal: () => membership.spare.refusal,
   })
@@ -282,6 +284,15 @@ function createReplica(parts: Parts): Replica {
   }
 }
 
+function isAlone({ state: { confState } }: ReplicaCore): boolean {
+  return confState.voters.length + confState.learners.length === 1
+}
+
+function shareFreshness({ context, options, core, requests }: Parts): void {
+  const stalenessMs = Math.max(requests.messages.stalenessMs, requests.stalls.behindMs)
+  options.sharedLease.freshness.update(context.clock, stalenessMs, isAlone(core))
+}
+
 async function start(parts: Parts): Promise<void> {
   const { raft, state, published, startup } = parts.core
   if (parts.options.wasRemoved) parts.cluster.membership.decommission.resume()
@@ -318,6 +329,7 @@ function tick(parts: Parts, previousWallMs = Infinity): void {
   core.rollbacks.tick()
   requests.messages.history.tick()
   requests.stalls.tick()
+  shareFreshness(parts)
   requests.writes.tick()
   cluster.leadership.heartbeats.tick()
   core.checkpointer.tick()
