@@ -128,6 +128,28 @@ export async function reportForeignKeys(
   )
 }
 
+/**
+ * Records that the HTTP request with this ID begins to run. A fleet keeps the ID in the cluster of
+ * the request's database, or without one in its home cluster. For @quorumlite/http.
+ *
+ * @throws QuorumliteError OUTCOME_UNKNOWN if the token has used the ID; UPGRADE_REQUIRED
+ */
+export async function claimRequest(
+  client: Client,
+  { database, id, nonce }: { database: string | undefined; id: string; nonce: number },
+  options: OperationOptions,
+): Promise<void> {
+  const body = { kind: 'claimRequest', value: { id, nonce, database: database ?? '' } } as const
+  const send = (cluster: RemoteClient) => cluster.requestLeader(body, 'done', options)
+  if (database === undefined) return void (await send(await asRemote(client).homeClient(options)))
+  const context = RemoteDatabase.contextOf(client)!
+  const { clock, calls, timeoutMs } = context
+  using deadline = new Deadline({ clock, timeoutMs, ...options, parent: calls.callParent(true) })
+  await routeCall(context, database, {}, deadline, (cluster) =>
+    send(RemoteClient.ownerOf(cluster)!),
+  )
+}
+
 /** As `RemoteClient.lineageOf`. */
 export function lineageOf(database: Database, options: OperationOptions): Promise<string[]> {
   return asRemote(originOf(database).client).lineageOf(database.name, options)

@@ -50,6 +50,7 @@ export {
   administer,
   beginsConcurrent,
   checkDatabase,
+  claimRequest,
   type DatabaseOrigin,
   lineageOf,
   listForJob,

@@ -344,6 +344,11 @@ export class RemoteClient extends RemoteDatabase implements Client {
     await this.#write({ kind: 'changeAccess', value: change }, options)
   }
 
+  /** The client of the cluster that all clients of a fleet agree on. */
+  homeClient(_options: OperationOptions): Promise<RemoteClient> {
+    return Promise.resolve(this)
+  }
+
   /** The clients of all clusters that accept the tokens of this one. A fleet has several. */
   clusterClients(_options: OperationOptions): Promise<Client[]> {
     return Promise.resolve([this])

@@ -514,6 +514,7 @@ export interface ClientRequestAlternatives {
   readonly openSession: OpenSession
   readonly keepSessions: KeepSessions
   readonly closeSession: CloseSession
+  readonly claimRequest: ClaimRequest
   readonly write: WriteRequest
   readonly query: QueryRequest
   readonly begin: BeginRequest
@@ -557,6 +558,16 @@ export interface ClientRequestAlternatives {
 }
 
 export declare const ClientRequest: MessageCodec<ClientRequest>
+
+/** A gateway asks the leader to record a RequestClaim for its token. */
+export interface ClaimRequest {
+  readonly id: string
+  readonly nonce: number
+  /** The database on which the HTTP request runs SQL, or empty. */
+  readonly database: string
+}
+
+export declare const ClaimRequest: MessageCodec<ClaimRequest>
 
 /** A gateway tells the leader whether its token believes that foreign keys are off on all streams. */
 export interface ForeignKeysReport {
@@ -2506,6 +2517,7 @@ export interface EntryPayloadAlternatives {
   readonly dropDraft: DropDraft
   readonly eraseResults: EraseResults
   readonly changeFleet: ChangeFleet
+  readonly claimRequest: RequestClaim
 }
 
 export declare const EntryPayload: MessageCodec<EntryPayload>
@@ -2696,6 +2708,20 @@ export interface CloseSession {
 }
 
 export declare const CloseSession: MessageCodec<CloseSession>
+
+/**
+ * A gateway's claim to run the HTTP request with this ID. Only the first claim of an ID succeeds.
+ * It needs cluster version 8.
+ */
+export interface RequestClaim {
+  /** The ID of the token. */
+  readonly token: string
+  readonly id: string
+  /** A random number, which tells the driver's retry of a claim from another claim. */
+  readonly nonce: number
+}
+
+export declare const RequestClaim: MessageCodec<RequestClaim>
 
 /** Records a write as not executed, so that a delayed copy of the request cannot run. */
 export interface NotExecuted {
@@ -2938,6 +2964,8 @@ export interface ReplicatedState {
   readonly termStarts?: readonly TermStart[] | undefined
   /** Set if the cluster is a part of a fleet. */
   readonly fleet?: FleetState | undefined
+  /** The latest claims, grouped by token. Tokens and their claims are ordered by age. */
+  readonly requestClaims?: readonly RequestClaim[] | undefined
 }
 
 export declare const ReplicatedState: MessageCodec<ReplicatedState>

@@ -2665,6 +2665,8 @@ export const ClientRequest = {
       CheckTermRequest.encode(m.body.value, w.uint32(3682).fork(), q + 1).ldelim()
     if (m.body.kind === 'replayAhead')
       ReplayAheadRequest.encode(m.body.value, w.uint32(3762).fork(), q + 1).ldelim()
+    if (m.body.kind === 'claimRequest')
+      ClaimRequest.encode(m.body.value, w.uint32(4242).fork(), q + 1).ldelim()
 
     return w
   },
@@ -2737,6 +2739,18 @@ export const ClientRequest = {
             m.body?.kind === 'closeSession' ? m.body.value : undefined,
           )
           m.body = { kind: 'closeSession', value }
+          continue
+        }
+        case 530: {
+          if (u !== 2) break
+          const value = ClaimRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'claimRequest' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'claimRequest', value }
           continue
         }
         case 13: {
@@ -3217,6 +3231,64 @@ export const ClientRequest = {
             m.body?.kind === 'reportForeignKeys' ? m.body.value : undefined,
           )
           m.body = { kind: 'reportForeignKeys', value }
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const ClaimRequest = {
+  create: () => ({ id: '', nonce: 0, database: '' }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.id != null && m.id !== '') w.uint32(10).string(m.id)
+    if (m.nonce != null && m.nonce !== 0) w.uint32(16).uint64(m.nonce)
+    if (m.database != null && m.database !== '') w.uint32(26).string(m.database)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ClaimRequest.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.id = v
+          else m.id = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.nonce = v
+          else m.nonce = 0
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
           continue
         }
       }
@@ -13632,6 +13704,8 @@ export const EntryPayload = {
       EraseResults.encode(m.body.value, w.uint32(3202).fork(), q + 1).ldelim()
     if (m.body.kind === 'changeFleet')
       ChangeFleet.encode(m.body.value, w.uint32(3362).fork(), q + 1).ldelim()
+    if (m.body.kind === 'claimRequest')
+      RequestClaim.encode(m.body.value, w.uint32(4242).fork(), q + 1).ldelim()
 
     return w
   },
@@ -13878,6 +13952,18 @@ export const EntryPayload = {
             m.body?.kind === 'changeFleet' ? m.body.value : undefined,
           )
           m.body = { kind: 'changeFleet', value }
+          continue
+        }
+        case 530: {
+          if (u !== 2) break
+          const value = RequestClaim.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'claimRequest' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'claimRequest', value }
           continue
         }
       }
@@ -14694,6 +14780,64 @@ export const CloseSession = {
           if (u !== 0) break
           if ((v = r.uint64()) !== 0) m.session = v
           else m.session = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const RequestClaim = {
+  create: () => ({ token: '', id: '', nonce: 0 }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.token != null && m.token !== '') w.uint32(10).string(m.token)
+    if (m.id != null && m.id !== '') w.uint32(18).string(m.id)
+    if (m.nonce != null && m.nonce !== 0) w.uint32(24).uint64(m.nonce)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || RequestClaim.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.token = v
+          else m.token = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.id = v
+          else m.id = ''
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.uint64()) !== 0) m.nonce = v
+          else m.nonce = 0
           continue
         }
       }
@@ -15805,6 +15949,10 @@ export const ReplicatedState = {
         TermStart.encode(m.termStarts[i], w.uint32(2730).fork(), q + 1).ldelim()
     }
     if (m.fleet != null) FleetState.encode(m.fleet, w.uint32(3362).fork(), q + 1).ldelim()
+    if (m.requestClaims != null && m.requestClaims.length) {
+      for (var i = 0; i < m.requestClaims.length; ++i)
+        RequestClaim.encode(m.requestClaims[i], w.uint32(4242).fork(), q + 1).ldelim()
+    }
 
     return w
   },
@@ -15981,6 +16129,12 @@ export const ReplicatedState = {
         case 420: {
           if (u !== 2) break
           m.fleet = FleetState.decode(r, r.size(), undefined, q + 1, m.fleet)
+          continue
+        }
+        case 530: {
+          if (u !== 2) break
+          if (!(m.requestClaims && m.requestClaims.length)) m.requestClaims = []
+          m.requestClaims.push(RequestClaim.decode(r, r.size(), undefined, q + 1))
           continue
         }
       }

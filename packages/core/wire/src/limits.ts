@@ -28,6 +28,8 @@ export const FRAME_FIELDS_MAX: number = 1024 * KIB
 export const ENTRY_PAGES_BYTES_MAX: number = 1 * MIB
 /** The maximum size of the results that one log entry records. */
 export const RECORDED_RESULT_BYTES_MAX: number = 1 * MIB
+/** The length of the ID with which an HTTP client keeps a request from running twice. */
+export const REQUEST_ID_CHARS_MAX = 64
 /**
  * The largest result of a write that the cluster stores for a retry. A larger one is only sent to
  * the client.

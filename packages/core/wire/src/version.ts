@@ -35,6 +35,9 @@ const CLUSTER_FORMATS: readonly ClusterFormats[] = [
   { protocol: 9, stateFormat: 10 },
 ]
 
+/** From this cluster version on, the cluster keeps the IDs of the requests that must run only once. */
+export const REQUEST_CLAIMS_VERSION = 8
+
 /** From this cluster version on, every leader skips the keys of concurrent transactions. */
 export const RESERVED_KEYS_VERSION = 7
 
@@ -152,6 +155,7 @@ type RequestKind =
 
 /** The protocol version that introduced each request which `PROTOCOL_VERSION_MIN` does not have. */
 const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {
+  claimRequest: 9,
   statements: 8,
   explainStatements: 8,
   resetStatements: 8,

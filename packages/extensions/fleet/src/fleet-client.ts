@@ -272,6 +272,10 @@ export class FleetClient extends RemoteClient implements Fleet {
     return home.listAccess(options)
   }
 
+  override homeClient(options: OperationOptions): Promise<RemoteClient> {
+    return this.cluster(this.#shared.clusters.homeName, options)
+  }
+
   override async clusterClients(options: OperationOptions): Promise<Client[]> {
     const clients = this.#shared.clusters.members.map((name) => this.cluster(name, options))
     return (await Promise.allSettled(clients)).flatMap((it) => ('value' in it ? [it.value] : []))

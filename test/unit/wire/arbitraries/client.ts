@@ -136,6 +136,7 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
     purgeNode: fc.record({ index: natural }),
     keepSessions,
     closeSession,
+    claimRequest: fc.record({ id: text, nonce: natural, database: text }),
     write,
     query: queryRequest,
     begin: fc.record({

@@ -116,6 +116,7 @@ export const entryPayload: Arbitrary<EntryPayload> = fc.record({
     }),
     keepSessions,
     closeSession,
+    claimRequest: fc.record({ token: text, id: text, nonce: natural }),
     notExecuted: fc.record({ request }),
     raiseClusterVersion: fc.record({ version: uint32 }),
     beginDraft: fc.record({

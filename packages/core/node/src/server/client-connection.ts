@@ -329,6 +329,7 @@ export class ClientConnection implements ActiveClient {
       case 'openSession':
       case 'keepSessions':
       case 'closeSession':
+      case 'claimRequest':
       case 'write':
       case 'outcome':
         return this.#writes.handle(body, timeoutMs, responder)

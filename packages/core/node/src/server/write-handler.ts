@@ -2,10 +2,15 @@ import {
   checkDatabaseName,
   decodeBatch,
   type ClientRequest,
+  type ClientRequestBodies,
   type EncodedWrites,
   type EntryPayload,
   type KeepSessions,
+  QuorumliteError,
+  REQUEST_CLAIMS_VERSION,
+  REQUEST_ID_CHARS_MAX,
   type RequestKey,
+  requireClusterVersion,
   type WriteRequest,
   limitExceeded,
 } from '@quorumlite/wire'
@@ -14,8 +19,8 @@ import { type Respond, sessionExpired } from '../replica/writes/pending-writes.t
 import type { WriteOperation } from '../replica/writes/write-operation-types.ts'
 import type { TokenClock } from './access/token-clock.ts'
 import { checkedAccessChange } from './access/check-access-change.ts'
-import { authorizeWrite } from './access/authorization.ts'
-import type { Login } from './access/login-identity.ts'
+import { authorizeWrite, needsWriteRole } from './access/authorization.ts'
+import { hasAccess, type Login } from './access/login-identity.ts'
 import { restrictWrites } from './access/restrict-statements.ts'
 import { peekBatch } from './activity-sql.ts'
 import type { CascadeGuard } from './cascade-guard.ts'
@@ -29,12 +34,19 @@ import {
   checkRequestKey,
   checkedSizeLimit,
 } from './request-validation.ts'
-import type { Responder, ResponseBody } from './responder.ts'
+import { DONE, type Responder, type ResponseBody } from './responder.ts'
 
 type Body = Extract<
   ClientRequest['body'],
   {
-    kind: 'openSession' | 'keepSessions' | 'closeSession' | 'write' | 'outcome' | 'importChunk'
+    kind:
+      | 'openSession'
+      | 'keepSessions'
+      | 'closeSession'
+      | 'claimRequest'
+      | 'write'
+      | 'outcome'
+      | 'importChunk'
   }
 >
 
@@ -81,6 +93,8 @@ export class WriteHandler {
         return this.#openSession(body.value.ttlMs, responder)
       case 'keepSessions':
         return this.#keepSessions(body.value, responder)
+      case 'claimRequest':
+        return this.#claim(body.value, responder)
       case 'closeSession':
         return this.#propose({ kind: 'closeSession', value: body.value }, responder)
     }
@@ -199,6 +213,31 @@ export class WriteHandler {
     if (writes.isOpen) requireSessions()
     // Sessions expire only when an entry is applied, so this very entry may expire an overdue one.
     this.#propose({ kind: 'keepSessions', value }, responder, requireSessions)
+  }
+
+  #claim({ id, nonce, database }: ClientRequestBodies['claimRequest'], responder: Responder): void {
+    const { state, writes } = this.#replica
+    if (id.length > REQUEST_ID_CHARS_MAX) {
+      const message = `request ID too long: expected at most ${REQUEST_ID_CHARS_MAX} characters`
+      throw new QuorumliteError('INVALID_ARGUMENT', message)
+    }
+    // A reader's request changes nothing, and a reader must not be able to fill the log.
+    const { principal, tokenId = '' } = this.#login
+    const mayWrite = database ? hasAccess(principal, 'write', database) : !needsWriteRole(principal)
+    if (!mayWrite) return responder.send(DONE)
+    const value = { token: tokenId, id, nonce }
+    const requireFirst = (): void => {
+      if (state.claims.isTaken(value))
+        throw new QuorumliteError('OUTCOME_UNKNOWN', 'a request with this ID has already begun')
+    }
+    if (writes.isOpen) {
+      requireClusterVersion(state, REQUEST_CLAIMS_VERSION, 'request IDs')
+      // A gateway whose route is stale must claim in the same cluster as all others.
+      if (state.fleet && database && !state.databases.find(database))
+        throw state.databases.whyAbsent(database)
+      requireFirst()
+    }
+    this.#propose({ kind: 'claimRequest', value }, responder, requireFirst)
   }
 
   /** `verify` runs when the entry is applied, and fails the request if it throws. */

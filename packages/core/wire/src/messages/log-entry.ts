@@ -18,6 +18,7 @@ export type {
   NotExecuted,
   OpenSession,
   RaiseClusterVersion,
+  RequestClaim,
   RequestKey,
   RequestOutcome,
   SetSizeLimit,

@@ -64,9 +64,9 @@ export function Grid(props: GridProps) {
   const view = useViewport(scroller, rowCount)
   const id = useId()
   const gutter = 24 + 7 * formatCount(Math.max(100, rowCount)).length
-  const { edges, resize } = useColumnEdges(props, gutter)
   const first = Math.floor(view.top / ROW_HEIGHT)
   const last = Math.min(rowCount, Math.ceil((view.top + view.height) / ROW_HEIGHT)) - 1
+  const { edges, resize } = useColumnEdges(props, gutter, first, last)
   useEffect(() => props.onVisible?.(first, last), [first, last, props.onVisible])
 
   useLayoutEffect(() => {
@@ -247,27 +247,45 @@ function moveBy(
 
 /**
  * Computes the left edge of each column and the right edge of the last, in pixels. Each column is
- * sized to fit the first rows, until the user resizes it.
+ * sized to fit the first rows, and both values of a conflict, until the user resizes it.
  */
-function useColumnEdges({ columns, rowAt, rowCount }: GridProps, gutter: number) {
+function useColumnEdges(
+  { columns, rowAt, rowCount }: GridProps,
+  gutter: number,
+  first: number,
+  last: number,
+) {
   const [changes, setChanges] = useState<Record<number, number>>({})
-  const hasSeenRows = useRef(false)
+  const hasSeenRows = useMemo(() => ({ current: false }), [columns])
   hasSeenRows.current ||= rowCount > 0 && rowAt(0) !== undefined
   const fitting = useMemo(() => {
     const rows = Array.from({ length: Math.min(100, rowCount) }, (_, i) => rowAt(i)?.cells ?? [])
     return columns.map(({ name, type = '', keyPosition }, i) => {
-      const widthOf = (cell: Cell = null): number =>
-        summarize(cell).length * (typeOf(cell) === 'text' ? 7.2 : 7.6) + 40
       const header = name.length * 7.6 + type.length * 6.4 + (keyPosition ? 70 : 52)
-      return Math.round(within(Math.max(header, ...rows.map((row) => widthOf(row[i]))), 112, 360))
+      return Math.round(
+        within(Math.max(header, ...rows.map((row) => widthOfCell(row[i]))), 112, 360),
+      )
     })
   }, [columns, hasSeenRows.current])
+  for (let index = first; index <= last; index++) {
+    const row = rowAt(index)
+    if (!row?.conflict) continue
+    for (const [i, cell] of row.cells.entries()) {
+      const stored = row.isEdited?.(i) ? row.conflict(i) : undefined
+      if (stored !== undefined)
+        fitting[i] = Math.round(within(widthOfCell(cell) + widthOfCell(stored), fitting[i]!, 360))
+    }
+  }
   const widthOf = (column: number, changed = changes): number => changed[column] ?? fitting[column]!
   const edges = [gutter]
   for (const column of columns.keys()) edges.push(edges.at(-1)! + widthOf(column))
   const resize = (column: number, pixels: number): void =>
     setChanges((old) => ({ ...old, [column]: Math.max(48, widthOf(column, old) + pixels) }))
   return { edges, resize }
+}
+
+function widthOfCell(cell: Cell = null): number {
+  return summarize(cell).length * (typeOf(cell) === 'text' ? 7.2 : 7.6) + 40
 }
 
 function ResizeHandle({ onDrag }: { onDrag: (pixels: number) => void }) {

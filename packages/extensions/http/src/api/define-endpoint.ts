@@ -9,6 +9,7 @@ import { fleetOf } from '../auth/fleet.ts'
 import type { Permission } from '../auth/token-client.ts'
 import type { BodyReader } from '../routing/body-reader.ts'
 import { checkQuery } from '../routing/check-query.ts'
+import { refuseRepeatInCluster } from '../routing/refuse-repeats.ts'
 import type { GatewayContext, RequestContext } from '../routing/route-context.ts'
 import type { Exchange } from '../exchange/exchange.ts'
 import { badRequest } from '../exchange/http-error.ts'
@@ -111,6 +112,13 @@ export function endpoint<
     checkQuery(c, Object.keys((withCluster || query).entries))
     const parsedQuery = validate(query, c.req.query())
     const { signal } = c.req.raw
+    const id = c.get('onceId')
+    // Requests that concern the members are idempotent, and some have to work without a leader.
+    if (id && !description.isOfCluster) {
+      const database = body === CSV ? c.req.param('database') : undefined
+      if (database !== undefined) checkDatabaseName(database)
+      await refuseRepeatInCluster(c.var.client, database, id, signal)
+    }
     const name = description.isOfCluster && c.req.query('cluster')
     const client = name ? await fleetOf(c.var.client).cluster(name, { signal }) : c.var.client
     const result = await handle({

@@ -23,7 +23,10 @@ export function createAuthentication(
     const { user, token } = parseAuthorization(header)
     const caller = await logIn(clients, token, exchange)
     const id = incoming ? incoming.headers[ONCE_HEADER] : c.req.header(ONCE_HEADER)
-    if (id) refuseRepeat(caller, String(id))
+    if (id) {
+      refuseRepeat(caller, String(id))
+      if (c.req.method !== 'GET') c.set('onceId', String(id))
+    }
     c.set('client', caller.clientFor(exchange.address))
     c.set('caller', caller)
     c.set('user', user)

@@ -6,6 +6,7 @@ import type { Budget } from '@quorumlite/runtime'
 import { type AccessRole, checkDatabaseName } from '@quorumlite/wire'
 import type { Context, MiddlewareHandler } from 'hono'
 import type { BodyReader } from './body-reader.ts'
+import { refuseRepeatInCluster } from './refuse-repeats.ts'
 import type { Exchange } from '../exchange/exchange.ts'
 import type { GatewayLimits, GatewayOptions } from '../options.ts'
 import type { TokenClient } from '../auth/token-client.ts'
@@ -28,6 +29,8 @@ export interface GatewayEnv {
     body: BodyReader
     /** The entry of the token in the cache of clients. */
     caller: TokenClient
+    /** The ID of a request that must not run twice. */
+    onceId: string | undefined
   }
 }
 
@@ -66,9 +69,9 @@ export function databaseOf(c: RequestContext, { database }: GatewayContext): str
 
 /**
  * Checks that the token has `role` for the request's database, and returns the name of that
- * database. A route that runs SQL calls this before it reads the body.
+ * database. A route that runs SQL calls this once, before it reads the body.
  *
- * @throws the errors of `databaseOf` and `TokenClient.authorize`
+ * @throws the errors of `databaseOf`, `TokenClient.authorize` and `refuseRepeatInCluster`
  */
 export async function authorizedDatabase(
   c: RequestContext,
@@ -77,5 +80,7 @@ export async function authorizedDatabase(
 ): Promise<string> {
   const database = databaseOf(c, context)
   await c.var.caller.authorize(c.env.exchange, { role, database })
+  const id = c.get('onceId')
+  if (id) await refuseRepeatInCluster(c.get('client'), database, id, c.env.exchange.signal)
   return database
 }

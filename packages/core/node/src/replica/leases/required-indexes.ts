@@ -16,6 +16,7 @@ const INVISIBLE_KINDS: ReadonlySet<EntryPayload['body']['kind']> = new Set([
   'openSession',
   'keepSessions',
   'closeSession',
+  'claimRequest',
   'notExecuted',
   'fragment',
 ])

@@ -52,6 +52,7 @@ import {
 import { MemberTable } from './member-table.ts'
 import { FragmentedCommits } from './fragmented-commits.ts'
 import { termStartsAfter } from './term-starts.ts'
+import { RequestClaims } from './request-claims.ts'
 import { SessionTable } from './session-table.ts'
 import { rulesOf, type VersionRules } from './version-rules.ts'
 
@@ -84,6 +85,7 @@ export class StateMachine {
   timelineId: Uint8Array
   access: AccessTable = new AccessTable()
   sessions: SessionTable = new SessionTable()
+  claims: RequestClaims = new RequestClaims()
   databases: DatabaseCatalog = new DatabaseCatalog()
   members: MemberTable = new MemberTable()
   fragments: FragmentedCommits = new FragmentedCommits()
@@ -123,6 +125,7 @@ export class StateMachine {
     this.timelineId = state.timelineId.slice()
     this.access = AccessTable.decode(state)
     this.sessions = SessionTable.decode(state.sessions)
+    this.claims = RequestClaims.decode(state.requestClaims)
     this.databases = DatabaseCatalog.decode(databases, nextDatabaseId, databasePagesMax, state)
     this.fleet = state.fleet
     this.databases.isUnconfirmed = Boolean(state.fleet?.unconfirmedIndex)
@@ -150,6 +153,7 @@ export class StateMachine {
       databases: this.databases.encode(),
       ...this.databases.encodeDrafts(),
       sessions: this.sessions.encode(),
+      requestClaims: this.claims.encode(),
       ...this.access.encode(),
       members: this.members.all(),
       nextDatabaseId: this.databases.nextId,
@@ -230,6 +234,9 @@ export class StateMachine {
         return NONE
       case 'closeSession':
         this.sessions.close(payload.body.value.session)
+        return NONE
+      case 'claimRequest':
+        this.claims.add(payload.body.value)
         return NONE
       case 'eraseResults':
         this.sessions.eraseResults()

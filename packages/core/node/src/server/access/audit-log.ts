@@ -59,6 +59,7 @@ const ROUTINE = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
   'openSession',
   'keepSessions',
   'closeSession',
+  'claimRequest',
   'outcome',
   'cancel',
   'importChunk',

@@ -98,6 +98,9 @@ export function authorize(
     case 'waitFor':
     case 'checkTerm':
       return undefined
+    // `WriteHandler` records a claim only for a principal that may write.
+    case 'claimRequest':
+      return undefined
     // `ActivityHandler` checks each entry with `maySee` and `mayCancel`.
     case 'activity':
     case 'cancelActivity':
@@ -241,7 +244,7 @@ function needsAttached(principal: Principal, attach: readonly Attachment[] | und
   )
 }
 
-function needsWriteRole(principal: Principal): Refusal {
+export function needsWriteRole(principal: Principal): Refusal {
   for (const role of principal.grants.values()) if (role !== 'read') return undefined
   for (const database of principal.tableGrants.keys())
     if (hasAccess(principal, 'write', database)) return undefined
