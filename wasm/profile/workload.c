@@ -23,6 +23,7 @@ int64_t ql_import_new_key(sqlite3 *db, const char *table, int flags, int64_t key
   return key;
 }
 int64_t ql_import_next_tick(void) { return 0; }
+int ql_import_may_read_deleted(void) { return 1; }
 int ql_import_poll(void) { return 0; }
 int ql_import_scratch_open(void) { return 0; }
 int ql_import_scratch_read(int handle, void *out, int bytes, double offset) { return (void)handle, (void)out, (void)bytes, (void)offset, 0; }

@@ -2,6 +2,7 @@
 ** the files in patches/. */
 
 /* The functions of ours that the patches call. */
+#include "sql/deleted-values.h"
 #include "sql/footprint.h"
 #include "sql/generated-keys.h"
 #include "sql/grants.h"
@@ -15,6 +16,7 @@
 
 /* The functions of ours that use SQLite's private structures and static functions. */
 #include "sql/grants-internals.h"
+#include "sql/deleted-values-internals.h"
 #include "sql/footprint-internals.h"
 #include "sql/schema-steps-internals.h"
 #include "sql/sqlite-internals.h"

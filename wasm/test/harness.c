@@ -51,6 +51,7 @@ int64_t ql_import_next_tick(void) {
   return (int64_t)ql_import_now() * 4096 + count++;
 }
 int64_t polls_left = -1;
+int ql_import_may_read_deleted(void) { return 1; }
 int ql_import_poll(void) { return poll_answer || (polls_left >= 0 && polls_left-- == 0); }
 void ql_import_random(void *out, int bytes) {
   for (int i = 0; i < bytes; i++) ((uint8_t *)out)[i] = (uint8_t)(xorshift(&import_state) >> 24);

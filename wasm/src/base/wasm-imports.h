@@ -23,6 +23,8 @@ QL_IMPORT("new_key") int64_t ql_import_new_key(sqlite3 *db, const char *table, i
 QL_IMPORT("utc_offset") int ql_import_utc_offset(double at_ms);
 /* Returns nonzero to interrupt the running statement. */
 QL_IMPORT("poll") int ql_import_poll(void);
+/* Returns nonzero if the statement that is starting may read deleted values: see deleted-values.h. */
+QL_IMPORT("may_read_deleted") int ql_import_may_read_deleted(void);
 /* The host may throw here to stop the running statement: see watchdog.h. Not used by native
 ** builds. */
 QL_IMPORT("watchdog") void ql_import_watchdog(void);

@@ -4,6 +4,7 @@
 #include "base/bytes.h"
 #include "memory/heap.h"
 #include "base/wasm-imports.h"
+#include "sql/deleted-values.h"
 #include "sql/grants.h"
 #include "sql/planning.h"
 
@@ -147,6 +148,11 @@ int ql_conn_exec(ql_conn *conn, const char *sql) {
   int code = sqlite3_exec(conn->db, sql, 0, 0, 0);
   conn->profile = profile;
   return code;
+}
+
+int ql_may_read_deleted(sqlite3 *db) {
+  const ql_conn *conn = ql_conn_of(db);
+  return !conn || conn->profile == QL_PROFILE_INTERNAL || conn->trust != QL_TRUST_NONE || ql_import_may_read_deleted();
 }
 
 const char *ql_denied_reason(sqlite3 *db) {

@@ -3,6 +3,7 @@
 
 #include "base/bytes.h"
 #include "sql/connection.h"
+#include "sql/deleted-values.h"
 #include "sql/generated-keys.h"
 #include "sql/grants.h"
 #include "memory/heap.h"
@@ -46,7 +47,7 @@ static int compile(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags
     conn->host_control = (flags & QL_PREPARE_HOST_CONTROL) != 0;
     conn->statement_kind = QL_STATEMENT_ORDINARY;
   }
-  flags &= ~QL_PREPARE_HOST_CONTROL;
+  flags = (flags & ~QL_PREPARE_HOST_CONTROL) | QL_PREPARE_FROM_OUTSIDE;
   apply_quoting_rule(db, sql);
   /* If the length includes the terminating 0, SQLite does not copy the text. */
   int code = length < 0x7fffffff ? sqlite3_prepare_v3(db, sql, (int)length + 1, flags, stmt, &tail) : SQLITE_TOOBIG;

@@ -132,6 +132,11 @@ export interface EngineBase extends Disposable {
   endFootprint(): Footprint
   /** Replaces the option `onPoll`: statements are interrupted while it returns true. */
   setOnPoll(onPoll: () => boolean): void
+  /**
+   * Sets the function that permits a statement to read a table which keeps deleted values, such as
+   * `sqlite_stat4`. It is called when such a statement starts. Default: all statements may.
+   */
+  setMayReadDeleted(isAllowed: () => boolean): void
   /** Sets the observer of the runs for which `Statement.observeRun` is called. */
   observeRuns(observer: RunObserver): void
 }
@@ -265,6 +270,10 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
 
   setOnPoll(onPoll: () => boolean): void {
     this.#runtime.interrupts.onPoll = onPoll
+  }
+
+  setMayReadDeleted(isAllowed: () => boolean): void {
+    this.#runtime.mayReadDeleted = isAllowed
   }
 
   observeRuns(observer: RunObserver): void {

@@ -43,6 +43,8 @@ export interface InstantiateOptions {
   /** Called from SQLite's loops. It may throw, which ends the run: see wasm/src/sql/watchdog.h. */
   readonly watchdog: () => void
   readonly mayGrow?: ((bytes: number) => boolean) | undefined
+  /** See wasm/src/sql/deleted-values.h. It must not throw. Default: always true. */
+  readonly mayReadDeleted?: () => boolean
   readonly callFunction: HostFunctionCall
   /** Returns the key for a new row: see wasm/src/sql/generated-keys.h. It must not throw. */
   readonly newKey: (connection: Pointer, table: Pointer, flags: number, key: bigint) => bigint
@@ -137,6 +139,7 @@ export function instantiate(options: InstantiateOptions): Instance {
       watchdog: options.watchdog,
       may_grow: (pages: number): number =>
         Number(options.mayGrow?.(pages * WASM_PAGE_BYTES) ?? true),
+      may_read_deleted: (): number => Number(options.mayReadDeleted?.() ?? true),
       call_function: options.callFunction,
       new_key: options.newKey,
       read_page: options.readPage,

@@ -20,6 +20,7 @@ import { type ScratchFile, ScratchHandles } from './scratch-handles.ts'
 export type RuntimeOptions = Omit<
   InstantiateOptions,
   | 'keptInputs'
+  | 'mayReadDeleted'
   | 'newKey'
   | 'poll'
   | 'watchdog'
@@ -93,6 +94,7 @@ export class Runtime {
   > = new Map()
   /** The number of traps so far. */
   traps = 0
+  mayReadDeleted: () => boolean = () => true
   #closed: ClosedReason | undefined
   #cause: unknown
 
@@ -104,6 +106,7 @@ export class Runtime {
       scratch: this.scratch,
       keptInputs: () => this.keptInputs,
       poll: () => this.interrupts.poll(),
+      mayReadDeleted: () => this.mayReadDeleted(),
       callFunction: (id, ...call) => this.functions.get(id)?.(...call),
       newKey: (connection, table, flags, key) => {
         const source = this.connections.get(connection >>> 0)?.keySource
