@@ -53,7 +53,7 @@ const HELD = { args: [...ARGS, '--limit', `clusterVersionMax=${PREVIOUS_VERSION}
  */
 const FEATURES: Record<number, (() => Promise<unknown>) | null> = {
   7: () => clusterOf(client).access.grant('bi', 'read', 'main', { table: 'probe' }),
-  8: null,
+  8: () => clusterOf(client).access.grant('worker', 'write-data', 'main'),
 }
 
 let cluster: ProcessCluster

@@ -19,6 +19,7 @@ export {
   openCluster,
   type PrincipalInfo,
   PurgeError,
+  type RevocationInfo,
   type RolePolicy,
   type StatementStatistics,
   type TableGrantInfo,

@@ -44,21 +44,22 @@ test('tokens are created, used, replaced and revoked on the command line, over T
   await expect(run('sql', 'delete from t')).rejects.toThrow('(PERMISSION_DENIED)')
   vi.stubEnv('QUORUMLITE_TOKEN', '')
   expect(await run('principals', 'revoke', 'app', 'main', '--json')).toBe(
-    '{"revoked":{"principal":"app","database":"main"}}',
+    '{"revoked":{"principal":"app","database":"main"},"access":{"name":"app","grants":[]}}',
   )
   await ql.db.execute('create table u (id, "a,b", password); create view w as select * from u')
   const grant = (...flags: string[]) => run('principals', 'grant', 'app', 'read', 'main', ...flags)
   await expect(grant('--columns', 'id')).rejects.toThrow('requires exactly one --table')
   await expect(grant('--table', 'u', '--columns', '')).rejects.toThrow('at least one column')
-  expect(await grant('--table', 'u', '--columns', 'id, "a,b"')).toBe(
-    'granted role read on main.u (id, a,b) to app',
+  expect(await grant('--table', 'u', '--columns', 'id, "a,b"')).toMatch(
+    /^granted role read on main.u \(id, a,b\) to app\n\n.*\napp +read +main +u +id, a,b$/s,
   )
   await expect(db.query('select v from t')).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
   await grant('--all-tables')
   await run('principals', 'revoke', 'app', 'main', '--table', 'u', '--columns', 'password')
+  expect(await grant('--all-tables')).toMatch(/app +revoked +main +u +password$/)
   await run('principals', 'audit', 'app', 'on')
   expect(await run('principals')).toMatch(
-    /\napp +read +main +u +id, a,b +on\napp +read +main +t +v +on$/,
+    /\napp +read +main +u +id, a,b, \(future columns\) +on\napp +read +main +t +v, \(future columns\) +on\napp +revoked +main +u +password +on$/,
   )
   expect(await run('principals', 'remove', 'app')).toBe('removed app and its tokens')
   await expect(db.query('select 1')).rejects.toMatchObject({ code: 'AUTHENTICATION_FAILED' })

@@ -81,7 +81,14 @@ test('grants add up, are listed, and are revoked from open connections', async (
           wholeTable: false,
         },
         { database: 'shop', table: 'users', role: 'write', columns: ['name'], wholeTable: false },
-        { database: 'shop', table: 't', role: 'write', columns: ['v'], wholeTable: true },
+        {
+          database: 'shop',
+          table: 't',
+          role: 'write',
+          columns: ['v'],
+          wholeTable: true,
+          futureColumns: true,
+        },
       ],
     },
   ]
@@ -396,7 +403,7 @@ test('grants outlast the change feed and a load, but not their database', async 
   await run(shop.execute('alter table t rename to x; alter table secrets rename to t'))
   await run(access.grant('bi', 'read', 'shop', { table: 't' }))
   await run(root.importDatabase('shop', Buffer.concat(chunks), { replace: true }))
-  expect(await readable()).toBe(KEPT)
+  expect(await readable()).toBe(`t.v ${KEPT}`)
   await run(root.dropDatabase('shop'))
   await run(root.importDatabase('shop', Buffer.concat(chunks)))
   expect(await codeOf(bi.query('select 1'))).toBe(DENIED)

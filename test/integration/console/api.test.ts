@@ -152,6 +152,11 @@ test('a token is created, sees only its own, and gets 401 everywhere after its r
     principals: [{ name: 'ada' }, { audit: true, tableGrants: [{ ...scope, wholeTable: false }] }],
   })
   await call(admin, 'POST /principals/bob/revoke-table', scope)
+  await call(admin, 'POST /principals/bob/grant-all-tables', { database: 'first', role: 'read' })
+  expect(await call(admin, 'GET /principals/bob')).toMatchObject({
+    tableGrants: [{ table: 'note', wholeTable: false, futureColumns: true }],
+    revocations: [{ ...scope, role: 'read' }],
+  })
   await call(admin, 'DELETE /principals/bob')
   expect(await call(admin, 'GET /principals')).toMatchObject({ principals: [{ name: 'ada' }] })
 })

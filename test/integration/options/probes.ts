@@ -206,6 +206,7 @@ export async function createProbes(
     'ClusterAccess.createJoinToken': administering((o) => access.createJoinToken(o)),
     'ClusterAccess.revokeToken': administering((o) => access.revokeToken('id', o)),
     'ClusterAccess.principals': (o) => access.principals(o),
+    'ClusterAccess.principal': (o) => access.principal('app', o),
     'ClusterAccess.tokens': (o) => access.tokens(o),
     // It shares the rules of `connect()`, but uses no database.
     openCluster: once({ does: { database: ANY, pageCacheBytes: ANY } }, (o) =>

@@ -18,19 +18,95 @@ static const char *grants_schema_name(sqlite3 *db, const Table *table) {
   return db->aDb[sqlite3SchemaToIndex(db, table->pSchema)].zDbSName;
 }
 
+static int grants_of_table(sqlite3 *db, const char *restriction, const Table *table, int scope, const char *column);
+
+/* Whether the principal could run a view's query itself. */
+static int grants_reads_definition(sqlite3 *db, const char *restriction, const Table *view) {
+  /* The query of an outer view includes this one. */
+  if (db->pParse && db->pParse->grants.checks_views) return 1;
+  const u8 suppresses = db->suppressErr;
+  Parse parse;
+  sqlite3ParseObjectInit(&parse, db);
+  parse.grants.restriction = restriction;
+  parse.grants.checks_views = 1;
+  db->suppressErr = 0;
+  Select *select = sqlite3SelectDup(db, view->u.view.pSelect, 0);
+  if (select) sqlite3SelectPrep(&parse, select, 0);
+  const int is_allowed = select && parse.nErr == 0;
+  db->suppressErr = suppresses;
+  sqlite3SelectDelete(db, select);
+  sqlite3DbFree(db, parse.zErrMsg);
+  if (parse.pVdbe) sqlite3VdbeDelete(parse.pVdbe);
+  sqlite3ParseObjectReset(&parse);
+  return is_allowed;
+}
+
+typedef struct {
+  Walker base;
+  sqlite3 *db;
+  const char *restriction;
+} grants_input_walker;
+
+static int grants_find_hidden_input(Walker *base, Expr *expr) {
+  const grants_input_walker *walker = (grants_input_walker *)base;
+  const Table *table = base->u.pTab;
+  const int column = expr->op != TK_COLUMN ? -1 : expr->iColumn < 0 ? table->iPKey : expr->iColumn;
+  if (column < 0) return WRC_Continue;
+  const int rights = grants_of_table(walker->db, walker->restriction, table, QL_ONE_COLUMN, table->aCol[column].zCnName);
+  return rights & QL_MAY_READ ? WRC_Continue : WRC_Abort;
+}
+
+/* Whether the principal may read what a column is generated from. */
+static int grants_reads_inputs(sqlite3 *db, const char *restriction, Table *table, const char *name) {
+  const int index = table->tabFlags & TF_HasGenerated ? sqlite3ColumnIndex(table, name) : -1;
+  Column *column = index < 0 ? 0 : &table->aCol[index];
+  /* SQLite reports a loop of generated columns itself. */
+  if (!column || !(column->colFlags & COLFLAG_GENERATED) || (column->colFlags & COLFLAG_BUSY)) return 1;
+  grants_input_walker walker = {{.xExprCallback = grants_find_hidden_input, .u.pTab = table}, db, restriction};
+  column->colFlags |= COLFLAG_BUSY;
+  const int result = sqlite3WalkExpr(&walker.base, sqlite3ColumnExpr(table, column));
+  column->colFlags &= ~COLFLAG_BUSY;
+  return result != WRC_Abort;
+}
+
+/* Returns the rights that a role can give on a table or view. It never leads to revoked data. The
+** sources of a virtual table and the effects of a view's triggers are not known. */
+static int grants_role_limit(sqlite3 *db, const char *restriction, const Table *table) {
+  if ((table->tabFlags & TF_Shadow) || sqlite3StrNICmp(table->zName, "sqlite_", 7) == 0) return 0;
+  const char *schema = grants_schema_name(db, table);
+  if (IsOrdinaryTable(table) || ql_reads_schema(restriction, schema)) return QL_MAY_READ | QL_MAY_WRITE;
+  const int revoked = ql_revoked_rights(restriction, schema, grants_catalog(table->pSchema));
+  if (IsVirtual(table)) return revoked & QL_MAY_READ ? 0 : QL_MAY_READ | QL_MAY_WRITE;
+  if (!grants_reads_definition(db, restriction, table)) return 0;
+  return revoked ? QL_MAY_READ : QL_MAY_READ | QL_MAY_WRITE;
+}
+
+static int grants_combine(sqlite3 *db, const char *restriction, const Table *table, int scope, const char *column) {
+  const char *schema = grants_schema_name(db, table), *catalog = grants_catalog(table->pSchema);
+  const ql_rights rights = ql_granted(restriction, schema, catalog, table->zName, scope, column);
+  int implied = rights.by_table;
+  if (rights.by_role & ~implied) implied |= rights.by_role & grants_role_limit(db, restriction, table);
+  if (implied && scope == QL_ONE_COLUMN && !grants_reads_inputs(db, restriction, (Table *)table, column)) implied = 0;
+  return rights.named | implied;
+}
+
+static int grants_of_function(sqlite3 *db, const char *restriction, const char *name) {
+  if (sqlite3StrICmp(name, "vector_top_k") == 0 && db->nDb <= 2 && ql_reads_schema(restriction, "main")) return QL_MAY_READ;
+  return ql_is_granted_table_function(name) ? QL_MAY_READ : 0;
+}
+
 /* Returns QL_MAY_* for a table or view. */
 static int grants_of_table(sqlite3 *db, const char *restriction, const Table *table, int scope, const char *column) {
   if (table->tabFlags & TF_Ephemeral) return QL_MAY_READ;
-  if (table->tabFlags & TF_Eponymous) return ql_is_granted_table_function(table->zName) ? QL_MAY_READ : 0;
+  if (table->tabFlags & TF_Eponymous) return grants_of_function(db, restriction, table->zName);
   if (IsOrdinaryTable(table) && table->tnum == SCHEMA_ROOT) return QL_MAY_READ;
-  const char *schema = grants_schema_name(db, table), *catalog = grants_catalog(table->pSchema);
-  if (!IsVirtual(table)) return ql_granted(restriction, schema, catalog, table->zName, scope, column);
+  if (!IsVirtual(table)) return grants_combine(db, restriction, table, scope, column);
   /* A virtual table is granted entirely or not at all, because MATCH and snippet() read columns
   ** that the statement does not name. */
-  int rights = ql_granted(restriction, schema, catalog, table->zName, QL_WHOLE_TABLE, 0);
+  int rights = grants_combine(db, restriction, table, QL_WHOLE_TABLE, 0);
   for (int i = 0; i < table->nCol && rights; i++) {
     if (IsHiddenColumn(&table->aCol[i])) continue;
-    rights &= ql_granted(restriction, schema, catalog, table->zName, QL_ONE_COLUMN, table->aCol[i].zCnName);
+    rights &= grants_combine(db, restriction, table, QL_ONE_COLUMN, table->aCol[i].zCnName);
   }
   return rights;
 }
@@ -218,7 +294,7 @@ static int grants_is_internal(const SrcItem *item) { return item->zName == item-
 
 static int grants_checks_item(const Parse *parse, const SrcItem *item) {
   if (!grants_checks_reads(parse) || !item || grants_is_internal(item)) return 0;
-  return !(parse->grants.restriction && item->fg.fromDDL);
+  return !(parse->grants.restriction && item->fg.fromDDL) || parse->grants.checks_views;
 }
 
 void ql_check_item_column(Parse *parse, const SrcItem *item, int column, int matches) {
@@ -292,10 +368,13 @@ static int grants_check_write(Parse *parse, int rights, const char *verb, const 
 }
 
 /* `column` is as for ql_check_column. The hidden columns of a virtual table take commands, such as
-** `rebuild`. */
+** `rebuild`, which only a principal that may read and write all rows can give. */
 static int grants_check_assignment(Parse *parse, const char *verb, const Table *table, int column) {
   int rights = grants_of_column(parse, table, column);
-  if (column >= 0 && IsHiddenColumn(&table->aCol[column])) rights &= QL_MAY_READ;
+  if (column >= 0 && IsHiddenColumn(&table->aCol[column])) {
+    const char *restriction = grants_restriction(parse), *schema = grants_schema_name(parse->db, table);
+    rights &= QL_MAY_READ | (ql_reads_schema(restriction, schema) ? ql_role_of(restriction, schema) : 0);
+  }
   return grants_check_write(parse, rights, verb, table, grants_column_name(table, column));
 }
 

@@ -8,6 +8,10 @@
 
 #define START "/*quorumlite:grants"
 #define ID_LENGTH 12
+#define ALL_RIGHTS (QL_MAY_READ | QL_MAY_WRITE)
+/* The ids of the catalog's entries for what a load could not identify. */
+#define UNKNOWN_TABLE "unknowntable"
+#define UNKNOWN_COLUMNS "unknownfield"
 #define DIGITS "0123456789abcdef"
 #define NAME_CHARS DIGITS "ghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_%"
 
@@ -68,19 +72,109 @@ static int covers(const char *mask, const char *entry, int scope, const char *co
   return 0;
 }
 
-int ql_granted(const char *restriction, const char *schema, const char *catalog, const char *table, int scope,
-               const char *column) {
-  int rights = ql_reads_schema(restriction, schema) ? QL_MAY_READ : 0;
-  for (const char *id = catalog; (id = strchr(id, '\n')) != 0;) {
-    const char *entry = next_item(++id, ' ');
-    if (!entry || entry - id != ID_LENGTH + 1 || !is_name(entry, table)) continue;
-    for (const char *grant = grants_of(restriction, schema); grant; grant = next_item(grant, ',')) {
-      if (strncmp(grant, id, ID_LENGTH) != 0 || !grant[ID_LENGTH]) continue;
-      if (!covers(grant + ID_LENGTH + 1, entry, scope, column)) continue;
-      rights |= grant[ID_LENGTH] == 'w' ? QL_MAY_READ | QL_MAY_WRITE : QL_MAY_READ;
+int ql_role_of(const char *restriction, const char *schema) {
+  const char *item = grants_of(restriction, schema);
+  if (item && is_name(item, "all")) item = next_item(item, ',');
+  return !item ? 0 : is_name(item, "role_write") ? ALL_RIGHTS : is_name(item, "role_read") ? QL_MAY_READ : 0;
+}
+
+/* Returns the letter for the kind of a grant or revocation, or 0 for any other item. */
+static char kind_of(const char *item) { return strspn(item, DIGITS) >= ID_LENGTH ? item[ID_LENGTH] : 0; }
+
+static int rights_revoked_by(char kind) { return kind == 'x' ? ALL_RIGHTS : kind == 'y' ? QL_MAY_WRITE : 0; }
+
+/* Returns the table and columns of the next entry, and moves `id` to its start. Returns 0 at the end. */
+static const char *next_entry(const char **id) {
+  while ((*id = strchr(*id, '\n')) != 0) {
+    const char *entry = next_item(++*id, ' ');
+    if (entry && entry - *id > ID_LENGTH) return entry;
+  }
+  return 0;
+}
+
+/* Whether the catalog has the object at a position of the revocation's mask. */
+static int has_object(const char *catalog, const char *revocation, size_t position) {
+  for (const char *id = catalog, *entry; (entry = next_entry(&id)) != 0;) {
+    if (strncmp(id, revocation, ID_LENGTH) != 0) continue;
+    for (size_t i = 0; entry && i < position; i++) entry = next_item(entry, ' ');
+    if (entry && *entry != '-') return 1;
+  }
+  return 0;
+}
+
+/* Returns the rights that are revoked on objects that exist, or on those that do not. */
+static int revoked_where(const char *first, const char *catalog, int exists) {
+  int rights = 0;
+  for (const char *item = first; item; item = next_item(item, ',')) {
+    const int revoked = rights_revoked_by(kind_of(item));
+    if (!revoked) continue;
+    const char *mask = item + ID_LENGTH + 1;
+    for (size_t position = 0, end = 4 * strspn(mask, DIGITS); position < end && (revoked & ~rights); position++) {
+      if (has_position(mask, position) && has_object(catalog, item, position) == exists) rights |= revoked;
     }
   }
   return rights;
+}
+
+int ql_revoked_rights(const char *restriction, const char *schema, const char *catalog) {
+  return revoked_where(grants_of(restriction, schema), catalog, 1);
+}
+
+/* What a restriction says about one object, as QL_MAY_*. An object *inherits* the revocations of the
+** objects whose data it has, or may have. A grant that names it overrides those. */
+typedef struct {
+  int by_column, by_table, by_all_tables;
+  int revoked_table, revoked_column, inherited_table, inherited_column;
+} findings;
+
+static void note_item(findings *found, const char *item, const char *entry, int is_copy, int scope, const char *column) {
+  const char kind = kind_of(item), *mask = item + ID_LENGTH + 1;
+  const int revoked = rights_revoked_by(kind);
+  if (revoked) {
+    if (has_position(mask, 0)) *(is_copy ? &found->inherited_table : &found->revoked_table) |= revoked;
+    /* The whole table includes each of its columns. */
+    if (scope != QL_ANY_COLUMN && covers(mask, entry, scope == QL_WHOLE_TABLE ? QL_ANY_COLUMN : scope, column)) {
+      *(is_copy ? &found->inherited_column : &found->revoked_column) |= revoked;
+    }
+  } else if (is_copy) {
+    return;
+  } else if (kind == 'R' || kind == 'W') {
+    found->by_table |= kind == 'W' ? ALL_RIGHTS : QL_MAY_READ;
+  } else if (kind == 'S' || kind == 'T') {
+    found->by_all_tables |= kind == 'T' ? ALL_RIGHTS : QL_MAY_READ;
+  } else if ((kind == 'r' || kind == 'w') && covers(mask, entry, scope, column)) {
+    found->by_column |= kind == 'w' ? ALL_RIGHTS : QL_MAY_READ;
+  }
+}
+
+static int lists_column(const char *entry, const char *column) {
+  while ((entry = next_item(entry, ' ')) != 0 && !is_name(entry, column)) continue;
+  return entry != 0;
+}
+
+ql_rights ql_granted(const char *restriction, const char *schema, const char *catalog, const char *table, int scope,
+                     const char *column) {
+  const char *first = grants_of(restriction, schema);
+  findings found = {0};
+  for (const char *id = catalog, *entry; (entry = next_entry(&id)) != 0;) {
+    if (!is_name(entry, table)) continue;
+    if (is_name(id, UNKNOWN_TABLE)) {
+      found.inherited_table |= revoked_where(first, catalog, 0);
+    } else if (is_name(id, UNKNOWN_COLUMNS)) {
+      if (scope == QL_ONE_COLUMN && lists_column(entry, column)) found.inherited_column |= revoked_where(first, catalog, 0);
+    } else {
+      for (const char *item = first; item; item = next_item(item, ',')) {
+        if (strncmp(item, id, ID_LENGTH) == 0) note_item(&found, item, entry, id[ID_LENGTH] != ' ', scope, column);
+      }
+    }
+  }
+  const int kept_by_table = ~(found.revoked_table | found.revoked_column | found.inherited_column);
+  const int kept_by_database = kept_by_table & ~found.inherited_table;
+  return (ql_rights){
+      .named = (ql_reads_schema(restriction, schema) ? QL_MAY_READ : 0) | (found.by_column & ~found.revoked_column),
+      .by_table = (found.by_table & kept_by_table) | (found.by_all_tables & kept_by_database),
+      .by_role = ql_role_of(restriction, schema) & kept_by_database,
+  };
 }
 
 static int is_one_of(const char *name, const char *const *names) {

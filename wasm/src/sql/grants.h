@@ -24,6 +24,13 @@ typedef struct {
   unsigned char is_visited;
 } ql_program_grants;
 
+/* QL_MAY_* for an object, by their source. */
+typedef struct {
+  int named;    /* a grant that lists the column, or the right to read the whole schema */
+  int by_table; /* a grant on the whole table */
+  int by_role;  /* a role on the database */
+} ql_rights;
+
 /* The state of one compilation, of a statement or of a trigger. Patch 12 adds it to `Parse`. */
 typedef struct {
   const char *restriction; /* 0 for a trigger, and for a statement that is not checked */
@@ -35,6 +42,7 @@ typedef struct {
   unsigned char is_hidden_in_when; /* that clause has made the hidden read */
   unsigned char has_visible_effect;
   unsigned char belongs_to_view; /* this is an INSTEAD OF trigger, or is fired by one */
+  unsigned char checks_views;    /* the definitions of views count as the principal's own text */
   unsigned char hides_rowid;     /* the statement does not set last_insert_rowid() */
 } ql_parse_grants;
 
@@ -44,9 +52,13 @@ typedef struct {
 const char *ql_skip_restriction(const char *sql);
 /* Whether the principal may read everything in a schema. */
 int ql_reads_schema(const char *restriction, const char *schema);
-/* Returns QL_MAY_* for a table of a schema. `column` is only used with QL_ONE_COLUMN. */
-int ql_granted(const char *restriction, const char *schema, const char *catalog, const char *table, int scope,
-               const char *column);
+/* Returns QL_MAY_* for the principal's role on a schema, regardless of revocations. */
+int ql_role_of(const char *restriction, const char *schema);
+/* Returns the rights for a table of a schema. `column` is only used with QL_ONE_COLUMN. */
+ql_rights ql_granted(const char *restriction, const char *schema, const char *catalog, const char *table, int scope,
+                     const char *column);
+/* Returns QL_MAY_* for the rights that are revoked on any existing object of a schema. */
+int ql_revoked_rights(const char *restriction, const char *schema, const char *catalog);
 int ql_is_granted_pragma(const char *name, const char *argument);
 int ql_is_granted_table_function(const char *name);
 

@@ -354,10 +354,10 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return Promise.resolve([this])
   }
 
-  async listAccess(options: OperationOptions = {}): Promise<AccessList> {
+  async listAccess(options: OperationOptions = {}, principal?: string): Promise<AccessList> {
     using deadline = this.createDeadline(options)
     return await this.#options.router.requestLeader(
-      { kind: 'listAccess', value: {} },
+      { kind: 'listAccess', value: { principal } },
       'access',
       deadline,
     )

@@ -18,6 +18,7 @@ import {
   type ScramKeys,
 } from '@quorumlite/transport'
 import {
+  acceptsRevocations,
   ACCESS_ROLES,
   ALL_DATABASES,
   checkDatabaseName,
@@ -25,32 +26,22 @@ import {
   QuorumliteError,
   type AccessChange,
   type AccessRole,
-  type Grant,
   JOIN_PRINCIPAL,
   looksLikeKey,
   rule,
   type TokenUse,
 } from '@quorumlite/wire'
 import { askMembers, MEMBER_TIMEOUT_MS } from './ask-members.ts'
+import { describePrincipals, type PrincipalInfo } from './effective-access.ts'
 import {
+  findObsoleteRevocations,
   type GrantOptions,
-  resolveTableGrants,
-  type TableGrantInfo,
+  readPrincipal,
+  type RevokeOptions,
   targetOf,
   toTableGrant,
   toTableRevocation,
 } from './table-grants.ts'
-
-/** A principal (a named client identity) and the roles granted to it. */
-export interface PrincipalInfo {
-  readonly name: string
-  /** The principal's roles on whole databases. */
-  readonly grants: readonly Grant[]
-  /** The principal's roles on single tables and views. Omitted if it has none. */
-  readonly tableGrants?: readonly TableGrantInfo[]
-  /** True if each of its statements produces an audit event. Omitted otherwise. */
-  readonly audit?: boolean
-}
 
 /** A token's metadata. The token itself is not stored and cannot be listed. */
 export interface TokenInfo {
@@ -114,8 +105,12 @@ export interface ClusterAccess {
    * Sets the role of a principal for one database, or for all databases if `database` is `*`.
    * Creates the principal if it does not exist. Dropping a database deletes its grants.
    *
-   * With `table`, it instead adds the role `read` or `write` on one table or view. The principal
-   * must not have that role on the whole database.
+   * With `table` or `allTables`, it instead sets the role `read` or `write` on tables, views or
+   * columns, atomically. It fails if a broader grant already gives the principal that role or a
+   * higher one on them.
+   *
+   * A revoked table or column stays revoked unless this call names it. A role that cannot leave it
+   * out (`write`, `admin` or any role on `*`) is refused.
    *
    * @throws QuorumliteError DATABASE_NOT_FOUND, NOT_FOUND, INVALID_ARGUMENT, LIMIT_REACHED,
    *   UPGRADE_REQUIRED
@@ -131,13 +126,14 @@ export interface ClusterAccess {
   ): Promise<void>
   /**
    * Removes all grants that a principal has for one database and its tables, or its grant for `*`.
-   * With `table`, it removes only the grants for that table, or for some of its `columns`.
+   * With `table`, it revokes only that table, or some of its `columns`, until a grant names them
+   * again. It fails, and changes nothing, if another role of the principal would keep the access.
    *
    * @throws QuorumliteError NOT_FOUND, INVALID_ARGUMENT
    * @example
    * await cluster.access.revokeGrant('shop-api', 'shop')
    */
-  revokeGrant(principal: string, database: string, options?: GrantOptions): Promise<void>
+  revokeGrant(principal: string, database: string, options?: RevokeOptions): Promise<void>
   /**
    * Sets whether each statement of a principal produces an audit event.
    *
@@ -155,13 +151,22 @@ export interface ClusterAccess {
    */
   removePrincipal(principal: string, options?: OperationOptions): Promise<void>
   /**
-   * Lists principals and their grants, in creation order.
+   * Lists principals and their effective access, in creation order.
    *
    * @throws QuorumliteError PERMISSION_DENIED, TIMEOUT, ABORTED
    * @example
    * for (const { name, grants } of await cluster.access.principals()) console.log(name, grants)
    */
   principals(options?: OperationOptions): Promise<readonly PrincipalInfo[]>
+  /**
+   * Returns the effective access of one principal.
+   *
+   * @throws QuorumliteError NOT_FOUND, INVALID_ARGUMENT, PERMISSION_DENIED, TIMEOUT, ABORTED
+   * @example
+   * await cluster.access.grant('worker', 'write-data', 'main')
+   * const { grants, revocations } = await cluster.access.principal('worker')
+   */
+  principal(name: string, options?: OperationOptions): Promise<PrincipalInfo>
 
   /**
    * Creates a token for a principal. The token is generated in this process, and only its verifier
@@ -208,10 +213,19 @@ export interface ClusterAccess {
 
 const JOIN_TOKEN_LIFETIME_MS = 3_600_000
 
+const TABLE_RULES = {
+  ...OPERATION_RULES,
+  table: {
+    expected: 'a name or a list of names',
+    accepts: (value: unknown) => [value].flat().every((it) => rule.text.accepts(it)),
+  },
+  columns: rule.array(rule.text),
+}
 const GRANT = new CallRules<GrantOptions>(
-  { ...OPERATION_RULES, table: rule.text, columns: rule.array(rule.text) },
+  { ...TABLE_RULES, allTables: rule.boolean },
   IGNORED_BY_CHANGES,
 )
+const REVOKE = new CallRules<RevokeOptions>(TABLE_RULES, IGNORED_BY_CHANGES)
 const CREATE_TOKEN = new CallRules<CreateTokenOptions>(
   { ...OPERATION_RULES, expiresAt: { ...rule.withMethods('getTime'), expected: 'a Date' } },
   IGNORED_BY_CHANGES,
@@ -223,6 +237,27 @@ export function accessOf(client: Client): ClusterAccess {
     if ('principal' in value) checkPrincipalName(value.principal)
     if ('database' in value && value.database !== ALL_DATABASES) checkDatabaseName(value.database)
     return accessRequestsOf(client).changeAccess(request, options)
+  }
+  const grantRole = async (
+    value: { principal: string; role: AccessRole; database: string },
+    options: OperationOptions,
+  ): Promise<void> => {
+    const granting = change({ kind: 'grant', value }, options)
+    try {
+      await granting
+    } catch (error) {
+      const isRefused = error instanceof QuorumliteError && error.code === 'INVALID_ARGUMENT'
+      if (!isRefused || acceptsRevocations(value)) throw error
+      // The state machine cannot tell whether the objects of the revocations still exist.
+      const obsolete = await findObsoleteRevocations(
+        client,
+        value.principal,
+        value.database,
+        options,
+      )
+      if (obsolete.length === 0) throw error
+      await change({ kind: 'grant', value: { ...value, obsolete } }, options)
+    }
   }
   const register = async (
     principal: string,
@@ -241,12 +276,13 @@ export function accessOf(client: Client): ClusterAccess {
       if (!ACCESS_ROLES.includes(role))
         throw invalid(`the role must be one of ${ACCESS_ROLES.join(', ')}`)
       const [target, options] = targetOf(principal, database, GRANT.pick('grant()', given))
-      if (!target) return change({ kind: 'grant', value: { principal, role, database } }, options)
-      if (role === 'admin') throw invalid('the role on a table must be read or write')
+      if (!target) return grantRole({ principal, role, database }, options)
+      if (role !== 'read' && role !== 'write')
+        throw invalid('the role on a table must be read or write')
       await change(await toTableGrant(client, target, role, options), options)
     },
     async revokeGrant(principal, database, given = {}) {
-      const [target, options] = targetOf(principal, database, GRANT.pick('revokeGrant()', given))
+      const [target, options] = targetOf(principal, database, REVOKE.pick('revokeGrant()', given))
       if (!target) return change({ kind: 'revokeGrant', value: { principal, database } }, options)
       await change(await toTableRevocation(client, target, options), options)
     },
@@ -262,17 +298,14 @@ export function accessOf(client: Client): ClusterAccess {
     async principals(given) {
       const options = REPORT.pick('principals()', given)
       const { principals } = await accessRequestsOf(client).listAccess(options)
-      const tableGrantsOf = await resolveTableGrants(client, principals, options)
-      return principals.map((principal) => {
-        const { name, grants, audit } = principal
-        const tableGrants = tableGrantsOf(principal)
-        return {
-          name,
-          grants,
-          ...(tableGrants.length > 0 && { tableGrants }),
-          ...(audit && { audit }),
-        }
-      })
+      return describePrincipals(client, principals, options)
+    },
+    async principal(name, given) {
+      const options = REPORT.pick('principal()', given) ?? {}
+      checkPrincipalName(name)
+      const state = await readPrincipal(client, name, options)
+      if (!state) throw new QuorumliteError('NOT_FOUND', `principal '${name}' does not exist`)
+      return (await describePrincipals(client, [state], options))[0]!
     },
     async createToken(principal, options = {}) {
       CREATE_TOKEN.check('createToken()', options)

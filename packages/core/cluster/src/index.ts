@@ -1,10 +1,4 @@
-export type {
-  ClusterAccess,
-  CreatedToken,
-  CreateTokenOptions,
-  PrincipalInfo,
-  TokenInfo,
-} from './access.ts'
+export type { ClusterAccess, CreatedToken, CreateTokenOptions, TokenInfo } from './access.ts'
 export { type Activity, type ClusterActivity, nodeOfActivity } from './activity.ts'
 export {
   type Cluster,
@@ -29,6 +23,12 @@ export {
 export type { RolePolicy } from './role-policy-request.ts'
 export type { ClusterStatements, StatementStatistics } from './statements.ts'
 export type { ClusterStatus, NodeReport } from './status.ts'
-export { type GrantOptions, resolveTableGrants, type TableGrantInfo } from './table-grants.ts'
+export {
+  describePrincipals,
+  type PrincipalInfo,
+  type RevocationInfo,
+  type TableGrantInfo,
+} from './effective-access.ts'
+export type { GrantOptions } from './table-grants.ts'
 export type { MemberMetrics } from './metrics.ts'
 export { type Figures, type NodeFigures, toFigures } from './node-figures.ts'

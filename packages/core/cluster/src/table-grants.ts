@@ -1,59 +1,64 @@
-// Converts between the names of tables and columns, and the ids and masks of table grants. The
-// catalog that connects them is in each database, so that it changes together with the schema.
+// Turns the tables and columns that a grant or revocation names into a change of the replicated state.
 
 import type { Client, OperationOptions } from '@quorumlite/client'
 import { accessRequestsOf } from '@quorumlite/client/internal'
 import {
   type AccessChange,
+  ADD_ALL_TO_CATALOG_SQL,
   addToCatalogSql,
   ALL_DATABASES,
   bitsOf,
-  CATALOG_SQL,
   type CatalogEntry,
   checkDatabaseName,
   checkPrincipalName,
   foldName,
+  inheritedId,
+  isGrantable,
   OptionError,
-  parseCatalog,
   type PrincipalState,
   QuorumliteError,
   quoteName,
+  type Revocation,
   type TableAccess,
   type TableGrant,
 } from '@quorumlite/wire'
+import {
+  bitAt,
+  type ColumnName,
+  findUnreadable,
+  type GrantCatalog,
+  inDatabase,
+  readGrantCatalog,
+} from './grant-catalog.ts'
 
-/** A role on a table or view. The names are the current ones. */
-export interface TableGrantInfo {
-  readonly database: string
-  readonly table: string
-  readonly role: 'read' | 'write'
-  /** The columns that the role covers. Columns that were added after the grant are not included. */
-  readonly columns: readonly string[]
-  /** True if the table was granted without a column list. With `write`, this allows deletes. */
-  readonly wholeTable: boolean
+export interface RevokeOptions extends OperationOptions {
+  /** Limits the call to these tables or views. An explicit `undefined` is refused. */
+  readonly table?: string | readonly string[]
+  /** Limits the call to these columns of one `table`. By default, it applies to the whole table. */
+  readonly columns?: readonly string[] | undefined
 }
 
-export interface GrantOptions extends OperationOptions {
-  /** Limits the call to one table or view. An explicit `undefined` is refused. */
-  readonly table?: string
-  /** Limits the call to these columns of `table`. By default, it applies to all current columns. */
-  readonly columns?: readonly string[] | undefined
+export interface GrantOptions extends RevokeOptions {
+  /**
+   * Limits the grant to the tables that exist now, with their present and future columns. Views,
+   * virtual tables, quorumlite's own tables and everything that was revoked are left out.
+   */
+  readonly allTables?: boolean
 }
 
 interface Target {
   readonly principal: string
   readonly database: string
-  readonly table: string
+  /** Undefined for all tables. */
+  readonly tables: readonly string[] | undefined
   readonly columns: readonly string[] | undefined
 }
 
-/** This many databases are asked for their catalogs at a time. */
-const CONCURRENT_READS = 16
-const NONCE = 'SELECT lower(hex(randomblob(8))) AS nonce'
-const IS_VIRTUAL = `SELECT 1 FROM pragma_table_list(?) WHERE schema = 'main' AND type = 'virtual'`
+/** The prefix of the tables that quorumlite creates for leases, the outbox and migrations. */
+const OWN_PREFIX = 'quorumlite_'
 
 /**
- * Separates the table that a call names from its other options. There is no target if it concerns the
+ * Separates the tables that a call names from its other options. There is no target if it concerns the
  * whole database, which a mistake in the options must never lead to.
  */
 export function targetOf(
@@ -61,49 +66,64 @@ export function targetOf(
   database: string,
   given: GrantOptions,
 ): [Target | undefined, OperationOptions] {
-  if (!('table' in given) && !('columns' in given)) return [undefined, given]
-  const { table, columns, ...options } = given
+  if (!('table' in given || 'columns' in given || 'allTables' in given)) return [undefined, given]
+  const { table, columns, allTables, ...options } = given
   checkPrincipalName(principal)
-  if (typeof table !== 'string')
+  const tables = typeof table === 'string' ? [table] : table
+  if (allTables && tables) throw new OptionError('allTables', 'cannot be combined with a table')
+  if (!allTables && !tables?.length)
     throw new OptionError('table', 'must be the name of a table or view')
-  if (database === ALL_DATABASES) throw new OptionError('table', "requires one database, not '*'")
+  if (database === ALL_DATABASES)
+    throw new OptionError(allTables ? 'allTables' : 'table', "requires one database, not '*'")
   checkDatabaseName(database)
-  const isList = Array.isArray(columns) && columns.every((it) => typeof it === 'string')
-  if (columns !== undefined && !(isList && columns.length > 0))
+  if (columns?.length === 0)
     throw new OptionError('columns', 'must be a list of at least one column name')
-  return [{ principal, database, table, columns }, options]
+  if (columns && tables?.length !== 1)
+    throw new OptionError('columns', 'requires exactly one table')
+  return [{ principal, database, tables, columns }, options]
 }
 
-/** Returns the change that grants the target, after it has added the table to the catalog. */
+/** Returns the change that grants the target, after it has added the tables to the catalog. */
 export async function toTableGrant(
   client: Client,
   target: Target,
   role: TableGrant['role'],
   options: OperationOptions,
 ): Promise<AccessChange> {
-  const { principal, database, table, columns } = target
-  // This read also makes sure that the caller manages access, before it changes the database.
-  const { principals } = await accessRequestsOf(client).listAccess(options)
-  const handle = client.database(database)
-  if (columns && (await handle.query(IS_VIRTUAL, [table], options)).length > 0) {
-    const message = `cannot grant single columns of virtual table ${quoteName(table)}`
+  const { database, columns } = target
+  const principal = await readPrincipal(client, target.principal, options)
+  const catalog = await updateCatalog(client, target, options)
+  const tables = entriesOf(catalog, target)
+  const objects = tables.flatMap((it) => catalog.objects.get(it[0]!.table) ?? [])
+  if (columns && objects[0]?.type === 'virtual') {
+    const message = `cannot grant single columns of virtual table ${quoteName(objects[0].name)}`
     throw new QuorumliteError('INVALID_ARGUMENT', message, {
       hint: 'Grant the whole table, or a view that selects the columns.',
     })
   }
-  await handle.execute(addToCatalogSql(table), [], options).catch((cause: unknown) => {
-    if (!(cause instanceof QuorumliteError) || cause.code !== 'STATEMENT_REFUSED') throw cause
-    const message = 'the leader is running an older release that does not support table grants'
-    throw new QuorumliteError('UPGRADE_REQUIRED', message, { cause })
-  })
-  const catalog = await readCatalog(client, database, options)
-  const ids = new Set(catalog.map(({ id }) => id))
-  const held = principals.find(({ name }) => name === principal)?.tableGrants ?? []
-  const obsolete = held.flatMap((it) => (it.database === database && !ids.has(it.id) ? it.id : []))
-  const parts = partsOf(catalog, target)
-  const [random] = await handle.query<{ nonce: string }>(NONCE, [], options)
-  const { nonce } = random!
-  return { kind: 'grantTable', value: { ...describe(target), role, parts, obsolete, nonce } }
+  const parts = partsOf(tables, columns)
+  const ids = new Set(catalog.entries.map(({ id }) => id))
+  const held = inDatabase(principal?.tableGrants, database).map(({ id }) => id)
+  const named = objects.flatMap(({ name, columns: all }) =>
+    (columns ?? all.map(([it]) => it)).map((column): ColumnName => [name, column]),
+  )
+  const isWithheld =
+    principal !== undefined &&
+    target.tables !== undefined &&
+    inDatabase(principal.revocations, database).length > 0 &&
+    (objects.some(({ type }) => type !== 'table') ||
+      (await findUnreadable(client, { principal, database }, named, options)).length > 0)
+  const value = {
+    ...describe(target),
+    role,
+    parts,
+    otherIds: columns ? tables[0]!.map(({ id }) => id) : [],
+    obsolete: held.filter((id) => !ids.has(id)),
+    nonce: catalog.nonce,
+    isWithheld,
+    inherited: target.tables ? inheritedParts(catalog, tables, columns) : [],
+  }
+  return { kind: 'grantTable', value }
 }
 
 export async function toTableRevocation(
@@ -111,97 +131,148 @@ export async function toTableRevocation(
   target: Target,
   options: OperationOptions,
 ): Promise<AccessChange> {
-  await accessRequestsOf(client).listAccess(options)
-  const catalog = await readCatalog(client, target.database, options)
+  await readPrincipal(client, target.principal, options)
+  const tables = entriesOf(await updateCatalog(client, target, options), target)
   // Without one of its columns, the principal no longer has the whole table.
-  const parts = partsOf(catalog, target, 1n)
+  const parts = partsOf(tables, target.columns, 1n)
   return {
     kind: 'revokeTable',
     value: { ...describe(target), role: '', parts, obsolete: [], nonce: '' },
   }
 }
 
-/** Returns a function that lists a principal's table grants. Those of dropped tables are left out. */
-export async function resolveTableGrants(
+/** Returns the parts of a principal's revocations whose objects no longer exist. */
+export async function findObsoleteRevocations(
   client: Client,
-  principals: readonly PrincipalState[],
-  options: OperationOptions = {},
-): Promise<(principal: PrincipalState) => TableGrantInfo[]> {
-  const names = new Set(principals.flatMap((it) => it.tableGrants ?? []).map((it) => it.database))
-  const entries = new Map<string, CatalogEntry>()
-  const unread = names.values()
-  const readEach = async (): Promise<void> => {
-    for (const database of unread) {
-      const catalog = await readCatalog(client, database, options).catch((error: unknown) => {
-        if (error instanceof QuorumliteError && error.code === 'DATABASE_NOT_FOUND') return []
-        throw error
-      })
-      for (const entry of catalog) entries.set(`${database} ${entry.id}`, entry)
-    }
-  }
-  await Promise.all(Array.from({ length: CONCURRENT_READS }, readEach))
-  return ({ tableGrants = [] }) => {
-    const infos = new Map<string, TableGrantInfo>()
-    for (const grant of tableGrants) {
-      const { database, role } = grant
-      const entry = entries.get(`${database} ${grant.id}`)
-      if (!entry) continue
-      const [bits, key] = [bitsOf(grant), `${database} ${role} ${entry.table}`]
-      const old = infos.get(key)
-      const named = entry.columns.flatMap((it, i) => (bits & bitAt(i) ? (it ?? []) : []))
-      const columns = [...(old?.columns ?? []), ...named]
-      const wholeTable = Boolean(old?.wholeTable) || (bits & 1n) === 1n
-      if (columns.length > 0 || wholeTable)
-        infos.set(key, { database, table: entry.table, role, columns, wholeTable })
-    }
-    return [...infos.values()]
-  }
-}
-
-async function readCatalog(
-  client: Client,
+  name: string,
   database: string,
   options: OperationOptions,
-): Promise<CatalogEntry[]> {
-  const how = { ...options, consistency: 'linearizable', values: true } as const
-  const rows = await client.database(database).query(CATALOG_SQL, [], how)
-  return parseCatalog((rows as unknown as [string][])[0]?.[0] ?? '')
+): Promise<Revocation[]> {
+  const { revocations = [] } = (await readPrincipal(client, name, options)) ?? {}
+  const obsolete: Revocation[] = []
+  for (const [each, own] of Map.groupBy(revocations, (it) => it.database)) {
+    if (database !== ALL_DATABASES && database !== each) continue
+    const entries = Map.groupBy(
+      (await readGrantCatalog(client, each, options)).entries,
+      (it) => it.id,
+    )
+    for (const revocation of own) {
+      const { id } = revocation
+      let bits = bitsOf(revocation)
+      for (const entry of [id, inheritedId(id)].flatMap((it) => entries.get(it) ?? []))
+        bits &= ~entry.columns.reduce((all, it, i) => (it === undefined ? all : all | bitAt(i)), 1n)
+      if (bits !== 0n) obsolete.push({ ...revocation, mask: bits.toString(16) })
+    }
+  }
+  return obsolete
 }
 
-/** `always` has bits that each part gets even if the target has a column list. */
-function partsOf(
-  catalog: readonly CatalogEntry[],
-  { table, columns }: Target,
-  always: bigint = 0n,
-): TableAccess['parts'] {
-  const entries = catalog.filter((it) => foldName(it.table) === foldName(table))
-  if (entries.length === 0)
-    throw new QuorumliteError('NOT_FOUND', `there are no grants for table ${quoteName(table)}`)
-  const known = entries.flatMap((entry) => entry.columns.flatMap((it) => it ?? []))
-  const folded = new Set(known.map(foldName))
-  const unknown = columns?.find((it) => !folded.has(foldName(it)))
-  if (unknown !== undefined) {
-    const message = `column ${quoteName(unknown)} was not found in table ${quoteName(table)}`
-    throw new QuorumliteError('NOT_FOUND', message, {
-      hint: `Its columns are ${known.join(', ')}.`,
+/** This read also makes sure that the caller manages access, before it changes a database. */
+export async function readPrincipal(
+  client: Client,
+  name: string,
+  options: OperationOptions,
+): Promise<PrincipalState | undefined> {
+  const { principals } = await accessRequestsOf(client).listAccess(options, name)
+  return principals.find((it) => it.name === name)
+}
+
+async function updateCatalog(
+  client: Client,
+  { database, tables }: Target,
+  options: OperationOptions,
+): Promise<GrantCatalog> {
+  const statements = tables?.map(addToCatalogSql) ?? [ADD_ALL_TO_CATALOG_SQL]
+  const handle = client.database(database)
+  await handle.batch(statements, options).catch((cause: unknown) => {
+    if (!(cause instanceof QuorumliteError) || cause.code !== 'STATEMENT_REFUSED') throw cause
+    const message = 'the leader is running an older release that does not support this table grant'
+    throw new QuorumliteError('UPGRADE_REQUIRED', message, { cause })
+  })
+  return readGrantCatalog(client, database, options)
+}
+
+/** Returns the entries of each table of the target. No list is empty. */
+function entriesOf(catalog: GrantCatalog, { database, tables }: Target): CatalogEntry[][] {
+  const byTable = Map.groupBy(catalog.entries.filter(isGrantable), (it) => foldName(it.table))
+  if (tables) {
+    return [...new Set(tables.map(foldName))].map((table) => {
+      const entries = byTable.get(table)
+      if (entries) return entries
+      throw new QuorumliteError('NOT_FOUND', `table ${quoteName(table)} was dropped or renamed`)
     })
   }
+  const all = [...byTable.values()].filter(([first]) => {
+    const { table } = first!
+    return catalog.objects.get(table)?.type === 'table' && !table.startsWith(OWN_PREFIX)
+  })
+  if (all.length > 0) return all
+  throw new QuorumliteError('NOT_FOUND', `database '${database}' has no tables`)
+}
+
+/** `always` has bits that each part gets even if there is a column list. */
+function partsOf(
+  tables: readonly CatalogEntry[][],
+  columns: Target['columns'],
+  always: bigint = 0n,
+): TableAccess['parts'] {
+  if (columns) checkColumns(tables[0]!, columns)
   const wanted = columns && new Set(columns.map(foldName))
-  return entries.flatMap(({ id, columns: names }) => {
-    let bits = wanted ? always : 1n
-    for (const [i, name] of names.entries())
-      if (!wanted || (name !== undefined && wanted.has(foldName(name)))) bits |= bitAt(i)
+  return tables.flatMap((entries, table) =>
+    entries.flatMap(({ id, columns: names }) => {
+      let bits = wanted ? always : 1n
+      for (const [i, name] of names.entries())
+        if (!wanted || (name !== undefined && wanted.has(foldName(name)))) bits |= bitAt(i)
+      return bits === 0n ? [] : { id, mask: bits.toString(16), table }
+    }),
+  )
+}
+
+/** Returns the positions of the entries that only the named tables or columns still stand for. */
+function inheritedParts(
+  { entries }: GrantCatalog,
+  tables: readonly CatalogEntry[][],
+  columns: Target['columns'],
+): TableAccess['parts'] {
+  const names = new Set(tables.map((it) => it[0]!.table))
+  const wanted = columns && new Set(columns.map(foldName))
+  const byOrigin = Map.groupBy(entries, ({ id }) => inheritedId(id))
+  return [...byOrigin].flatMap(([key, holders]) => {
+    const id = key.slice(0, -1)
+    if (!isGrantable({ id })) return []
+    let [named, others] = [0n, 0n]
+    for (const holder of holders) {
+      const isHeir = !isGrantable(holder) && names.has(holder.table)
+      if (isHeir && !wanted) named |= 1n
+      else others |= 1n
+      for (const [i, name] of holder.columns.entries()) {
+        if (name === undefined) continue
+        if (isHeir && wanted?.has(foldName(name))) named |= bitAt(i)
+        else others |= bitAt(i)
+      }
+    }
+    const bits = named & ~others
     return bits === 0n ? [] : { id, mask: bits.toString(16) }
   })
 }
 
-function bitAt(column: number): bigint {
-  return 2n << BigInt(column)
+function checkColumns(entries: readonly CatalogEntry[], columns: readonly string[]): void {
+  const known = entries.flatMap((entry) => entry.columns.flatMap((it) => it ?? []))
+  const folded = new Set(known.map(foldName))
+  const unknown = columns.find((it) => !folded.has(foldName(it)))
+  if (unknown === undefined) return
+  const message = `column ${quoteName(unknown)} was not found in table ${quoteName(entries[0]!.table)}`
+  throw new QuorumliteError('NOT_FOUND', message, { hint: `Its columns are ${known.join(', ')}.` })
 }
 
 function describe({
+  principal,
+  database,
+  tables,
   columns,
-  ...names
-}: Target): Omit<TableAccess, 'role' | 'parts' | 'obsolete' | 'nonce'> {
-  return { ...names, columns: columns?.join(',') ?? '' }
+}: Target): Pick<TableAccess, 'principal' | 'database' | 'table' | 'columns'> &
+  Pick<TableGrant, 'scope'> {
+  const scope = columns ? 'columns' : tables ? 'table' : 'allTables'
+  const names = { table: tables?.join(',') ?? '', columns: columns?.join(',') ?? '' }
+  return { principal, database, ...names, scope }
 }

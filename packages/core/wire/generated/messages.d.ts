@@ -15,7 +15,7 @@ export type OneOf<Values> = {
 export interface Grant {
   /** The name of a database, or `*` for all databases. */
   readonly database: string
-  /** "read", "write" or "admin". */
+  /** "read", "write-data", "write" or "admin". */
   readonly role: string
 }
 
@@ -30,6 +30,12 @@ export interface PrincipalState {
   readonly tableGrants?: readonly TableGrant[] | undefined
   /** Whether each statement of the principal produces an audit event. */
   readonly audit?: boolean | undefined
+  /**
+   * The "write-data" roles, and the roles that revocations limit. These are kept apart from
+   * `grants`, so that code without revocations reads them as no access.
+   */
+  readonly limitedGrants?: readonly Grant[] | undefined
+  readonly revocations?: readonly Revocation[] | undefined
 }
 
 export declare const PrincipalState: MessageCodec<PrincipalState>
@@ -48,9 +54,26 @@ export interface TableGrant {
    * equal one that was revoked.
    */
   readonly nonce: string
+  /**
+   * What the grant has named: "columns", "table" or "allTables". The last two have the mask 1, and
+   * cover all present and future columns of the entry's table. Absent before cluster version 8.
+   */
+  readonly scope?: string | undefined
 }
 
 export declare const TableGrant: MessageCodec<TableGrant>
+
+/** Takes a table or columns out of every broader grant, until a grant names them. */
+export interface Revocation {
+  readonly database: string
+  /** The lowest role that is revoked: "read" or "write". */
+  readonly role: string
+  /** As in TableGrant. */
+  readonly id: string
+  readonly mask: string
+}
+
+export declare const Revocation: MessageCodec<Revocation>
 
 /** The token metadata that is visible to clients. */
 export interface TokenDescription {
@@ -108,6 +131,8 @@ export interface GrantRole {
   readonly principal: string
   readonly database: string
   readonly role: string
+  /** Revocations whose objects were dropped. They are deleted, so that they do not prevent the role. */
+  readonly obsolete?: readonly Revocation[] | undefined
 }
 
 export declare const GrantRole: MessageCodec<GrantRole>
@@ -132,6 +157,14 @@ export interface TableAccess {
   readonly columns: string
   /** For `TableGrant.nonce`. Empty in a revocation. */
   readonly nonce: string
+  /** As in TableGrant. This field and those after it are ignored before cluster version 8. */
+  readonly scope?: string | undefined
+  /** The ids of the table's entries that have none of the named columns. */
+  readonly otherIds?: readonly string[] | undefined
+  /** True if a revocation of something else keeps broader grants from covering what is named. */
+  readonly isWithheld?: boolean | undefined
+  /** The positions in other entries whose revocations only the named objects have inherited. */
+  readonly inherited?: readonly TableAccessPart[] | undefined
 }
 
 export declare const TableAccess: MessageCodec<TableAccess>
@@ -140,6 +173,8 @@ export declare const TableAccess: MessageCodec<TableAccess>
 export interface TableAccessPart {
   readonly id: string
   readonly mask: string
+  /** Parts with the same number belong to the same table. */
+  readonly table?: number | undefined
 }
 
 export declare const TableAccessPart: MessageCodec<TableAccessPart>
@@ -195,7 +230,10 @@ export interface TokenUse {
 
 export declare const TokenUse: MessageCodec<TokenUse>
 
-export interface ListAccessRequest {}
+export interface ListAccessRequest {
+  /** If set, the response may leave out the tokens and all other principals. */
+  readonly principal?: string | undefined
+}
 
 export declare const ListAccessRequest: MessageCodec<ListAccessRequest>
 

@@ -72,6 +72,14 @@ export const PrincipalState = {
         TableGrant.encode(m.tableGrants[i], w.uint32(34).fork(), q + 1).ldelim()
     }
     if (m.audit != null && m.audit !== false) w.uint32(40).bool(m.audit)
+    if (m.limitedGrants != null && m.limitedGrants.length) {
+      for (var i = 0; i < m.limitedGrants.length; ++i)
+        Grant.encode(m.limitedGrants[i], w.uint32(82).fork(), q + 1).ldelim()
+    }
+    if (m.revocations != null && m.revocations.length) {
+      for (var i = 0; i < m.revocations.length; ++i)
+        Revocation.encode(m.revocations[i], w.uint32(90).fork(), q + 1).ldelim()
+    }
 
     return w
   },
@@ -122,6 +130,18 @@ export const PrincipalState = {
           else delete m.audit
           continue
         }
+        case 10: {
+          if (u !== 2) break
+          if (!(m.limitedGrants && m.limitedGrants.length)) m.limitedGrants = []
+          m.limitedGrants.push(Grant.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 11: {
+          if (u !== 2) break
+          if (!(m.revocations && m.revocations.length)) m.revocations = []
+          m.revocations.push(Revocation.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
       }
       r.skipType(u, q, t)
     }
@@ -144,6 +164,7 @@ export const TableGrant = {
     if (m.id != null && m.id !== '') w.uint32(26).string(m.id)
     if (m.mask != null && m.mask !== '') w.uint32(34).string(m.mask)
     if (m.nonce != null && m.nonce !== '') w.uint32(42).string(m.nonce)
+    if (m.scope != null && m.scope !== '') w.uint32(82).string(m.scope)
 
     return w
   },
@@ -192,6 +213,77 @@ export const TableGrant = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.nonce = v
           else m.nonce = ''
+          continue
+        }
+        case 10: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.scope = v
+          else delete m.scope
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+
+    return m
+  },
+}
+
+export const Revocation = {
+  create: () => ({ database: '', role: '', id: '', mask: '' }),
+  encode: function (m, w, q) {
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.role != null && m.role !== '') w.uint32(18).string(m.role)
+    if (m.id != null && m.id !== '') w.uint32(26).string(m.id)
+    if (m.mask != null && m.mask !== '') w.uint32(34).string(m.mask)
+
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || Revocation.create()
+    while (r.pos < c) {
+      var t = r.tag()
+
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.role = v
+          else m.role = ''
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.id = v
+          else m.id = ''
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.mask = v
+          else m.mask = ''
           continue
         }
       }
@@ -542,6 +634,10 @@ export const GrantRole = {
     if (m.principal != null && m.principal !== '') w.uint32(10).string(m.principal)
     if (m.database != null && m.database !== '') w.uint32(18).string(m.database)
     if (m.role != null && m.role !== '') w.uint32(26).string(m.role)
+    if (m.obsolete != null && m.obsolete.length) {
+      for (var i = 0; i < m.obsolete.length; ++i)
+        Revocation.encode(m.obsolete[i], w.uint32(82).fork(), q + 1).ldelim()
+    }
 
     return w
   },
@@ -578,6 +674,12 @@ export const GrantRole = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.role = v
           else m.role = ''
+          continue
+        }
+        case 10: {
+          if (u !== 2) break
+          if (!(m.obsolete && m.obsolete.length)) m.obsolete = []
+          m.obsolete.push(Revocation.decode(r, r.size(), undefined, q + 1))
           continue
         }
       }
@@ -670,6 +772,15 @@ export const TableAccess = {
     if (m.table != null && m.table !== '') w.uint32(50).string(m.table)
     if (m.columns != null && m.columns !== '') w.uint32(58).string(m.columns)
     if (m.nonce != null && m.nonce !== '') w.uint32(66).string(m.nonce)
+    if (m.scope != null && m.scope !== '') w.uint32(82).string(m.scope)
+    if (m.otherIds != null && m.otherIds.length) {
+      for (var i = 0; i < m.otherIds.length; ++i) w.uint32(90).string(m.otherIds[i])
+    }
+    if (m.isWithheld != null && m.isWithheld !== false) w.uint32(96).bool(m.isWithheld)
+    if (m.inherited != null && m.inherited.length) {
+      for (var i = 0; i < m.inherited.length; ++i)
+        TableAccessPart.encode(m.inherited[i], w.uint32(106).fork(), q + 1).ldelim()
+    }
 
     return w
   },
@@ -738,6 +849,30 @@ export const TableAccess = {
           else m.nonce = ''
           continue
         }
+        case 10: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.scope = v
+          else delete m.scope
+          continue
+        }
+        case 11: {
+          if (u !== 2) break
+          if (!(m.otherIds && m.otherIds.length)) m.otherIds = []
+          m.otherIds.push(r.stringVerify())
+          continue
+        }
+        case 12: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.isWithheld = v
+          else delete m.isWithheld
+          continue
+        }
+        case 13: {
+          if (u !== 2) break
+          if (!(m.inherited && m.inherited.length)) m.inherited = []
+          m.inherited.push(TableAccessPart.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
       }
       r.skipType(u, q, t)
     }
@@ -757,6 +892,7 @@ export const TableAccessPart = {
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.id != null && m.id !== '') w.uint32(10).string(m.id)
     if (m.mask != null && m.mask !== '') w.uint32(18).string(m.mask)
+    if (m.table != null && m.table !== 0) w.uint32(80).uint32(m.table)
 
     return w
   },
@@ -787,6 +923,12 @@ export const TableAccessPart = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.mask = v
           else m.mask = ''
+          continue
+        }
+        case 10: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.table = v
+          else delete m.table
           continue
         }
       }
@@ -1135,13 +1277,14 @@ export const ListAccessRequest = {
   encode: function (m, w, q) {
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.principal != null && m.principal !== '') w.uint32(10).string(m.principal)
 
     return w
   },
   decode: function (r, l, z, q, g) {
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m
+    var c, m, v
     if (l === undefined) c = r.len
     else {
       c = r.pos + l
@@ -1153,7 +1296,16 @@ export const ListAccessRequest = {
     while (r.pos < c) {
       var t = r.tag()
 
-      r.skipType(t & 7, q, t)
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.principal = v
+          else delete m.principal
+          continue
+        }
+      }
+      r.skipType(u, q, t)
     }
     if (l !== undefined) {
       if (r.pos !== c) throw RangeError('index out of range')

@@ -150,8 +150,8 @@ export const DATABASES_MAX = 10_000
  * one frame.
  */
 export const ACCESS_RECORDS_MAX = 100_000
-/** The maximum number of table grants that a principal has for one database. */
-export const TABLE_GRANTS_MAX = 1_000
+/** The maximum number of table grants and revocations that a principal has for one database. */
+export const TABLE_GRANTS_MAX = 5_000
 /** The default and the highest size limit of a database: 1 TiB, which four levels of a page map reach. */
 export const DATABASE_PAGES_MAX: number = 2 ** 28 - 1
 /** The maximum number of members in a cluster. */

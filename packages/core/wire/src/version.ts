@@ -44,6 +44,9 @@ export const RESERVED_KEYS_VERSION = 7
 /** From this cluster version on, a principal can have table grants and the audit setting. */
 export const TABLE_GRANTS_VERSION = 7
 
+/** From this cluster version on, revocations are stored, and there is the `write-data` role. */
+export const REVOCATIONS_VERSION = 8
+
 /** The highest cluster version of this code. */
 export const CLUSTER_VERSION: number = CLUSTER_FORMATS.length - 1
 
@@ -141,13 +144,24 @@ export function requireKnownRequest(
   const request = body.kind === 'write' ? body.value.operation : body
   const change = request.kind === 'changeFleet' ? request.value : request
   const isAccess = change.kind === 'changeAccess' || change.kind === 'changeFleetAccess'
-  const { kind } = isAccess ? change.value : change
+  const kind =
+    (isAccess && newAccessFeature(change.value)) || (isAccess ? change.value : change).kind
   if (protocol === PROTOCOL_VERSION || protocol >= (FIRST_PROTOCOL_OF[kind] ?? 0)) return
   const message = `node ${nodeId} is running an older release that does not support '${kind}' requests`
   throw new QuorumliteError('UPGRADE_REQUIRED', message)
 }
 
+/** Names what a change needs `REVOCATIONS_VERSION` for, if anything. */
+export function newAccessFeature({
+  kind,
+  value,
+}: AccessChange): 'write-data' | 'allTables' | undefined {
+  if (kind === 'grant' && value.role === 'write-data') return value.role
+  return kind === 'grantTable' && value.scope === 'allTables' ? value.scope : undefined
+}
+
 type RequestKind =
+  | NonNullable<ReturnType<typeof newAccessFeature>>
   | ClientRequestBody['kind']
   | WriteOperation['kind']
   | FleetChange['kind']
@@ -165,4 +179,6 @@ const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {
   grantTable: 8,
   revokeTable: 8,
   setAudit: 8,
+  'write-data': 9,
+  allTables: 9,
 }

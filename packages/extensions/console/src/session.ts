@@ -36,7 +36,7 @@ export function useSqlClient(database: string): SqlClient {
 export const GRANTS_EVERY_MS = 10_000
 
 export const ALL_DATABASES = '*'
-export const ROLES: readonly AccessRole[] = ['read', 'write', 'admin']
+export const ROLES: readonly AccessRole[] = ['read', 'write-data', 'write', 'admin']
 
 /**
  * Whether the user has at least `role` for a database. This only decides which controls are

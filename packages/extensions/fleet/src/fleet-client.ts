@@ -261,15 +261,22 @@ export class FleetClient extends RemoteClient implements Fleet {
       .findCopy(value.database, deadline)
       .catch(ignoring('DATABASE_NOT_FOUND'))
     if (now?.copy.placement.identity === copy.placement.identity) return
-    await changeAccess(clusters, { kind: 'revokeGrant', value }, deadline).catch(
-      ignoring('NOT_FOUND'),
-    )
+    const { principal, database } = value
+    await link.change({ kind: 'forgetGrants', value: { database } }, deadline)
+    // This copies the principal to the other clusters, unless its role on `*` makes it fail.
+    const revocation = { kind: 'revokeGrant', value: { principal, database } } as const
+    await changeAccess(clusters, revocation, deadline)
+      .catch(ignoring('NOT_FOUND'))
+      .catch(ignoring('INVALID_ARGUMENT'))
     throw new QuorumliteError('DATABASE_NOT_FOUND', `database '${value.database}' was dropped`)
   }
 
-  override async listAccess(options: OperationOptions = {}): Promise<AccessList> {
+  override async listAccess(
+    options: OperationOptions = {},
+    principal?: string,
+  ): Promise<AccessList> {
     const home = await this.cluster(this.#shared.clusters.homeName, options)
-    return home.listAccess(options)
+    return home.listAccess(options, principal)
   }
 
   override homeClient(options: OperationOptions): Promise<RemoteClient> {

@@ -1,5 +1,6 @@
 import {
   ACCESS_RECORDS_MAX,
+  CLUSTER_VERSION,
   decodeClientResponse,
   encodeClientResponse,
   errorToFailure,
@@ -33,13 +34,18 @@ test('a full table can be listed, allows lower roles, and accepts tokens again w
     tokens: Array.from({ length: ACCESS_RECORDS_MAX - 2 }, (_, n) => token(n + 1)),
   })
   const apply = (change: AccessChange): string | undefined =>
-    table.apply(change, 2, () => false)?.code
+    table.apply(change, 2, () => false, CLUSTER_VERSION)?.code
   const frame = encodeClientResponse({ id: 1, body: { kind: 'access', value: table.list() } })
   expect(frame.length).toBeLessThan(FRAME_BYTES_MAX)
   expect(Buffer.from(frame).includes(Buffer.from(KEY))).toBe(false)
   expect(decodeClientResponse(frame).body.kind).toBe('access')
 
-  const refusal = table.apply({ kind: 'createToken', value: token(0) }, 2, () => false)
+  const refusal = table.apply(
+    { kind: 'createToken', value: token(0) },
+    2,
+    () => false,
+    CLUSTER_VERSION,
+  )
   // Replicas of 0.2.0 record the same.
   expect(refusal).toMatchObject({
     code: 'LIMIT_REACHED',

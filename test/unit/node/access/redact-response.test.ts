@@ -8,7 +8,7 @@ const tenant = {
   id: 7,
   name: 'app',
   grants: new Map([['shop', 'admin' as const]]),
-  tableGrants: new Map(),
+  tableGrants: new Map(), revocations: new Map(),
   audit: false,
 }
 

@@ -3,6 +3,7 @@ import {
   type AccessChange,
   type AccessChanges,
   type AccessList,
+  GRANT_SCOPES,
   JOIN_PRINCIPAL,
   TABLE_ROLES,
 } from '@quorumlite/wire'
@@ -24,6 +25,9 @@ const part = {
 }
 const nonce = fc.stringMatching(/^[0-9a-f]{16}$/)
 const tableRole = fc.constantFrom(...TABLE_ROLES)
+const scope = fc.constantFrom(...GRANT_SCOPES)
+const some = <T>(item: Arbitrary<T>): Arbitrary<T[]> =>
+  fc.array(item, { minLength: 1, maxLength: 3 })
 const tableAccess = {
   principal: text,
   database: text,
@@ -44,6 +48,12 @@ export const principalState = fc.oneof(
     }),
     audit: fc.constant(true),
   }),
+  fc.record({
+    ...principal,
+    limitedGrants: some(fc.record(grant)),
+    tableGrants: some(fc.record({ database: text, role: tableRole, nonce, scope, ...part })),
+    revocations: some(fc.record({ database: text, role: tableRole, ...part })),
+  }),
 )
 const token = { ...description, storedKey: bytesOf(32), serverKey: bytesOf(32) }
 export const tokenState = fc.oneof(
@@ -56,7 +66,10 @@ export const accessChange: Arbitrary<AccessChange> = oneOf<AccessChanges>({
   grant: fc.record({ ...grant, principal: text }),
   revokeGrant: fc.record({ principal: text, database: text }),
   removePrincipal: fc.record({ principal: text }),
-  grantTable: fc.record({ ...tableAccess, role: tableRole }),
+  grantTable: fc.oneof(
+    fc.record({ ...tableAccess, role: tableRole }),
+    fc.record({ ...tableAccess, role: tableRole, scope, inherited: some(fc.record(part)) }),
+  ),
   revokeTable: fc.record({ ...tableAccess, role: text }),
   setAudit: fc.record({ principal: text, audit: fc.boolean() }),
   claimToken: fc.record({ id: text, peer: text }),

@@ -1,12 +1,13 @@
-import type { Client } from '@quorumlite/client'
-import { clusterOf, type ClusterAccess, type PrincipalInfo } from '@quorumlite/cluster'
-import { ACCESS_ROLES, checkPrincipalName } from '@quorumlite/wire'
+import { clusterOf, type ClusterAccess } from '@quorumlite/cluster'
+import { ACCESS_ROLES, checkPrincipalName, QuorumliteError } from '@quorumlite/wire'
 import type { DefineCommand } from '../../command-types.ts'
 import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { checkedBy, databaseName, oneOf } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
-import { table } from '../../rendering/table-layout.ts'
-import { COLUMNS_FLAG, describeTable, TABLE_FLAG, tablesOf } from './table-flags.ts'
+import { describeAccess } from './describe-access.ts'
+import { COLUMNS_FLAG, describeScope, listTables, TABLE_FLAG, toScope } from './table-flags.ts'
+
+type Output = [json: object, text: string]
 
 export const define: DefineCommand = (command, io) => {
   const parent = withConnection(command)
@@ -15,20 +16,20 @@ person, and is created when you first grant it a role. To let it connect, create
 'quorumlite tokens create'. Removing a principal also revokes its tokens. DATABASE is a database
 name, or '*' (in quotes) for all databases. ROLE is one of:
 
-  read    run queries
-  write   read, plus modify data and change the schema
-  admin   write, plus load, export and drop; on '*', also create databases
-          and manage size limits, members, principals and tokens
+  read        run queries
+  write-data  read, plus modify the rows of all present and future tables
+  write       write-data, plus change the schema
+  admin       write, plus load, export and drop; on '*', also create databases
+              and manage size limits, members, principals and tokens
 
-With --table, read or write applies to one table or view, and write allows no schema changes.
-Tables and columns that are added later are not granted. For example:
+With --table, read or write applies to one table or view, including its future columns, and write
+allows no schema changes. A revoked table or column stays revoked until a grant names it. For
+example:
 
   quorumlite principals grant bi read main --table users --columns id,name`)
-  const run = async (
-    action: (access: ClusterAccess, client: Client) => Promise<[json: object, text: string]>,
-  ) => {
+  const run = async (action: (access: ClusterAccess) => Promise<Output>) => {
     await using client = await connectToAllBy(parent.opts())
-    const [json, text] = await action(clusterOf(client).access, client)
+    const [json, text] = await action(clusterOf(client).access)
     io.out(parent.opts().json ? toJson(json) : text)
   }
   const actionOnPrincipal = (name: string, description: string) =>
@@ -39,49 +40,41 @@ Tables and columns that are added later are not granted. For example:
 
   parent
     .command('list')
-    .description('list all grants (default)')
+    .description('list the effective access of all principals (default)')
     .action(() =>
       run(async (access) => {
         const principals = await access.principals()
-        const rows = principals.flatMap(toRows)
-        const isShown = (_: string, i: number): boolean => i < 3 || rows.some((row) => row[i])
-        const text = table(
-          HEADINGS.filter(isShown),
-          rows.map((row) => row.filter(isShown)),
-        )
-        return [{ principals }, text]
+        return [{ principals }, describeAccess(principals)]
       }),
     )
   actionOnPrincipal('grant', 'grant a principal a role on a database or table')
     .option(...TABLE_FLAG)
     .option(...COLUMNS_FLAG)
-    .option('--all-tables', 'each table that exists now, but no views or virtual tables')
+    .option(
+      '--all-tables',
+      'each table that exists now, but no views, virtual tables or revoked data',
+    )
     .argument('<ROLE>', ACCESS_ROLES.join(', '), oneOf(ACCESS_ROLES))
     .argument('<DATABASE>', "database name, or '*' for all databases", databaseOrAll)
     .action((principal, role, database, flags) =>
-      run(async (access, client) => {
-        const tables = await tablesOf(client, database, flags)
-        for (const scope of tables ?? [{}]) await access.grant(principal, role, database, scope)
-        const granted = { principal, role, database, tables }
-        const lines = scopesOf(database, tables).map(
-          (it) => `granted role ${role} on ${it} to ${principal}`,
-        )
-        return [{ granted }, lines.join('\n')]
+      run(async (access) => {
+        await access.grant(principal, role, database, toScope(flags))
+        const { allTables } = flags
+        const granted = { principal, role, database, tables: listTables(flags), allTables }
+        const text = `granted role ${role} on ${describeScope(database, flags)} to ${principal}`
+        return withAccess(access, principal, [{ granted }, text])
       }),
     )
-  actionOnPrincipal('revoke', "revoke a principal's roles on a database and its tables")
+  actionOnPrincipal('revoke', "revoke a principal's access to a database, table or columns")
     .option(...TABLE_FLAG)
     .option(...COLUMNS_FLAG)
     .argument('<DATABASE>', "database name, or '*' for all databases", databaseOrAll)
     .action((principal, database, flags) =>
-      run(async (access, client) => {
-        const tables = await tablesOf(client, database, flags)
-        for (const scope of tables ?? [{}]) await access.revokeGrant(principal, database, scope)
-        const revoked = { principal, database, tables }
-        const lines = scopesOf(database, tables).map(
-          (it) => `revoked the grant on ${it} from ${principal}`,
-        )
-        return [{ revoked }, lines.join('\n')]
+      run(async (access) => {
+        await access.revokeGrant(principal, database, toScope(flags))
+        const revoked = { principal, database, tables: listTables(flags) }
+        const text = `revoked the grant on ${describeScope(database, flags)} from ${principal}`
+        return withAccess(access, principal, [{ revoked }, text])
       }),
     )
   actionOnPrincipal('audit', 'log an audit event for each statement of a principal')
@@ -105,26 +98,18 @@ function databaseOrAll(text: string): string {
   return text === '*' ? text : databaseName(text)
 }
 
-function scopesOf(database: string, tables: Awaited<ReturnType<typeof tablesOf>>): string[] {
-  return tables?.map((it) => `${database}.${describeTable(it)}`) ?? [database]
-}
-
-/** The last three are left out if they are empty. */
-const HEADINGS = ['principal', 'role', 'database', 'table', 'columns', 'audit']
-
-function toRows({ name, grants, tableGrants = [], audit }: PrincipalInfo): string[][] {
-  const rows = [
-    ...grants.map(({ role, database }) => [role, database, '', '']),
-    ...tableGrants.map((it) => [
-      it.role === 'write' && it.wholeTable ? 'write, with delete' : it.role,
-      it.database,
-      it.table,
-      it.columns.join(', '),
-    ]),
-  ]
-  return (rows.length > 0 ? rows : [['none', '', '', '']]).map((row) => [
-    name,
-    ...row,
-    audit ? 'on' : '',
-  ])
+/** Adds the principal's effective access to the output of a change. */
+async function withAccess(
+  access: ClusterAccess,
+  name: string,
+  [json, text]: Output,
+): Promise<Output> {
+  try {
+    const principal = await access.principal(name)
+    return [{ ...json, access: principal }, `${text}\n\n${describeAccess([principal])}`]
+  } catch (error) {
+    // The change has succeeded, and may have been the one that ended the caller's own access.
+    if (!(error instanceof QuorumliteError)) throw error
+    return [json, `${text}\ncould not read the resulting access: ${error.message}`]
+  }
 }

@@ -1,8 +1,7 @@
 // The flags with which `principals grant` and `principals revoke` name tables and columns.
 
-import type { Client } from '@quorumlite/client'
 import type { GrantOptions } from '@quorumlite/cluster'
-import { QuorumliteError, READABLE_COLUMNS_SQL, unquoteName } from '@quorumlite/wire'
+import { QuorumliteError, unquoteName } from '@quorumlite/wire'
 
 interface TableFlags {
   readonly table?: readonly string[]
@@ -12,8 +11,6 @@ interface TableFlags {
 
 /** One name of a list. A name in double quotes may contain commas. */
 const NAME = /\s*"(?:[^"]|"")*"\s*(?=,|$)|[^,]+/g
-const TABLES = `SELECT DISTINCT "table" FROM (${READABLE_COLUMNS_SQL})
-  WHERE type = 'table' AND "table" NOT GLOB 'quorumlite_*'`
 
 type Flag<Usage> = readonly [Usage, string, (text: string, names?: string[]) => string[]]
 
@@ -29,24 +26,23 @@ export const COLUMNS_FLAG: Flag<'--columns <NAMES>'> = [
   (text, names = []) => [...names, ...(text.match(NAME) ?? []).map((it) => unquoteName(it.trim()))],
 ]
 
-/** Returns the tables that the flags name, or undefined if they stand for the whole database. */
-export async function tablesOf(
-  client: Client,
-  database: string,
-  { table: tables, columns, allTables }: TableFlags,
-): Promise<(GrantOptions & { table: string })[] | undefined> {
-  if (allTables && tables) throw invalid('--all-tables cannot be combined with --table')
-  if (columns && tables?.length !== 1) throw invalid('--columns requires exactly one --table')
-  if (!allTables) return tables?.map((table) => ({ table, ...(columns && { columns }) }))
-  if (database === '*') throw invalid("a table grant must name one database, not '*'")
-  const rows = await client.database(database).query<{ table: string }>(TABLES)
-  if (rows.length === 0)
-    throw new QuorumliteError('NOT_FOUND', `database '${database}' has no tables`)
-  return rows.map(({ table }) => ({ table }))
+/** Returns no options if the flags stand for the whole database. */
+export function toScope({ table, columns, allTables }: TableFlags): GrantOptions {
+  if (allTables && table) throw invalid('--all-tables cannot be combined with --table')
+  if (columns && table?.length !== 1) throw invalid('--columns requires exactly one --table')
+  if (allTables) return { allTables }
+  return table ? { table, ...(columns && { columns }) } : {}
 }
 
-export function describeTable({ table, columns }: GrantOptions & { table: string }): string {
-  return columns ? `${table} (${columns.join(', ')})` : table
+export function describeScope(database: string, { table, columns, allTables }: TableFlags): string {
+  if (allTables) return `all tables of ${database}`
+  const tables = table?.map((it) => `${database}.${it}`).join(', ') ?? database
+  return columns ? `${tables} (${columns.join(', ')})` : tables
+}
+
+/** Returns the named tables for JSON output. */
+export function listTables({ table, columns }: TableFlags): object[] | undefined {
+  return table?.map((it) => ({ table: it, columns }))
 }
 
 function invalid(message: string): QuorumliteError {

@@ -150,7 +150,7 @@ export class CommitStream extends CreditStream {
   /** Table grants do not let a principal see which tables a commit has written. */
   #redact(records: CommitRecord[]): CommitRecord[] {
     const { principal } = this.#login
-    if (principal.tableGrants.size === 0) return records
+    if (principal.tableGrants.size + principal.revocations.size === 0) return records
     return records.map((it) =>
       hasRole(principal, 'read', it.name) ? it : { ...it, tables: undefined },
     )

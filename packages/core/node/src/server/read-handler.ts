@@ -90,7 +90,7 @@ export class ReadHandler {
         const list = (): void =>
           responder.scheduleSend(() => ({
             kind: 'access',
-            value: this.#replica.state.access.list(),
+            value: this.#replica.state.access.list(body.value.principal),
           }))
         return reads.wait(LINEARIZABLE, timeoutMs, list, fail, schedule)
       }

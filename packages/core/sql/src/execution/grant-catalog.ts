@@ -4,25 +4,26 @@
 import { createHash } from 'node:crypto'
 import { CaptureBuffer, type Connection } from '@quorumlite/sqlite'
 import {
+  ADD_ALL_TO_CATALOG_SQL,
   CATALOG_SQL,
   type CatalogEntry,
-  encodeCells,
   ENTRY_COLUMNS_MAX,
   formatCatalog,
   GRANTABLE_TABLE,
+  isGrantable,
   parseCatalog,
   QuorumliteError,
   quoteName,
-  type StatementResult,
+  tableToCatalog,
 } from '@quorumlite/wire'
-import { isOrdinarySqlError, isUnreadable } from './errors.ts'
-import { EMPTY_RESULT } from './result-encoding.ts'
+import { isOrdinarySqlError } from './errors.ts'
 import { textsOf } from './table-guard/schema-queries.ts'
 
 const GRANTABLE = `SELECT name FROM pragma_table_list(?1)
   WHERE schema = 'main' AND type <> 'shadow' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\'`
 const COLUMNS = `SELECT name FROM pragma_table_xinfo(?1, 'main') WHERE hidden <> 1`
-const DEFINITIONS = `SELECT name, sql FROM main.sqlite_schema WHERE type IN ('table', 'view')`
+const TABLES = `SELECT name FROM pragma_table_list
+  WHERE schema = 'main' AND type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' ORDER BY name`
 
 export function readCatalog(connection: Connection): CatalogEntry[] {
   return parseCatalog(textsOf(connection, CATALOG_SQL)[0] ?? '')
@@ -32,7 +33,7 @@ export function readCatalog(connection: Connection): CatalogEntry[] {
 export function writeCatalog(connection: Connection, entries: readonly CatalogEntry[]): void {
   const [old] = textsOf(connection, CATALOG_SQL)
   const text = formatCatalog(entries)
-  if (text === (old ?? '')) return
+  if (text === old) return
   const definition = `CREATE TABLE ${GRANTABLE_TABLE}(catalog DEFAULT '${text}')`
   const cookie = schemaCookie(connection)
   new CaptureBuffer(connection).trusting('schema', () => {
@@ -60,62 +61,40 @@ export function grantableColumns(connection: Connection, table: string): string[
 }
 
 /**
- * Gives ids to the columns of a table that have none yet. The result is the catalog.
+ * Runs a statement that adds tables to the catalog, and returns whether `sql` is one.
  *
  * @throws QuorumliteError NOT_FOUND
  */
-export function addToCatalog(connection: Connection, name: string): StatementResult {
-  const [table] = textsOf(connection, GRANTABLE, name)
-  if (table === undefined) {
-    throw new QuorumliteError(
-      'NOT_FOUND',
-      `there is no table or view ${quoteName(name)} to grant`,
-      {
-        hint: "Check the name, and make sure that your migrations have run. SQLite's own tables and the shadow tables of an index cannot be granted.",
-      },
-    )
-  }
-  const entries = readCatalog(connection)
-  const known = new Set(entries.flatMap((it) => (it.table === table ? it.columns : [])))
-  const added = textsOf(connection, COLUMNS, table).filter((column) => !known.has(column))
-  while (added.length > 0) {
-    const entry = { table, columns: added.splice(0, ENTRY_COLUMNS_MAX) }
-    // The cookie never repeats, except after a restore. The names then keep the ids apart.
-    const hash = createHash('sha256').update(JSON.stringify([schemaCookie(connection), entry]))
-    entries.push({ id: hash.digest('hex').slice(0, 12), ...entry })
-  }
-  writeCatalog(connection, entries)
-  const cells = encodeCells([formatCatalog(entries.filter((it) => it.table === table))]).slice()
-  return { ...EMPTY_RESULT, columns: ['text'], rowCount: 1, cells }
+export function runCatalogStatement(connection: Connection, sql: string): boolean {
+  const name = tableToCatalog(sql)
+  if (name !== undefined) addToCatalog(connection, [grantableName(connection, name)])
+  else if (sql === ADD_ALL_TO_CATALOG_SQL) addToCatalog(connection, textsOf(connection, TABLES))
+  else return false
+  return true
 }
 
-/**
- * Reads the catalog of a database that a load replaces. The returned function writes it to the new
- * file, for the tables and views that have the same definition there.
- */
-export function carryCatalog(replaced: Connection): (file: Connection) => void {
-  const definitionsOf = (connection: Connection): Map<unknown, unknown> =>
-    new Map(
-      connection
-        .cached(DEFINITIONS)
-        .all()
-        .map(([name, sql]) => [name, sql]),
-    )
-  try {
-    const entries = readCatalog(replaced)
-    if (entries.length === 0) return () => undefined
-    const before = definitionsOf(replaced)
-    return (file) => {
-      const after = definitionsOf(file)
-      file.begin()
-      const kept = entries.filter(({ table }) => after.get(table) === before.get(table))
-      writeCatalog(file, kept)
-      file.commit()
+function grantableName(connection: Connection, name: string): string {
+  const [table] = textsOf(connection, GRANTABLE, name)
+  if (table !== undefined) return table
+  throw new QuorumliteError('NOT_FOUND', `there is no table or view ${quoteName(name)}`, {
+    hint: "Check the name, and make sure that your migrations have run. SQLite's own tables and the shadow tables of an index cannot be granted.",
+  })
+}
+
+/** Gives ids to the columns that have none yet. */
+function addToCatalog(connection: Connection, tables: readonly string[]): void {
+  const entries = readCatalog(connection)
+  const byTable = Map.groupBy(entries.filter(isGrantable), ({ table }) => table)
+  const [cookie, count] = [schemaCookie(connection), entries.length]
+  for (const table of tables) {
+    const known = new Set(byTable.get(table)?.flatMap(({ columns }) => columns))
+    const added = textsOf(connection, COLUMNS, table).filter((column) => !known.has(column))
+    while (added.length > 0) {
+      const entry = { table, columns: added.splice(0, ENTRY_COLUMNS_MAX) }
+      // The cookie never repeats, except after a restore. The names then keep the ids apart.
+      const hash = createHash('sha256').update(JSON.stringify([cookie, entry]))
+      entries.push({ id: hash.digest('hex').slice(0, 12), ...entry })
     }
-  } catch (error) {
-    // A load must be able to replace a corrupt database.
-    if (isUnreadable(error) || (isOrdinarySqlError(error) && error.name === 'SQLITE_CORRUPT'))
-      return () => undefined
-    throw error
   }
+  if (entries.length > count) writeCatalog(connection, entries)
 }

@@ -11,12 +11,11 @@ import {
   QuorumliteError,
   type Statement as StatementText,
   type StatementResult,
-  tableToCatalog,
   withoutOpenComment,
 } from '@quorumlite/wire'
 import { describeStatement } from './describe-statement.ts'
 import { CatalogUpdater, parseCreateOrDrop } from './grant-catalog-updater.ts'
-import { addToCatalog } from './grant-catalog.ts'
+import { runCatalogStatement } from './grant-catalog.ts'
 import { SETTING_HINT, TEMPORARY_HINT, TRANSACTION_HINT } from './refusal-hints.ts'
 import type { RequestTimer } from './request-timer.ts'
 import { EMPTY_RESULT, type ResultBudget } from './result-encoding.ts'
@@ -183,8 +182,8 @@ export class StatementRunner {
         },
       )
     }
-    const granted = this.#isInteractive || this.#lastSql ? undefined : tableToCatalog(text.sql)
-    if (granted !== undefined) return addToCatalog(this.#connection, granted)
+    const isFirst = !this.#isInteractive && !this.#lastSql
+    if (isFirst && runCatalogStatement(this.#connection, text.sql)) return EMPTY_RESULT
     let last = EMPTY_RESULT
     let changes = 0
     for (const statement of this.#connection.statements(text.sql, { hostControl: true })) {

@@ -10,7 +10,9 @@ import {
   GRANT_ID,
   GRANT_MASK,
   GRANT_NONCE,
+  GRANT_SCOPES,
   type PrincipalState,
+  type Revocation,
   TABLE_ROLES,
   type TableGrant,
 } from '../messages/access.ts'
@@ -19,21 +21,31 @@ import { readEnum, readOneOf } from './protobuf.ts'
 
 export function readAccessChange(message: pb.AccessChange): AccessChange {
   const change = readOneOf(message.change, 'access change')
-  if (change.kind === 'grant') return { ...change, value: readGrant(change.value) }
+  if (change.kind === 'grant') {
+    change.value.obsolete?.forEach(checkPart)
+    return { ...change, value: readGrant(change.value) }
+  }
   if (change.kind === 'createToken') return { ...change, value: readTokenState(change.value) }
   if (change.kind === 'grantTable' || change.kind === 'revokeTable')
-    change.value.parts.forEach(checkPart)
+    [...change.value.parts, ...(change.value.inherited ?? [])].forEach(checkPart)
   if (change.kind === 'grantTable') return { ...change, value: readTableRole(change.value) }
   return change
 }
 
 export function readPrincipalState({
   tableGrants,
+  limitedGrants,
+  revocations,
   ...principal
 }: pb.PrincipalState): PrincipalState {
   tableGrants?.forEach(checkPart)
-  const tables = tableGrants && { tableGrants: tableGrants.map(readTableRole) }
-  return { ...principal, grants: principal.grants.map(readGrant), ...tables }
+  return {
+    ...principal,
+    grants: principal.grants.map(readGrant),
+    ...(tableGrants && { tableGrants: tableGrants.map(readTableRole) }),
+    ...(limitedGrants && { limitedGrants: limitedGrants.map(readGrant) }),
+    ...(revocations && { revocations: revocations.map(readRevocation) }),
+  }
 }
 
 export function readTokenState(token: pb.TokenState): pb.TokenState {
@@ -44,11 +56,18 @@ function readGrant<Message extends pb.Grant>(grant: Message): Message & Grant {
   return { ...grant, role: readEnum(ACCESS_ROLES, grant.role, 'grant role') }
 }
 
-function readTableRole<Message extends { readonly role: string; readonly nonce: string }>(
+function readTableRole<Message extends Pick<pb.TableGrant, 'role' | 'nonce' | 'scope'>>(
   message: Message,
-): Message & Pick<TableGrant, 'role'> {
+): Message & Pick<TableGrant, 'role' | 'scope'> {
   if (!GRANT_NONCE.test(message.nonce)) throw malformed('invalid table grant')
-  return { ...message, role: readEnum(TABLE_ROLES, message.role, 'table grant role') }
+  readEnum(TABLE_ROLES, message.role, 'table grant role')
+  if (message.scope !== undefined) readEnum(GRANT_SCOPES, message.scope, 'table grant scope')
+  return message as Message & Pick<TableGrant, 'role' | 'scope'>
+}
+
+function readRevocation(revocation: pb.Revocation): Revocation {
+  checkPart(revocation)
+  return { ...revocation, role: readEnum(TABLE_ROLES, revocation.role, 'revoked role') }
 }
 
 function checkPart({ id, mask }: pb.TableAccessPart): void {

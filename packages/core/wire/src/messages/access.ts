@@ -10,8 +10,20 @@ export type {
 } from '../../generated/messages.js'
 
 /** The roles that a principal can have on a database. Each role includes the preceding roles. */
-export const ACCESS_ROLES = ['read', 'write', 'admin'] as const
+export const ACCESS_ROLES = ['read', 'write-data', 'write', 'admin'] as const
 export type AccessRole = (typeof ACCESS_ROLES)[number]
+
+export function includesRole(granted: AccessRole | undefined, role: AccessRole): boolean {
+  return granted !== undefined && ACCESS_ROLES.indexOf(granted) >= ACCESS_ROLES.indexOf(role)
+}
+
+/**
+ * Whether revocations can limit a role. A principal that changes the schema can copy any column, and
+ * one with a role on all databases sees the statements of others.
+ */
+export function acceptsRevocations({ database, role }: Grant): boolean {
+  return database !== ALL_DATABASES && !includesRole(role, 'write')
+}
 
 /**
  * The database name by which a grant covers all databases, including future ones. No database can
@@ -29,8 +41,19 @@ export interface Grant extends pb.Grant {
 /** The roles that a principal can have on a table. */
 export const TABLE_ROLES = ['read', 'write'] as const
 
+export const GRANT_SCOPES = ['columns', 'table', 'allTables'] as const
+
 export interface TableGrant extends pb.TableGrant {
   readonly role: (typeof TABLE_ROLES)[number]
+  readonly scope?: (typeof GRANT_SCOPES)[number] | undefined
+}
+
+export interface Revocation extends pb.Revocation {
+  readonly role: TableGrant['role']
+}
+
+export function coversFutureColumns({ scope }: Pick<TableGrant, 'scope'>): boolean {
+  return scope === 'table' || scope === 'allTables'
 }
 
 /** The forms of a `TableGrant`'s `id`, `mask` and `nonce`. They become part of SQL text. */
@@ -41,13 +64,20 @@ export const GRANT_NONCE: RegExp = /^[0-9a-f]{16}$/
 export interface PrincipalState extends pb.PrincipalState {
   readonly grants: readonly Grant[]
   readonly tableGrants?: readonly TableGrant[] | undefined
+  readonly limitedGrants?: readonly Grant[] | undefined
+  readonly revocations?: readonly Revocation[] | undefined
+}
+
+/** Returns all roles that a principal has on databases. */
+export function rolesOf({ grants, limitedGrants = [] }: PrincipalState): Grant[] {
+  return [...grants, ...limitedGrants]
 }
 
 export type AccessChange = pb.OneOf<AccessChanges>
 
 export interface AccessChanges extends pb.AccessChangeAlternatives {
   readonly grant: pb.GrantRole & Grant
-  readonly grantTable: pb.TableAccess & Pick<TableGrant, 'role'>
+  readonly grantTable: pb.TableAccess & Pick<TableGrant, 'role' | 'scope'>
 }
 
 export interface AccessList extends pb.AccessList {

@@ -2,7 +2,7 @@
 // docs/internals/formats.md describes them.
 
 import { unescape } from 'node:querystring'
-import type { TableGrant } from '../messages/access.ts'
+import { GRANT_ID, type Revocation, type TableGrant } from '../messages/access.ts'
 
 /** An empty table, whose definition has the catalog: the names that the ids of grants stand for. */
 export const GRANTABLE_TABLE = 'sqlite_quorumlite_grantable'
@@ -23,11 +23,28 @@ export const ENTRY_COLUMNS_MAX = 127
 
 /** Columns of one table or view. Columns that are added later get an entry with another id. */
 export interface CatalogEntry {
-  /** 12 hex digits, which no other entry of the database has had. */
+  /**
+   * 12 hex digits, which no other entry of the database has had. Entries that pass on only revocations
+   * have an id from `inheritedId`, or one of the two for objects that a load could not identify.
+   */
   readonly id: string
   readonly table: string
   /** The current names. A column that was dropped keeps its position, as undefined. */
   readonly columns: readonly (string | undefined)[]
+}
+
+/** A table, or the listed columns, may have the data of any revoked object that no longer exists. */
+export const UNKNOWN_TABLE_ID = 'unknowntable'
+export const UNKNOWN_COLUMNS_ID = 'unknownfield'
+
+/** Returns the id of an entry that has the revocations of entry `id`, but not its grants. */
+export function inheritedId(id: string): string {
+  return isGrantable({ id }) ? `${id}x` : id
+}
+
+/** Whether grants and revocations can name this entry. */
+export function isGrantable({ id }: Pick<CatalogEntry, 'id'>): boolean {
+  return GRANT_ID.test(id)
 }
 
 const DROPPED = '-'
@@ -50,7 +67,10 @@ export function parseCatalog(text: string): CatalogEntry[] {
 
 const ADD_TO_CATALOG = /^PRAGMA quorumlite_grantable = '([\w%]*)'$/
 
-/** Returns the statement that adds a table's columns to the catalog, and returns the catalog. */
+/** Adds the columns of all ordinary tables to the catalog. */
+export const ADD_ALL_TO_CATALOG_SQL = 'PRAGMA quorumlite_grantable'
+
+/** Returns the statement that adds a table's columns to the catalog. */
 export function addToCatalogSql(table: string): string {
   return `PRAGMA quorumlite_grantable = '${escape(table)}'`
 }
@@ -66,18 +86,34 @@ export interface SchemaGrants {
   /** `main`, or the alias of an attached database. */
   readonly schema: string
   readonly readsAll: boolean
+  /** The role on all present and future tables. */
+  readonly role?: TableGrant['role'] | undefined
   readonly grants: readonly TableGrant[]
+  readonly revocations?: readonly Revocation[] | undefined
 }
 
 const RESTRICTION_START = '/*quorumlite:grants'
 
+const GRANT_LETTERS = {
+  columns: { read: 'r', write: 'w' },
+  table: { read: 'R', write: 'W' },
+  allTables: { read: 'S', write: 'T' },
+}
+const REVOCATION_LETTERS = { read: 'x', write: 'y' }
+
 /** Returns the comment that restricts the SQL after it to these grants. */
 export function formatRestriction(schemas: readonly SchemaGrants[]): string {
-  const sections = schemas.map(({ schema, readsAll, grants }) => {
-    const items = grants.map(
-      ({ id, role, mask, nonce }) => `${id}${role[0]}${mask.split('').reverse().join('')}_${nonce}`,
-    )
-    return [escape(schema), ...(readsAll ? ['all'] : []), ...items].join(',')
+  const reversed = (mask: string): string => mask.split('').reverse().join('')
+  const sections = schemas.map(({ schema, readsAll, role, grants, revocations = [] }) => {
+    const items = [
+      ...(readsAll ? ['all'] : []),
+      ...(role ? [`role_${role}`] : []),
+      ...revocations.map((it) => `${it.id}${REVOCATION_LETTERS[it.role]}${reversed(it.mask)}`),
+      ...grants.map(({ id, scope = 'columns', mask, nonce, ...grant }) => {
+        return `${id}${GRANT_LETTERS[scope][grant.role]}${reversed(mask)}_${nonce}`
+      }),
+    ]
+    return [escape(schema), ...items].join(',')
   })
   return `${RESTRICTION_START};${sections.join(';')}*/`
 }

@@ -13,7 +13,9 @@ import {
   GRANT_ID,
   GRANT_MASK,
   GRANT_NONCE,
+  GRANT_SCOPES,
   type PrincipalState,
+  type Revocation,
   TABLE_ROLES,
   type TableGrant,
   type TermStart,
@@ -207,24 +209,33 @@ const BASE = v.pipe(
   ),
 )
 
+const ROLES = list(
+  v.object({
+    database: v.union([NAME, v.literal(ALL_DATABASES)]),
+    role: v.picklist(ACCESS_ROLES),
+  } satisfies Fields<Grant>),
+  ACCESS_RECORDS_MAX,
+)
+
+const TABLE_RULE_FIELDS = {
+  database: NAME,
+  role: v.picklist(TABLE_ROLES),
+  id: text(GRANT_ID),
+  mask: text(GRANT_MASK),
+} satisfies Fields<Revocation>
+
 const PRINCIPAL = v.object({
   id: COUNT,
   name: NAME,
-  grants: list(
-    v.object({
-      database: v.union([NAME, v.literal(ALL_DATABASES)]),
-      role: v.picklist(ACCESS_ROLES),
-    } satisfies Fields<Grant>),
-    ACCESS_RECORDS_MAX,
-  ),
+  grants: ROLES,
+  limitedGrants: v.optional(ROLES),
+  revocations: v.optional(list(v.object(TABLE_RULE_FIELDS), ACCESS_RECORDS_MAX)),
   tableGrants: v.optional(
     list(
       v.object({
-        database: NAME,
-        role: v.picklist(TABLE_ROLES),
-        id: text(GRANT_ID),
-        mask: text(GRANT_MASK),
+        ...TABLE_RULE_FIELDS,
         nonce: text(GRANT_NONCE),
+        scope: v.optional(v.picklist(GRANT_SCOPES)),
       } satisfies Fields<TableGrant>),
       ACCESS_RECORDS_MAX,
     ),

@@ -128,11 +128,13 @@ function principalsOf({ catalog, events }: PastState): PrincipalState[] {
   const dropped = new Set(
     events.map((it) => it.kind === 'dropped' && isServing(it.database) && it.database.name),
   )
+  const kept = <T extends { readonly database: string }>(items: readonly T[]): T[] =>
+    items.filter(({ database }) => !dropped.has(database))
   return catalog.principals.map((principal) => ({
     ...principal,
-    grants: principal.grants.filter(({ database }) => !dropped.has(database)),
-    ...(principal.tableGrants && {
-      tableGrants: principal.tableGrants.filter(({ database }) => !dropped.has(database)),
-    }),
+    grants: kept(principal.grants),
+    ...(principal.limitedGrants && { limitedGrants: kept(principal.limitedGrants) }),
+    ...(principal.tableGrants && { tableGrants: kept(principal.tableGrants) }),
+    ...(principal.revocations && { revocations: kept(principal.revocations) }),
   }))
 }

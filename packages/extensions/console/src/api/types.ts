@@ -1,7 +1,7 @@
 // The parts of the gateway's responses that the console reads. test/unit/console/types.test.ts
 // compares these types with the schemas of the gateway. Times are ISO 8601 strings.
 
-export type AccessRole = 'read' | 'write' | 'admin'
+export type AccessRole = 'read' | 'write-data' | 'write' | 'admin'
 
 export interface Grant {
   readonly database: string

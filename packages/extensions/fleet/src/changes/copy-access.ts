@@ -5,12 +5,15 @@
 import type { Deadline } from '@quorumlite/client/internal'
 import { retry } from '@quorumlite/runtime'
 import {
-  ACCESS_ROLES,
   type AccessChange,
   type ClientResponseBodies,
+  includesRole,
   JOIN_PRINCIPAL,
+  newAccessFeature,
   QuorumliteError,
   requireClusterVersion,
+  REVOCATIONS_VERSION,
+  rolesOf,
   TABLE_GRANTS_VERSION,
   toHex,
 } from '@quorumlite/wire'
@@ -84,8 +87,8 @@ export async function changeAccess(
   deadline: Deadline,
 ): Promise<void> {
   const home = await clusters.home(deadline)
-  if (change.kind === 'grantTable' || change.kind === 'setAudit')
-    await requireUpgraded(clusters, deadline)
+  const version = await versionNeededFor(home, change, deadline)
+  if (version) await requireUpgraded(clusters, version, deadline)
   const { principal, takesAway } = await describeChange(home, change, deadline)
   // A revocation that is repeated after PARTIALLY_APPLIED finds nothing to revoke at the home. It
   // must not report that before all clusters have lost the permission.
@@ -117,22 +120,38 @@ export async function changeAccess(
     const message = `the revoked permission is still in effect on ${lacking.toSorted().join(', ')}: ${(cause as Error).message}`
     throw new QuorumliteError('PARTIALLY_APPLIED', message, {
       cause,
-      hint: 'The change was saved, and will reach the listed clusters as soon as they and the home cluster are running. Until then, those clusters enforce the old permissions. To check, run the revocation again: NOT_FOUND means that every cluster has applied it.',
+      hint: 'The change was saved, and will reach the listed clusters as soon as they and the home cluster are running. Until then, those clusters enforce the old permissions. To check, run the revocation again: success or NOT_FOUND means that every cluster has applied it.',
     })
   }
   if (refusal) throw refusal
 }
 
+/** A home that stores revocations also stores its table grants in the form that came with them. */
+async function versionNeededFor(
+  home: ClusterLink,
+  change: AccessChange,
+  deadline: Deadline,
+): Promise<number | undefined> {
+  if (newAccessFeature(change)) return REVOCATIONS_VERSION
+  if (change.kind === 'setAudit') return TABLE_GRANTS_VERSION
+  if (change.kind !== 'grantTable') return undefined
+  const { clusterVersion } = await home.list('none', deadline)
+  return clusterVersion >= REVOCATIONS_VERSION ? REVOCATIONS_VERSION : TABLE_GRANTS_VERSION
+}
+
 /**
- * Checks that the clusters can store table grants and the audit setting. One that does not answer is
- * skipped: if it is older, it ignores them, and so grants nothing.
+ * Checks that the clusters can store a change. One that does not answer is skipped: if it is older,
+ * it ignores the change, and so grants nothing.
  */
-async function requireUpgraded(clusters: Clusters, deadline: Deadline): Promise<void> {
+async function requireUpgraded(
+  clusters: Clusters,
+  version: number,
+  deadline: Deadline,
+): Promise<void> {
   const check = async (name: string): Promise<void> => {
     using limit = clusters.deadline(GRANT_TIMEOUT_MS, deadline)
     const listing = await clusters.list(name, 'none', limit).catch(() => undefined)
-    const feature = `table grants and statement auditing in cluster ${name}`
-    if (listing) requireClusterVersion(listing, TABLE_GRANTS_VERSION, feature)
+    if (listing) requireClusterVersion(listing, version, `this permission in cluster ${name}`)
   }
   await Promise.all(clusters.members.map(check))
 }
@@ -147,12 +166,17 @@ async function describeChange(
     return { principal: tokens.find(({ id }) => id === value.id)?.principal, takesAway: true }
   }
   const { principal } = value
-  if (kind !== 'grant')
-    return { principal, takesAway: kind !== 'createToken' && kind !== 'grantTable' }
-  const { principals } = await exportAccess(home, [principal], deadline)
-  const before = principals[0]?.grants.find(({ database }) => database === value.database)
-  const isLower = before && ACCESS_ROLES.indexOf(value.role) <= ACCESS_ROLES.indexOf(before.role)
-  return { principal, takesAway: Boolean(isLower) && value.role !== 'admin' }
+  if (kind !== 'grant' && kind !== 'grantTable')
+    return { principal, takesAway: kind !== 'createToken' }
+  const [state] = (await exportAccess(home, [principal], deadline)).principals
+  if (kind === 'grantTable') {
+    const ids = new Set(value.parts.map(({ id }) => id))
+    const writes = state?.tableGrants?.some((it) => it.role === 'write' && ids.has(it.id))
+    return { principal, takesAway: value.role === 'read' && Boolean(writes) }
+  }
+  const before = state && rolesOf(state).find(({ database }) => database === value.database)
+  const isLower = includesRole(before?.role, value.role)
+  return { principal, takesAway: isLower && value.role !== 'admin' }
 }
 
 function exportAccess(

@@ -1,4 +1,5 @@
-import { ACCESS_ROLES, TABLE_ROLES } from '@quorumlite/wire'
+import type { PrincipalInfo } from '@quorumlite/cluster'
+import { ACCESS_ROLES, rolesOf, TABLE_ROLES } from '@quorumlite/wire'
 import * as v from 'valibot'
 import { anyStatus } from '../any-status.ts'
 import { described, Done, endpoint, Time, toDate, toTime } from './define-endpoint.ts'
@@ -9,7 +10,7 @@ const TableRole = v.picklist(TABLE_ROLES)
 const TABLE_SCOPE = {
   database: v.string(),
   table: described(v.string(), 'The name of a table or view.'),
-  columns: described(v.optional(v.array(v.string())), 'By default, all current columns.'),
+  columns: described(v.optional(v.array(v.string())), 'By default, the whole table.'),
 }
 
 const Principal = v.object({
@@ -26,7 +27,7 @@ export const Me = v.object({
   ...Principal.entries,
   tableRoles: described(
     v.array(v.object({ database: v.string(), role: TableRole })),
-    'The roles that the principal has on some tables of a database.',
+    'The roles that the principal has on the rows of a database, or of some of its tables. A role that revocations limit is listed only here.',
   ),
   hasArchive: described(v.boolean(), 'Whether this gateway can read the archive.'),
   fleet: described(
@@ -35,25 +36,41 @@ export const Me = v.object({
   ),
 })
 
-export const PrincipalList = v.object({
-  principals: v.array(
-    v.object({
-      ...Principal.entries,
-      tableGrants: v.optional(
-        v.array(
-          v.object({
-            database: v.string(),
-            table: v.string(),
-            role: TableRole,
-            columns: v.array(v.string()),
-            wholeTable: described(v.boolean(), 'Whether it was granted without a column list.'),
-          }),
+const EffectiveAccess = v.object({
+  ...Principal.entries,
+  tableGrants: v.optional(
+    v.array(
+      v.object({
+        database: v.string(),
+        table: v.string(),
+        role: TableRole,
+        columns: described(v.array(v.string()), 'The columns that the role covers now.'),
+        wholeTable: described(
+          v.boolean(),
+          'Whether it was granted without a column list, and no column is revoked.',
         ),
-      ),
-      audit: described(v.optional(v.boolean()), 'Whether each statement is audited.'),
-    }),
+        futureColumns: described(v.optional(v.boolean()), 'Whether it covers added columns.'),
+      }),
+    ),
   ),
+  revocations: v.optional(
+    v.array(
+      v.object({
+        database: v.string(),
+        table: v.string(),
+        role: described(TableRole, 'The lowest role that is revoked.'),
+        columns: described(v.optional(v.array(v.string())), 'Omitted for the whole table.'),
+        inherited: described(
+          v.optional(v.boolean()),
+          'Whether the object is left out because it may have revoked data.',
+        ),
+      }),
+    ),
+  ),
+  audit: described(v.optional(v.boolean()), 'Whether each statement is audited.'),
 })
+
+export const PrincipalList = v.object({ principals: v.array(EffectiveAccess) })
 
 export const TokenList = v.object({
   tokens: v.array(
@@ -66,6 +83,22 @@ export const TokenList = v.object({
     }),
   ),
 })
+
+function toEffectiveAccess({
+  name,
+  grants,
+  tableGrants,
+  revocations,
+  audit,
+}: PrincipalInfo): v.InferOutput<typeof EffectiveAccess> {
+  return {
+    name,
+    grants: [...grants],
+    tableGrants: tableGrants?.map((it) => ({ ...it, columns: [...it.columns] })),
+    revocations: revocations?.map((it) => ({ ...it, columns: it.columns && [...it.columns] })),
+    audit,
+  }
+}
 
 const needs = 'the `admin` role on all databases'
 
@@ -85,13 +118,20 @@ export const ACCESS_ENDPOINTS = [
       const clusters = (fleet?.config.clusters ?? [])
         .filter(({ state, timeline }) => state !== 'drained' && timeline !== '')
         .map(({ name }) => name)
-      const { name, grants, tableGrants = [] } = caller!
-      const tableRoles = new Map(
-        tableGrants.map(({ database, role }) => [`${database} ${role}`, { database, role }]),
+      const { name, tableGrants = [], limitedGrants = [], revocations = [] } = caller!
+      const onRows = limitedGrants.map(
+        ({ database, role }) => ({ database, role: role === 'read' ? role : 'write' }) as const,
       )
+      const tableRoles = new Map(
+        [...onRows, ...tableGrants].map(({ database, role }) => [
+          `${database} ${role}`,
+          { database, role },
+        ]),
+      )
+      const limited = new Set(revocations.map(({ database }) => database))
       return {
         name,
-        grants: [...grants],
+        grants: rolesOf(caller!).filter(({ database }) => !limited.has(database)),
         tableRoles: [...tableRoles.values()],
         hasArchive,
         fleet: fleet ? { cluster: fleet.cluster, clusters } : null,
@@ -109,14 +149,20 @@ export const ACCESS_ENDPOINTS = [
     },
     async ({ cluster, signal }) => {
       const all = await cluster.access.principals({ signal })
-      const principals = all.map(({ name, grants, tableGrants, audit }) => ({
-        name,
-        grants: [...grants],
-        tableGrants: tableGrants?.map((it) => ({ ...it, columns: [...it.columns] })),
-        audit,
-      }))
-      return { principals }
+      return { principals: all.map(toEffectiveAccess) }
     },
+  ),
+  endpoint(
+    {
+      method: 'GET',
+      path: '/principals/:principal',
+      operationId: 'getPrincipal',
+      summary: "Get a principal's effective access",
+      needs,
+      result: EffectiveAccess,
+    },
+    async ({ cluster, param, signal }) =>
+      toEffectiveAccess(await cluster.access.principal(param('principal'), { signal })),
   ),
   endpoint(
     {
@@ -168,7 +214,7 @@ export const ACCESS_ENDPOINTS = [
       path: '/principals/:principal/grant-table',
       operationId: 'grantTable',
       summary:
-        'Add a role on a table, a view or their columns, creating the principal if necessary',
+        'Set the role on a table, a view or their columns, creating the principal if necessary',
       needs,
       body: v.strictObject({ role: TableRole, ...TABLE_SCOPE }),
       result: Done,
@@ -181,9 +227,25 @@ export const ACCESS_ENDPOINTS = [
   endpoint(
     {
       method: 'POST',
+      path: '/principals/:principal/grant-all-tables',
+      operationId: 'grantAllTables',
+      summary: 'Grant a role on each table that exists now, except for what was revoked',
+      needs,
+      body: v.strictObject({ role: TableRole, database: v.string() }),
+      result: Done,
+    },
+    async ({ cluster, param, body: { role, database }, timeLimit }) => {
+      const options = { ...timeLimit, allTables: true }
+      await cluster.access.grant(param('principal'), role, database, options)
+      return {}
+    },
+  ),
+  endpoint(
+    {
+      method: 'POST',
       path: '/principals/:principal/revoke-table',
       operationId: 'revokeTable',
-      summary: 'Revoke the roles granted on a table, a view or their columns',
+      summary: 'Revoke a table, a view or their columns, until a grant names them again',
       needs,
       body: v.strictObject(TABLE_SCOPE),
       result: Done,

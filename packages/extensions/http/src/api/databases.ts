@@ -1,5 +1,5 @@
 import type { Client, OperationOptions } from '@quorumlite/client'
-import { resolveTableGrants } from '@quorumlite/cluster'
+import { describePrincipals } from '@quorumlite/cluster'
 import { PAGE_BYTES, QuorumliteError, TABLE_ROLES } from '@quorumlite/wire'
 import * as v from 'valibot'
 import { anyStatus } from '../any-status.ts'
@@ -47,9 +47,14 @@ export const DATABASE_ENDPOINTS = [
     },
     async ({ client, param, signal }) => {
       const { caller } = await anyStatus(client, signal)
-      const held = caller!.tableGrants?.filter((it) => it.database === param('database')) ?? []
-      const principal = { ...caller!, tableGrants: held }
-      const grants = (await resolveTableGrants(client, [principal], { signal }))(principal)
+      const isHere = ({ database }: { database: string }): boolean => database === param('database')
+      const principal = {
+        ...caller!,
+        tableGrants: caller!.tableGrants?.filter(isHere),
+        revocations: caller!.revocations?.filter(isHere),
+      }
+      const [access] = await describePrincipals(client, [principal], { signal })
+      const grants = access!.tableGrants ?? []
       const tableGrants = grants.map(({ table, role, columns, wholeTable }) => ({
         table,
         role,

@@ -8,7 +8,13 @@ import {
   systemClock,
   type Timer,
 } from '@quorumlite/runtime'
-import { ACCESS_ROLES, type AccessRole, ALL_DATABASES, QuorumliteError } from '@quorumlite/wire'
+import {
+  ACCESS_ROLES,
+  type AccessRole,
+  ALL_DATABASES,
+  QuorumliteError,
+  rolesOf,
+} from '@quorumlite/wire'
 import { anyStatus } from '../any-status.ts'
 import type { ClientAddress } from '../exchange/client-address.ts'
 import type { Exchange } from '../exchange/exchange.ts'
@@ -213,7 +219,13 @@ export class TokenClient {
     const caller = status.caller!
     this.principal = caller.name
     this.#isAudited = caller.audit === true
-    this.#grants = new Map(caller.grants.map(({ database, role }) => [database, role]))
+    // The nodes decide which writes a principal may make.
+    this.#grants = new Map(
+      rolesOf(caller).map(({ database, role }) => [
+        database,
+        role === 'write-data' ? 'write' : role,
+      ]),
+    )
     for (const grant of caller.tableGrants ?? [])
       if (!this.#has(grant)) this.#grants.set(grant.database, grant.role)
     this.#budget.assign(this.#results, caller.name, RESULTS)

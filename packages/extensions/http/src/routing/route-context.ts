@@ -3,7 +3,7 @@
 import type { HttpBindings } from '@hono/node-server'
 import type { Client } from '@quorumlite/client'
 import type { Budget } from '@quorumlite/runtime'
-import { type AccessRole, checkDatabaseName } from '@quorumlite/wire'
+import { checkDatabaseName } from '@quorumlite/wire'
 import type { Context, MiddlewareHandler } from 'hono'
 import type { BodyReader } from './body-reader.ts'
 import { refuseRepeatInCluster } from './refuse-repeats.ts'
@@ -76,7 +76,7 @@ export function databaseOf(c: RequestContext, { database }: GatewayContext): str
 export async function authorizedDatabase(
   c: RequestContext,
   context: GatewayContext,
-  role: Exclude<AccessRole, 'admin'>,
+  role: 'read' | 'write',
 ): Promise<string> {
   const database = databaseOf(c, context)
   await c.var.caller.authorize(c.env.exchange, { role, database })

@@ -1,4 +1,5 @@
 import {
+  acceptsRevocations,
   ACCESS_RECORDS_MAX,
   ALL_DATABASES,
   QuorumliteError,
@@ -6,9 +7,13 @@ import {
   type AccessChanges,
   type AccessList,
   type AccessRole,
+  type Grant,
   type PrincipalState,
   type PutPrincipals,
   type ReplicatedState,
+  type Revocation,
+  REVOCATIONS_VERSION,
+  rolesOf,
   type TableAccess,
   type TableGrant,
   TABLE_GRANTS_MAX,
@@ -16,7 +21,11 @@ import {
   JOIN_PRINCIPAL,
   quoteName,
 } from '@quorumlite/wire'
-import { includesGrants, withGrants, withoutColumns } from './table-grant-list.ts'
+import { includesGrants, withItems, withoutBits } from './table-grant-list.ts'
+import { afterGrant, afterRevocation, type TableRules } from './table-rules.ts'
+
+/** The limit of table grants before `REVOCATIONS_VERSION`. */
+const FIRST_TABLE_GRANTS_MAX = 1_000
 
 /**
  * A named user with its grants. The object is immutable: a change of the grants replaces it, so
@@ -30,13 +39,25 @@ export interface Principal {
   readonly grants: ReadonlyMap<string, AccessRole>
   /** The principal's roles on single tables, by the name of their database. No list is empty. */
   readonly tableGrants: ReadonlyMap<string, readonly TableGrant[]>
+  /**
+   * The tables and columns that its other grants leave out, by the name of their database. No list is
+   * empty, and every role of the principal on such a database accepts revocations.
+   */
+  readonly revocations: ReadonlyMap<string, readonly Revocation[]>
   /** Whether each of its statements produces an audit event. */
   readonly audit: boolean
 }
 
 /** Returns a principal without any grant. */
 export function newPrincipal(id: number, name: string): Principal {
-  return { id, name, grants: new Map(), tableGrants: new Map(), audit: false }
+  return {
+    id,
+    name,
+    grants: new Map(),
+    tableGrants: new Map(),
+    revocations: new Map(),
+    audit: false,
+  }
 }
 
 type AccessState = Pick<ReplicatedState, 'principals' | 'tokens'>
@@ -76,9 +97,11 @@ export class AccessTable {
     return this.#tokens.values()
   }
 
-  /** The names of the principals that have a grant for this very database. */
+  /** The names of the principals that have a grant or a revocation for this very database. */
   granteesOf(database: string): string[] {
-    return [...this.principals()].flatMap((it) => (hasGrant(it, database) ? it.name : []))
+    return [...this.principals()].flatMap((it) =>
+      hasGrant(it, database) || it.revocations.has(database) ? it.name : [],
+    )
   }
 
   /** Replaces principals and their tokens by those that another cluster has exported. */
@@ -104,15 +127,17 @@ export class AccessTable {
     { kind, value }: AccessChange,
     index: number,
     hasDatabase: (name: string) => boolean,
+    clusterVersion: number,
   ): QuorumliteError | undefined {
     this.#revision = {}
+    const storesRevocations = clusterVersion >= REVOCATIONS_VERSION
     if (kind === 'grant' || kind === 'grantTable') {
       const { principal: name, database } = value
       if (database !== ALL_DATABASES && !hasDatabase(database))
         return new QuorumliteError('DATABASE_NOT_FOUND', `database '${database}' does not exist`)
       const old = this.#principals.get(name) ?? newPrincipal(index, name)
-      if (kind === 'grantTable') return this.#grantTable(old, value)
-      return this.#putIfRoom({ ...old, grants: new Map(old.grants).set(database, value.role) })
+      if (kind === 'grantTable') return this.#grantTable(old, value, storesRevocations)
+      return this.#grantRole(old, value)
     }
     if (kind === 'createToken' && isJoinToken(value)) return this.#addToken(value)
     if (kind === 'claimToken') {
@@ -135,6 +160,10 @@ export class AccessTable {
       case 'createToken':
         return this.#addToken(value)
       case 'revokeGrant':
+        if (storesRevocations && value.database !== ALL_DATABASES) {
+          const role = principal.grants.get(ALL_DATABASES)
+          if (role) return wouldRemain(principal, { database: ALL_DATABASES, role })
+        }
         if (this.#deleteGrant(principal, value.database)) return undefined
         return new QuorumliteError(
           'NOT_FOUND',
@@ -144,7 +173,9 @@ export class AccessTable {
           },
         )
       case 'revokeTable':
-        return this.#revokeTable(principal, value)
+        return storesRevocations
+          ? this.#revokeTable(principal, value)
+          : this.#deleteTableGrants(principal, value)
       case 'setAudit':
         this.#put({ ...principal, audit: value.audit })
         return undefined
@@ -157,12 +188,15 @@ export class AccessTable {
   }
 
   /**
-   * Deletes the grants for a dropped database, because the next database with this name may belong
-   * to another tenant.
+   * Deletes the grants and revocations for a dropped database, because the next database with this
+   * name may belong to another tenant.
    */
   onDropped(database: string): void {
     this.#revision = {}
-    for (const principal of this.#principals.values()) this.#deleteGrant(principal, database)
+    for (const principal of this.#principals.values()) {
+      if (principal.revocations.has(database)) this.#put(withRules(principal, database, NO_RULES))
+      this.#deleteGrant(this.#principals.get(principal.name)!, database)
+    }
   }
 
   /**
@@ -174,7 +208,11 @@ export class AccessTable {
   }
 
   /** Returns the principals and tokens as clients see them, without the verifiers of the tokens. */
-  list(): AccessList {
+  list(only?: string): AccessList {
+    if (only !== undefined) {
+      const principal = this.#principals.get(only)
+      return { principals: principal ? [encodePrincipal(principal)] : [], tokens: [] }
+    }
     const { principals, tokens } = this.encode()
     return {
       principals,
@@ -199,38 +237,86 @@ export class AccessTable {
     return table
   }
 
+  #grantRole(
+    old: Principal,
+    { database, role, obsolete = [] }: AccessChanges['grant'],
+  ): QuorumliteError | undefined {
+    let principal: Principal = { ...old, grants: new Map(old.grants).set(database, role) }
+    if (acceptsRevocations({ database, role })) return this.#putIfRoom(principal)
+    const dropped = Map.groupBy(obsolete, (it) => it.database)
+    for (const [name, revocations] of old.revocations) {
+      if (database !== ALL_DATABASES && database !== name) continue
+      if (withoutBits(revocations, dropped.get(name) ?? []).length > 0) {
+        const message = `the role '${role}' for '${database}' would give principal '${old.name}' what was revoked in '${name}'`
+        return new QuorumliteError('INVALID_ARGUMENT', message, {
+          hint: "Grant 'read' or 'write-data' on that database, which keep revocations. Otherwise, grant the revoked tables and columns by name first, or remove the principal.",
+        })
+      }
+      principal = withRules(principal, name, { ...rulesOf(principal, name), revocations: [] })
+    }
+    return this.#putIfRoom(principal)
+  }
+
   #grantTable(
     principal: Principal,
-    { database, role, parts, obsolete, nonce }: AccessChanges['grantTable'],
+    change: AccessChanges['grantTable'],
+    storesRevocations: boolean,
   ): QuorumliteError | undefined {
-    for (const scope of [database, ALL_DATABASES]) {
-      const held = principal.grants.get(scope)
-      if (held === undefined || (held === 'read' && role === 'write')) continue
-      const message = `a table grant would not restrict principal '${principal.name}', which has the role '${held}' for all of '${scope}'`
-      return new QuorumliteError('INVALID_ARGUMENT', message, {
-        hint: `Revoke that role first, with \`quorumlite principals revoke ${principal.name} '${scope}'\`.`,
-      })
+    const { database, role, parts, obsolete, nonce } = change
+    // Older clients send no scope, and their grants list the columns.
+    const hasScope = storesRevocations && change.scope !== undefined
+    for (const held of rolesOn(principal, database)) {
+      if (hasScope && acceptsRevocations(held)) continue
+      if (held.role !== 'read' || role === 'read') return wouldNotRestrict(principal, held)
     }
     const dead = new Set(obsolete)
-    const kept = principal.tableGrants.get(database)?.filter(({ id }) => !dead.has(id)) ?? []
-    const grants = withGrants(
-      kept,
-      parts.map(({ id, mask }) => ({ database, role, id, mask, nonce })),
-    )
-    if (grants.length <= TABLE_GRANTS_MAX)
-      return this.#putIfRoom(withTableGrants(principal, database, grants))
-    const message = `a principal can have at most ${TABLE_GRANTS_MAX} table grants for one database`
+    const { grants, revocations } = rulesOf(principal, database)
+    const kept = { grants: grants.filter(({ id }) => !dead.has(id)), revocations }
+    if (!hasScope) {
+      const added = parts.map(({ id, mask }) => ({ database, role, id, mask, nonce }))
+      const countMax = storesRevocations ? TABLE_GRANTS_MAX : FIRST_TABLE_GRANTS_MAX
+      const rules = { revocations, grants: withItems(kept.grants, added) }
+      return this.#putRules(principal, database, rules, countMax)
+    }
+    const held = principal.grants.get(database)
+    const rules = afterGrant(kept, change, held)
+    if (rules === 'database') return wouldNotRestrict(principal, { database, role: held! })
+    if (rules !== 'table') return this.#putRules(principal, database, rules)
+    const message = `a column grant would not restrict principal '${principal.name}', which has a grant for all of table ${quoteName(change.table)}`
+    return new QuorumliteError('INVALID_ARGUMENT', message, {
+      hint: 'Revoke the other columns instead, or revoke the table first.',
+    })
+  }
+
+  #revokeTable(principal: Principal, change: TableAccess): QuorumliteError | undefined {
+    const { database } = change
+    const broader = rolesOn(principal, database).find((it) => !acceptsRevocations(it))
+    if (broader) return wouldRemain(principal, broader)
+    const rules = afterRevocation(rulesOf(principal, database), change)
+    return this.#putRules(principal, database, rules)
+  }
+
+  #putRules(
+    principal: Principal,
+    database: string,
+    rules: TableRules,
+    countMax: number = TABLE_GRANTS_MAX,
+  ): QuorumliteError | undefined {
+    if (rules.grants.length + rules.revocations.length <= countMax)
+      return this.#putIfRoom(withRules(principal, database, rules))
+    const message = `a principal can have at most ${countMax} table grants and revocations for one database`
     return new QuorumliteError('INVALID_ARGUMENT', message)
   }
 
-  #revokeTable(
+  /** Applies a revocation from before `REVOCATIONS_VERSION`. */
+  #deleteTableGrants(
     principal: Principal,
     { database, table, parts }: TableAccess,
   ): QuorumliteError | undefined {
     const before = principal.tableGrants.get(database) ?? []
-    const after = withoutColumns(before, parts)
-    if (!includesGrants(after, before))
-      return this.#putIfRoom(withTableGrants(principal, database, after))
+    const grants = withoutBits(before, parts)
+    if (!includesGrants(grants, before))
+      return this.#putIfRoom(withRules(principal, database, { grants, revocations: [] }))
     const message = `principal '${principal.name}' has no such grant for table ${quoteName(table)}`
     return new QuorumliteError('NOT_FOUND', message, {
       hint: 'List the grants with `quorumlite principals`. A role on a whole database can only be revoked as a whole.',
@@ -250,7 +336,8 @@ export class AccessTable {
     if (!hasGrant(principal, database)) return false
     const grants = new Map(principal.grants)
     grants.delete(database)
-    this.#put(withTableGrants({ ...principal, grants }, database, []))
+    const rules = { ...rulesOf(principal, database), grants: [] }
+    this.#put(withRules({ ...principal, grants }, database, rules))
     return true
   }
 
@@ -293,25 +380,28 @@ export function encodePrincipal({
   name,
   grants,
   tableGrants,
+  revocations,
   audit,
 }: Principal): PrincipalState {
+  const roles = [...grants].map(([database, role]) => ({ database, role }))
+  const isLimited = (it: Grant): boolean => it.role === 'write-data' || revocations.has(it.database)
   return {
     id,
     name,
-    grants: [...grants].map(([database, role]) => ({ database, role })),
+    grants: roles.filter((it) => !isLimited(it)),
+    ...(roles.some(isLimited) && { limitedGrants: roles.filter(isLimited) }),
+    ...(revocations.size > 0 && { revocations: [...revocations.values()].flat() }),
     ...(tableGrants.size > 0 && { tableGrants: [...tableGrants.values()].flat() }),
     ...(audit && { audit }),
   }
 }
 
-function decodePrincipal({ id, name, audit = false, ...state }: PrincipalState): Principal {
-  const grants = new Map(state.grants.map((it) => [it.database, it.role]))
-  const tableGrants = new Map<string, TableGrant[]>()
-  for (const grant of state.tableGrants ?? []) {
-    if (!tableGrants.has(grant.database)) tableGrants.set(grant.database, [])
-    tableGrants.get(grant.database)!.push(grant)
-  }
-  return { id, name, grants, tableGrants, audit }
+function decodePrincipal(state: PrincipalState): Principal {
+  const { id, name, audit = false } = state
+  const grants = new Map(rolesOf(state).map((it) => [it.database, it.role]))
+  const tableGrants = Map.groupBy(state.tableGrants ?? [], (it) => it.database)
+  const revocations = Map.groupBy(state.revocations ?? [], (it) => it.database)
+  return { id, name, grants, tableGrants, revocations, audit }
 }
 
 function hasGrant({ grants, tableGrants }: Principal, database: string): boolean {
@@ -321,17 +411,46 @@ function hasGrant({ grants, tableGrants }: Principal, database: string): boolean
 function countGrants(principal: Principal | undefined): number {
   let count = principal?.grants.size ?? 0
   for (const grants of principal?.tableGrants.values() ?? []) count += grants.length
+  for (const revocations of principal?.revocations.values() ?? []) count += revocations.length
   return count
 }
 
-function withTableGrants(
-  principal: Principal,
-  database: string,
-  grants: readonly TableGrant[],
-): Principal {
-  const tableGrants = new Map(principal.tableGrants).set(database, grants)
-  if (grants.length === 0) tableGrants.delete(database)
-  return { ...principal, tableGrants }
+const NO_RULES: TableRules = { grants: [], revocations: [] }
+
+function rulesOf({ tableGrants, revocations }: Principal, database: string): TableRules {
+  return { grants: tableGrants.get(database) ?? [], revocations: revocations.get(database) ?? [] }
+}
+
+function withRules(principal: Principal, database: string, rules: TableRules): Principal {
+  const tableGrants = new Map(principal.tableGrants).set(database, rules.grants)
+  const revocations = new Map(principal.revocations).set(database, rules.revocations)
+  if (rules.grants.length === 0) tableGrants.delete(database)
+  if (rules.revocations.length === 0) revocations.delete(database)
+  return { ...principal, tableGrants, revocations }
+}
+
+/** Returns the principal's role on the database, and its role on all databases. */
+function rolesOn({ grants }: Principal, name: string): Grant[] {
+  return [name, ALL_DATABASES].flatMap((database) => {
+    const role = grants.get(database)
+    return role ? { database, role } : []
+  })
+}
+
+function wouldNotRestrict({ name }: Principal, { database, role }: Grant): QuorumliteError {
+  const message = `a table grant would not restrict principal '${name}', which has the role '${role}' for all of '${database}'`
+  return new QuorumliteError('INVALID_ARGUMENT', message, {
+    hint: `Revoke that role first, with \`quorumlite principals revoke ${name} '${database}'\`.`,
+  })
+}
+
+function wouldRemain({ name }: Principal, { database, role }: Grant): QuorumliteError {
+  const message = `nothing was revoked, because principal '${name}' would keep the access through its role '${role}' for '${database}'`
+  const hint =
+    database === ALL_DATABASES
+      ? `Grant the databases that it needs, and then run \`quorumlite principals revoke ${name} '*'\`.`
+      : `That role can change the schema, and so copy any column. Lower it first, with \`quorumlite principals grant ${name} write-data ${database}\`.`
+  return new QuorumliteError('INVALID_ARGUMENT', message, { hint })
 }
 
 export const EXPIRED_RETENTION_MS: number = 24 * 3_600_000

@@ -440,7 +440,7 @@ export class StateMachine {
     if (this.rules.needsFleetClient(this) && !isLocalAccessChange(this.access, change))
       return this.#completeUnchanged(entry, request, failure(fleetRequired('change permissions')))
     const hasDatabase = (name: string): boolean => this.databases.find(name) !== undefined
-    const error = this.access.apply(change, entry.index, hasDatabase)
+    const error = this.access.apply(change, entry.index, hasDatabase, this.clusterVersion)
     this.#complete(entry, request, error ? failure(error) : EMPTY_RESULT)
     return NONE
   }

@@ -1,32 +1,73 @@
-// Operations on the table grants that one principal has for one database. A list has at most one
-// grant for each id and role.
+// Operations on the table grants, or the revocations, that one principal has for one database. A list
+// has at most one item for each id, role and scope.
 
-import { bitsOf, type TableAccess, type TableGrant } from '@quorumlite/wire'
+import {
+  bitsOf,
+  coversFutureColumns,
+  type Revocation,
+  type TableAccess,
+  type TableGrant,
+} from '@quorumlite/wire'
 
-type Grants = readonly TableGrant[]
+type Item = Pick<TableGrant, 'id' | 'role' | 'mask' | 'scope'>
 
-export function withGrants(grants: Grants, added: Grants): Grants {
-  const merged = new Map<string, TableGrant>()
-  for (const grant of [...grants, ...added]) {
-    const old = merged.get(grant.id + grant.role)
-    const mask = (bitsOf(grant) | (old ? bitsOf(old) : 0n)).toString(16)
-    if (mask !== old?.mask) merged.set(grant.id + grant.role, { ...grant, mask })
+export function withItems<T extends Item>(items: readonly T[], added: readonly T[]): T[] {
+  const merged = new Map<string, T>()
+  for (const item of [...items, ...added]) {
+    const key = item.id + item.role + (item.scope ?? '')
+    const old = merged.get(key)
+    const mask = (bitsOf(item) | (old ? bitsOf(old) : 0n)).toString(16)
+    if (mask !== old?.mask) merged.set(key, { ...item, mask })
   }
   return [...merged.values()]
 }
 
-/** Takes both roles away for these columns. */
-export function withoutColumns(grants: Grants, removed: TableAccess['parts']): Grants {
+/** Clears these bits in the items that `applies` selects. */
+export function withoutBits<T extends Item>(
+  items: readonly T[],
+  removed: TableAccess['parts'],
+  applies: (item: T) => boolean = () => true,
+): T[] {
   const bitsById = new Map(removed.map((part) => [part.id, bitsOf(part)]))
-  return grants.flatMap((grant) => {
-    const bits = bitsOf(grant) & ~(bitsById.get(grant.id) ?? 0n)
-    return bits === 0n ? [] : { ...grant, mask: bits.toString(16) }
+  return items.flatMap((item) => {
+    if (!applies(item)) return item
+    const bits = bitsOf(item) & ~(bitsById.get(item.id) ?? 0n)
+    return bits === 0n ? [] : { ...item, mask: bits.toString(16) }
   })
 }
 
-/** Whether `grants` has each of `others`, with the same role. */
-export function includesGrants(grants: Grants, others: Grants): boolean {
-  if (grants === others) return true
-  const bitsByKey = new Map(grants.map((grant) => [grant.id + grant.role, bitsOf(grant)]))
-  return others.every((it) => (bitsOf(it) & ~(bitsByKey.get(it.id + it.role) ?? 0n)) === 0n)
+/** Whether `grants` allows all that `others` does. */
+export function includesGrants(
+  grants: readonly TableGrant[],
+  others: readonly TableGrant[],
+): boolean {
+  return includesItems(grants, others, 'write')
+}
+
+/** Whether `revocations` denies all that `others` does. */
+export function includesRevocations(
+  revocations: readonly Revocation[],
+  others: readonly Revocation[],
+): boolean {
+  return includesItems(revocations, others, 'read')
+}
+
+/** An item with the role `stronger` also counts for the other role. */
+function includesItems(
+  items: readonly Item[],
+  others: readonly Item[],
+  stronger: Item['role'],
+): boolean {
+  if (items === others) return true
+  const keyOf = (item: Item, role: Item['role']): string =>
+    `${item.id} ${role} ${coversFutureColumns(item)}`
+  const bitsByKey = new Map<string, bigint>()
+  const bitsAt = (key: string): bigint => bitsByKey.get(key) ?? 0n
+  for (const item of items) {
+    const key = keyOf(item, item.role)
+    bitsByKey.set(key, bitsAt(key) | bitsOf(item))
+  }
+  return others.every(
+    (it) => (bitsOf(it) & ~(bitsAt(keyOf(it, it.role)) | bitsAt(keyOf(it, stronger)))) === 0n,
+  )
 }

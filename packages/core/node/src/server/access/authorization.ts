@@ -137,7 +137,7 @@ export function authorizeWrite(principal: Principal, { kind, value }: WriteOpera
     case 'execute':
       return needsAccess(principal, 'write', value.database)
     case 'storeCursor':
-      return needsRole(principal, 'write', value.database)
+      return needsRole(principal, 'write-data', value.database)
     // The database is named in the upload. When that is decoded, it is authorized as an `execute`.
     case 'executeUploaded':
       return needsWriteRole(principal)

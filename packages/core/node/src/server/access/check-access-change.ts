@@ -6,7 +6,9 @@ import {
   QuorumliteError,
   type AccessChange,
   looksLikeKey,
+  newAccessFeature,
   requireClusterVersion,
+  REVOCATIONS_VERSION,
   TABLE_GRANTS_VERSION,
 } from '@quorumlite/wire'
 import { isExpired, isJoinToken } from '../../replica/state-machine/access-table.ts'
@@ -31,6 +33,8 @@ export function checkedAccessChange(
     requireClusterVersion(cluster, TABLE_GRANTS_VERSION, 'table grants')
     checkDatabaseName(value.database)
   }
+  const feature = newAccessFeature(change)
+  if (feature) requireClusterVersion(cluster, REVOCATIONS_VERSION, `'${feature}' grants`)
   if (kind === 'setAudit')
     requireClusterVersion(cluster, TABLE_GRANTS_VERSION, 'statement auditing')
   if (kind === 'revokeToken') {

@@ -1,9 +1,9 @@
 import { isIP } from 'node:net'
 import {
-  ACCESS_ROLES,
   ALL_DATABASES,
   type AccessRole,
   DIRECTORY_DATABASE,
+  includesRole,
   JOIN_PRINCIPAL,
 } from '@quorumlite/wire'
 import { newPrincipal, type Principal } from '../../replica/state-machine/access-table.ts'
@@ -60,13 +60,18 @@ export const SECRET_HOLDER: Principal = {
 export const JOINING_NODE: Principal = newPrincipal(-1, JOIN_PRINCIPAL)
 
 /**
- * Whether the principal has at least this role for a database, or with `ALL_DATABASES` for all of
- * them.
+ * Whether the principal has at least this role for all of a database, or with `ALL_DATABASES` for all
+ * of them.
  */
-export function hasRole({ grants }: Principal, role: AccessRole, database: string): boolean {
+export function hasRole(principal: Principal, role: AccessRole, database: string): boolean {
+  return holdsRole(principal, role, database) && !principal.revocations.has(database)
+}
+
+/** As `hasRole`, but revocations may limit the role. */
+export function holdsRole({ grants }: Principal, role: AccessRole, database: string): boolean {
   // A wrong row in the directory of a fleet could give one name to two databases.
-  if (database === DIRECTORY_DATABASE) return includes(grants.get(ALL_DATABASES), 'admin')
-  return includes(grants.get(ALL_DATABASES), role) || includes(grants.get(database), role)
+  if (database === DIRECTORY_DATABASE) return includesRole(grants.get(ALL_DATABASES), 'admin')
+  return includesRole(grants.get(ALL_DATABASES), role) || includesRole(grants.get(database), role)
 }
 
 /**
@@ -74,11 +79,7 @@ export function hasRole({ grants }: Principal, role: AccessRole, database: strin
  * SQL gets a restriction may rely on it: see restrict-statements.ts.
  */
 export function hasAccess(principal: Principal, role: AccessRole, database: string): boolean {
-  if (hasRole(principal, role, database)) return true
+  if (holdsRole(principal, role === 'write' ? 'write-data' : role, database)) return true
   const grants = database === DIRECTORY_DATABASE ? undefined : principal.tableGrants.get(database)
-  return grants?.some((grant) => includes(grant.role, role)) ?? false
-}
-
-function includes(granted: AccessRole | undefined, role: AccessRole): boolean {
-  return granted !== undefined && ACCESS_ROLES.indexOf(granted) >= ACCESS_ROLES.indexOf(role)
+  return grants?.some((grant) => includesRole(grant.role, role)) ?? false
 }

@@ -6,8 +6,11 @@ import {
   type AccessTable,
   type Principal,
 } from '../../replica/state-machine/access-table.ts'
-import { includesGrants } from '../../replica/state-machine/table-grant-list.ts'
-import { hasRole, type Login } from './login-identity.ts'
+import {
+  includesGrants,
+  includesRevocations,
+} from '../../replica/state-machine/table-grant-list.ts'
+import { holdsRole, type Login } from './login-identity.ts'
 import type { TokenUses } from './token-uses.ts'
 
 /**
@@ -106,7 +109,10 @@ class TokenLogin implements Login {
     if (current === this.principal) return
     const keepsPermissions =
       current?.id === this.principal.id &&
-      [...this.principal.grants].every(([database, role]) => hasRole(current, role, database)) &&
+      [...this.principal.grants].every(([database, role]) => holdsRole(current, role, database)) &&
+      [...current.revocations].every(([database, revocations]) =>
+        includesRevocations(this.principal.revocations.get(database) ?? [], revocations),
+      ) &&
       [...this.principal.tableGrants].every(([database, grants]) =>
         includesGrants(current.tableGrants.get(database) ?? [], grants),
       )

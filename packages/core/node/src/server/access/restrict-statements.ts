@@ -1,5 +1,5 @@
-// Puts a restriction in front of the SQL of a principal that has only table grants. SQLite then
-// checks the statement wherever it is compiled: see wasm/src/sql/grants.h.
+// Puts a restriction in front of the SQL of a principal that may not do everything in a database.
+// SQLite then checks the statement wherever it is compiled: see wasm/src/sql/grants.h.
 
 import {
   type Attachment,
@@ -17,7 +17,7 @@ import {
   type Statement,
 } from '@quorumlite/wire'
 import type { Principal } from '../../replica/state-machine/access-table.ts'
-import { hasRole } from './login-identity.ts'
+import { hasRole, holdsRole } from './login-identity.ts'
 
 /** The restrictions of all statements of a request may take this many bytes. */
 const RESTRICTIONS_BYTES_MAX = 32 * 1024 * 1024
@@ -38,9 +38,16 @@ export function restrictionOf(
     [{ alias: 'main', database }, ...(attach ?? [])].map((it) => ({
       schema: it.alias,
       readsAll: hasRole(principal, 'read', it.database),
+      role: roleOnTables(principal, it.database),
       grants: principal.tableGrants.get(it.database) ?? [],
+      revocations: principal.revocations.get(it.database),
     })),
   )
+}
+
+function roleOnTables(principal: Principal, database: string): 'read' | 'write' | undefined {
+  if (holdsRole(principal, 'write-data', database)) return 'write'
+  return holdsRole(principal, 'read', database) ? 'read' : undefined
 }
 
 /** Returns the encoded statement of a query. */

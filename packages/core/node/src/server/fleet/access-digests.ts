@@ -14,14 +14,18 @@ export interface AccessDigests {
 export function digestAccess(access: AccessTable): AccessDigests {
   const sums = new Map<string, bigint>()
   for (const principal of access.principals()) {
-    const { id, name, grants, tableGrants, audit } = principal
+    const { id, name, grants, tableGrants, revocations, audit } = principal
     const describe = (): unknown => [
       id,
       name,
       [...grants].map(String).toSorted(),
       ...[...tableGrants.values()]
         .flat()
-        .map((it) => `${it.database} ${it.id} ${it.role} ${it.mask} ${it.nonce}`)
+        .map((it) => `${it.database} ${it.id} ${it.role} ${it.mask} ${it.nonce}${it.scope ?? ''}`)
+        .toSorted(),
+      ...[...revocations.values()]
+        .flat()
+        .map((it) => `revoked ${it.database} ${it.id} ${it.role} ${it.mask}`)
         .toSorted(),
       ...(audit ? ['audit'] : []),
     ]

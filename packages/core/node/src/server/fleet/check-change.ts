@@ -1,11 +1,14 @@
 import {
   checkDatabaseName,
   checkPrincipalName,
+  coversFutureColumns,
   DIRECTORY_DATABASE,
   encodeFleetChange,
   ENTRY_BYTES_MAX,
   type FleetChange,
   MESSAGE_OVERHEAD_BYTES_MAX,
+  type PrincipalState,
+  REVOCATIONS_VERSION,
   TABLE_GRANTS_VERSION,
 } from '@quorumlite/wire'
 import { checkedAccessChange } from '../access/check-access-change.ts'
@@ -34,10 +37,23 @@ export function checkedFleetChange(
   if (kind === 'putPrincipals') for (const { name } of value.principals) checkPrincipalName(name)
   if (encodeFleetChange(change).length > FLEET_CHANGE_BYTES_MAX)
     throw invalid(`a fleet change must not exceed ${FLEET_CHANGE_BYTES_MAX} bytes`)
-  if (kind !== 'putPrincipals' || cluster.clusterVersion >= TABLE_GRANTS_VERSION) return change
-  // Older members would ignore the other fields. A refusal would also hold back revocations.
-  const principals = value.principals.map(({ id, name, grants }) => ({ id, name, grants }))
+  if (kind !== 'putPrincipals') return change
+  const principals = value.principals.map((it) => storableAt(cluster.clusterVersion, it))
   return { kind, value: { ...value, principals } }
+}
+
+/**
+ * Leaves out the permissions that older members would ignore. A refusal would also hold back
+ * revocations.
+ */
+function storableAt(clusterVersion: number, principal: PrincipalState): PrincipalState {
+  if (clusterVersion >= REVOCATIONS_VERSION) return principal
+  const { id, name, grants, tableGrants = [], audit } = principal
+  if (clusterVersion < TABLE_GRANTS_VERSION) return { id, name, grants }
+  const listed = tableGrants.flatMap(({ scope, ...it }) =>
+    coversFutureColumns({ scope }) ? [] : it,
+  )
+  return { id, name, grants, tableGrants: listed, audit }
 }
 
 /** A change has to fit into a log entry. */

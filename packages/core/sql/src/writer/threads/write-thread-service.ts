@@ -21,7 +21,7 @@ import {
 } from '@quorumlite/wire'
 import { adoptCaptureState, readCaptureState } from '../../capture/capture-state.ts'
 import { failure, toStatementFailure, type CapacityErrors } from '../../execution/errors.ts'
-import { carryCatalog } from '../../execution/grant-catalog.ts'
+import { carryCatalog } from '../../execution/carry-catalog.ts'
 import { skippingTo } from '../../execution/key-ranges.ts'
 import { TransactionFootprint } from '../../execution/transaction-footprint.ts'
 import { RequestTimer } from '../../execution/request-timer.ts'
@@ -266,8 +266,7 @@ export class WriteThreadService implements CapacityErrors {
     requoteStrings(connection)
     repairComputedIndexes(connection)
     adoptLeases(connection, leases)
-    adoptCaptureState(connection, state)
-    adoptCatalog(connection)
+    adoptCatalog(connection, () => adoptCaptureState(connection, state))
   }
 
   #check(setup: LongWriteSetup, file: UploadedFile): void {

@@ -29,7 +29,7 @@ export function applyFleetChange(state: FleetTables, entry: ChangeFleet, index: 
     case 'changeFleetAccess':
       if (!isHome(fleet) || databases.isUnconfirmed)
         return changed("this cluster is not the fleet's home cluster, or is unconfirmed")
-      return access.apply(value, index, () => true) ?? NONE
+      return access.apply(value, index, () => true, state.clusterVersion) ?? NONE
     case 'forgetGrants':
       if (!databases.find(value.database)) access.onDropped(value.database)
       return NONE

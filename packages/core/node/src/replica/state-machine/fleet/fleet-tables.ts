@@ -14,6 +14,7 @@ export interface FleetTables {
   readonly timelineId: Uint8Array
   readonly termStarts: readonly TermStart[]
   readonly timeMs: number
+  readonly clusterVersion: number
   readonly databases: DatabaseCatalog
   readonly access: AccessTable
   fleet: FleetState | undefined
