@@ -74,6 +74,7 @@ export const DIRECTORY_ORDER: Readonly<Record<string, readonly (string | readonl
     'import',
     'execution',
     'execution/table-guard',
+    'execution/lineage',
     'protocol',
   ],
 }

@@ -377,7 +377,7 @@ test("Kysely's Migrator runs each migration once for three processes, and can tu
   run(async (db, { db: database }) => {
     async function up(tx: Kysely<Tables>): Promise<void> {
       await sql`pragma foreign_keys = off`.execute(tx)
-      await sql`create table copy (id integer primary key, name text)`.execute(tx)
+      await sql`create table copy (id integer primary key, name text unique)`.execute(tx)
       await sql`insert into copy select id, name from port`.execute(tx)
       await tx.schema.dropTable('port').execute()
       await tx.schema.alterTable('copy').renameTo('port').execute()

@@ -47,7 +47,7 @@ function connect(module: Sqlite3Module = createSqlite3(cluster.db)) {
 const count = async (table: string) => (await cluster.db.query(`select * from ${table}`)).length
 
 const REBUILD = [
-  'create table next (id integer primary key, name, born)',
+  'create table next (id integer primary key, name unique, born)',
   'insert into next (id, name) select * from author',
   'drop table author',
   'alter table next rename to author',
@@ -420,7 +420,7 @@ test("keeps a row that is written during a rebuild by MikroORM's schema generato
   const kysely = new Kysely({ dialect: new QuorumliteDialect({ database: cluster.db }) })
   const send = (sql: string) => kyselySql.raw(sql).execute(kysely)
   await send('pragma foreign_keys = off;')
-  await send('create table `author__temp_alter` (id integer primary key, name, born);')
+  await send('create table `author__temp_alter` (id integer primary key, name unique, born);')
   await send('insert into `author__temp_alter` select `id`, `name`, null as `born` from `author`;')
   await cluster.db.execute(`insert into author values (2, 'Bo')`)
   await send('drop table `author`;')

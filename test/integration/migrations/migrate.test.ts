@@ -229,7 +229,10 @@ test.each([
   ['insert into missing values (1)', 'at line 1: no such table'],
   ['insert into child values (3)', 'FOREIGN KEY'],
   ['begin; delete from child', 'BEGIN'],
-  ['create table new (n); drop table log; alter table new rename to log', 'trigger'],
+  [
+    'create table new as select * from log; drop table log; alter table new rename to log',
+    'trigger',
+  ],
 ])('a long history stops exactly at %j', (failing, reason) =>
   run(async ({ db }) => {
     const log = 'create table log (n); create trigger kept after insert on log begin select 1; end'

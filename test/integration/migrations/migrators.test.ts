@@ -195,7 +195,7 @@ describe.each(MIGRATORS)('%s', (_, run) => {
     ['in a table with a mismatch', MISMATCH, 'update tied set parent = 8'],
     ['in a table without rowid', KEYED, "delete from pair where a = '7'"],
     ['among many', MANY, 'insert into child values (9999)'],
-    ['that is a mismatch', '', rebuild('parent', 'id')],
+    ['that is a mismatch', '', 'drop table parent; create table parent (id)'],
   ])('fails for a new fault %s', async (_name, before, script) => {
     await expect(run(await databaseWith(FAMILY + before), script)).rejects.toThrow(/foreign key/i)
   })

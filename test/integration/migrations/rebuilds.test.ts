@@ -69,3 +69,149 @@ test('a column without the collation can become numeric', async () => {
   await run('alter table T alter column note to note numeric')
   expect(await on.rows('select note from T')).toEqual([[1.1], [null]])
 })
+
+test('an expression may compute other numbers from decimals', async () => {
+  await run(`create table new_t ${columns('integer')};
+    insert into new_t select id, round(price * 100), note from T; drop table T; alter table new_t rename to T`)
+  expect(await prices()).toEqual([12345612, 1250])
+})
+
+test('the counter is carried over before the next statement inserts a row', async () => {
+  await on.execute(`${REBUILDS['copies the rows back'](DECIMAL)}; insert into T default values`)
+  expect(await on.rows('select max(id) from T')).toEqual([[4]])
+})
+
+describe('a table with a trigger and a unique index', () => {
+  const rebuild = REBUILDS['renames its copy'](DECIMAL)
+  const REFUSED = { code: 'STATEMENT_REFUSED' }
+  const dependents = `create unique index one on T (lower(note)) where id > 0;
+    create trigger noted after insert on T begin select 1; end`
+  beforeEach(() => on.execute(dependents))
+
+  test('can be dropped beside similar tables', async () => {
+    await on.execute(
+      `create table T_new ${columns(DECIMAL)}; insert into T_new (id) values (1), (2)`,
+    )
+    await on.execute('drop table T')
+  })
+
+  test('can be dropped by a migration after its rows were moved', async () => {
+    await run('create table archive as select * from T', 'drop table T')
+  })
+
+  test('can be dropped after its rows went into an older table', async () => {
+    await on.execute('create table staging (note unique); create index i on staging (note)')
+    await on.execute('insert into T (note) select note from staging')
+    await on.execute('drop table staging')
+  })
+
+  test('is compared with its copy when a later transaction gives that its name', async () => {
+    const steps = rebuild.split(';')
+    await on.execute(steps.slice(0, 3).join(';'))
+    await expect(on.execute(steps[3]!)).rejects.toMatchObject({
+      message: 'rebuilding table T would drop trigger noted',
+    })
+    await on.execute(`${steps[3]}; ${dependents}`)
+    expect(await nextId()).toBe(4)
+  })
+
+  test('is known to be copied by a write that arrives with others, or runs in a write thread', async () => {
+    const { db } = on
+    for (const copy of [
+      () =>
+        Promise.all(
+          ['delete from T where 0', 'insert into c select * from T', 'delete from T where 0'].map(
+            (it) => db.execute(it),
+          ),
+        ),
+      () => db.transaction((tx) => tx.execute('insert into c select * from T'), { long: true }),
+      () =>
+        db.transaction((tx) => tx.execute('insert into c select * from T'), { concurrent: true }),
+    ]) {
+      await on.execute(`create table c ${columns(DECIMAL)}`)
+      await on.run<unknown>(copy())
+      await expect(on.execute('drop table T')).rejects.toMatchObject(REFUSED)
+      const drop = db.transaction((tx) => tx.execute('drop table T'), { long: true })
+      await expect(on.run(drop)).rejects.toMatchObject(REFUSED)
+      await on.execute('drop table c')
+    }
+    await on.execute('drop table T')
+  })
+
+  test('keeps the index through a rebuild in single statements, until one names it', async () => {
+    const indexes = async () => (await on.rows("select name from pragma_index_list('T')")).flat()
+    await on.execute('drop trigger noted')
+    for (const last of [dependents.split(';')[0]!, 'drop index if exists ONE']) {
+      for (const sql of rebuild.split(';')) await on.execute(sql)
+      expect(await indexes()).toEqual(['quorumlite_kept_one'])
+      await expect(on.execute("insert into T (note) values ('A'), ('a')")).rejects.toThrow('UNIQUE')
+      await on.execute(last)
+      expect(await indexes()).toEqual(last.startsWith('create') ? ['one'] : [])
+    }
+  })
+
+  test('is not copied by a statement that was rolled back', async () => {
+    await on.execute(`create table c (id, price, note); begin; savepoint a;
+      insert into c select * from T; savepoint b; rollback to A; commit`)
+    await on.execute('drop table T; alter table c rename to T')
+  })
+
+  test('is followed through a view, a renamed column and a table that already existed', async () => {
+    await on.execute(
+      'create table c (id integer primary key, a); insert into c select 9, null from T limit 1',
+    )
+    const sql = `drop trigger noted; create view v as select id, note as n from T; insert into c select * from v;
+      drop view v; alter table c rename a to b; drop table T; alter table c rename to T`
+    await expect(on.execute(sql)).rejects.toMatchObject(REFUSED)
+    await on.execute(`${sql}; create unique index other on T (b)`)
+  })
+
+  test('has an override that holds for one migration, and that its error shows', async () => {
+    const list = [rebuild, dependents, rebuild].map((sql, i) => ({ name: `${i}.sql`, sql }))
+    const options = { baseline: 'none', overrides: { '0.sql': ['allow-loss'] } } as const
+    await expect(on.run(migrate(on.db, list, options))).rejects.toMatchObject({
+      message: expect.stringMatching(/^migration 2.sql failed/),
+      hint: expect.stringContaining('(--override 2.sql=allow-loss)'),
+    })
+  })
+
+  test('has an override that holds only for the SQL string that it begins', async () => {
+    const pragma = "PRAGMA quorumlite_overrides = 'allow-loss'"
+    await expect(on.run(on.db.batch([`${pragma}; select 1`, rebuild]))).rejects.toMatchObject(
+      REFUSED,
+    )
+    await expect(on.execute(pragma)).rejects.toMatchObject(REFUSED)
+    await expect(on.execute("pragma quorumlite_overrides = 'all'; select 1")).rejects.toMatchObject(
+      {
+        code: 'INVALID_ARGUMENT',
+      },
+    )
+    await on.shell(`begin; ${pragma}; ${rebuild}; commit;`)
+  })
+})
+
+test('rowids stay for a contentless index that triggers fill', async () => {
+  const trigger = `create trigger feeds after insert on doc
+    begin insert into f (rowid, body) values (new.rowid, new.body); end`
+  await on.execute(`create table doc (body); create virtual table f using fts5 (body, content = ''); ${trigger};
+    insert into doc values ('a'), ('b'); delete from doc where body = 'a'`)
+  const rebuild = (
+    list: string,
+  ) => `create table c (body not null); insert into c (${list}) select ${list} from doc;
+    drop table doc; alter table c rename to doc; ${trigger}`
+  await expect(on.execute(rebuild('body'))).rejects.toThrow(
+    'rowids that full-text index f refers to',
+  )
+  await on.execute(rebuild('rowid, body'))
+})
+
+test('a rebuild that forgets STRICT is told what else it would lose', async () => {
+  await on.execute(
+    `create table s (a text collate nocase default 'x' check (a <> ''), b int check (b > 0)) strict`,
+  )
+  const rebuild = `create table c (a text, b int, check ("b" > 0)); insert into c select * from s;
+    drop table s; alter table c rename to s`
+  await expect(run(rebuild)).rejects.toThrow(
+    "would drop STRICT, the default of a, the collation of a, CHECK (a <> '')",
+  )
+})

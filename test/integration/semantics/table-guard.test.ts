@@ -171,7 +171,12 @@ describe('triggers', () => {
       await on.execute('delete from t')
       await expect(run(rebuild('t', 'scratch'))).rejects.toMatchObject(LOST)
       await expect(
-        run(['create temp table s as select * from t', 'drop table t', 'create table t (id)']),
+        run([
+          'create temp table s as select * from t',
+          'drop table t',
+          'create table t (id primary key)',
+          'insert into t select id from s',
+        ]),
       ).rejects.toMatchObject(LOST)
     })
 
@@ -233,7 +238,7 @@ describe("quorumlite's own tables", () => {
 
   test('may be rebuilt with their rows, or dropped on purpose', async () => {
     await on.execute(`create table copy as select * from quorumlite_outbox;
-      drop table quorumlite_outbox; alter table copy rename to quorumlite_outbox`)
+      drop table quorumlite_outbox; ${OUTBOX_SCHEMA} insert into quorumlite_outbox select * from copy`)
     await on.execute('pragma writable_schema = on; drop table quorumlite_outbox')
     await expect(on.execute('drop table quorumlite_inbox')).rejects.toMatchObject({
       code: 'STATEMENT_REFUSED',

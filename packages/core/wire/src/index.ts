@@ -110,7 +110,9 @@ export { SequentialIdMap } from './collections/sequential-id-map.ts'
 export * from './sql/change-format.ts'
 export * from './sql/feed-queries.ts'
 export * from './sql/foreign-key-check.ts'
+export { groupedTokens, splitDefinition } from './sql/grouped-tokens.ts'
 export * from './sql/internal-statements.ts'
+export * from './sql/node-overrides.ts'
 export * from './sql/schema-text.ts'
 export {
   type IntegerMode,

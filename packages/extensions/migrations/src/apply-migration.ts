@@ -1,10 +1,16 @@
 import type { Database, OperationOptions, StatementInput } from '@quorumlite/client'
 import { mayBeCommitted, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
-import { isDoubleQuotedString, QuorumliteError, shortenMessage } from '@quorumlite/wire'
+import {
+  isDoubleQuotedString,
+  type NodeOverride,
+  overridesPragma,
+  QuorumliteError,
+  shortenMessage,
+} from '@quorumlite/wire'
 import { END_DROP_CHECK, mayDrop, notingDrops, START_DROP_CHECK } from './drop-check.ts'
 import { expandAlterColumn } from './expand-alter-column.ts'
 import { type MigrationScript, parseMigration, type ScriptPart } from './migration-script.ts'
-import { passOverride } from './overrides.ts'
+import { adviseFor, passOverride } from './overrides.ts'
 
 export interface Migration {
   /** The name of the migration, for example `001-create-accounts.sql`. */
@@ -25,6 +31,7 @@ export interface PendingMigration extends Migration {
    * existing table or column.
    */
   readonly overtakenBy?: string | undefined
+  readonly nodeOverrides?: readonly NodeOverride[]
 }
 
 /** A statement of a batch, and what it does for its migration. */
@@ -51,7 +58,7 @@ const LAST_STATEMENT = 'SELECT 1'
 const SHARED_MIGRATIONS_MAX = 64
 const SMALL_DATABASE_PAGES = 8_192
 /** What these words stand for lasts until the end of the transaction, or has to follow it. */
-const NEEDS_OWN_TRANSACTION = /\b(temp|temporary|writable_schema|vacuum)\b/i
+const NEEDS_OWN_TRANSACTION = /\b(temp|temporary|writable_schema|quorumlite_overrides|vacuum)\b/i
 
 /**
  * Runs the first of the pending migrations and records it, as one batch. The record is inserted
@@ -59,7 +66,7 @@ const NEEDS_OWN_TRANSACTION = /\b(temp|temporary|writable_schema|vacuum)\b/i
  * starts. There is no lock that a crashed process could keep.
  *
  * Foreign keys are off at first, and DROP TABLE never changes the rows of other tables. A violation
- * that was not there before is never committed, and neither is a rebuild that loses a trigger. If
+ * that was not there before is never committed, and neither is a rebuild that loses something. If
  * later migrations repair that, they become part of the batch. VACUUM runs after the commit.
  *
  * @param createTable creates the tables of the records if they do not exist
@@ -93,10 +100,8 @@ export async function applyMigration(
         if (step?.role === 'dropCheck') throw lateDrop(step.migration, error.message)
       }
       const failed = step?.migration === first ? step.part : undefined
-      firstFailure ??= explained(
-        `migration ${first.name} failed${failed ? locate(first.sql, failed) : ''}`,
-        error,
-      )
+      const where = failed ? locate(first.sql, failed) : ''
+      firstFailure ??= explained(first, `failed${where}`, error)
       const failedCheck = statementIndex < 0 && REPAIRABLE.test(error.message)
       if (failedCheck && count < pending.length) continue
       throw firstFailure
@@ -152,11 +157,16 @@ function toSteps(
     })
     const { parts } = scripts[i]!
     const isChecked = migration.overtakenBy !== undefined && parts.some(({ sql }) => mayDrop(sql))
+    const { nodeOverrides = [] } = migration
+    const override = (list: readonly NodeOverride[]): Step[] =>
+      nodeOverrides.length > 0 ? [step('setup', overridesPragma(list))] : []
     return [
       step('setup', i === 0 ? createTable : INITIAL_SETTINGS),
       ...migration.inserts.map((insert) => step('record', insert)),
       ...(isChecked ? [step('setup', START_DROP_CHECK)] : []),
+      ...override(nodeOverrides),
       ...parts.map((part) => ({ ...step(isChecked ? 'checkedScript' : 'script', part.sql), part })),
+      ...override([]),
       ...(isChecked ? [step('dropCheck', END_DROP_CHECK)] : []),
     ]
   })
@@ -186,23 +196,33 @@ function lateDrop(migration: PendingMigration, loss: string): QuorumliteError {
   return new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
 }
 
-async function vacuum(db: Database, { name }: Migration, options: OperationOptions): Promise<void> {
+async function vacuum(
+  db: Database,
+  migration: Migration,
+  options: OperationOptions,
+): Promise<void> {
   try {
     await db.execute('VACUUM', [], options)
   } catch (error) {
     if (!(error instanceof QuorumliteError)) throw error
-    throw explained(`migration ${name} was applied, but its VACUUM failed`, error)
+    throw explained(migration, 'was applied, but its VACUUM failed', error)
   }
 }
 
-function explained(what: string, cause: QuorumliteError): QuorumliteError {
+function explained(migration: Migration, what: string, cause: QuorumliteError): QuorumliteError {
   const { code, retryable } = cause
-  const message = shortenMessage(cause.message)
+  // A refusal lists everything that its override would accept.
+  const message = code === 'STATEMENT_REFUSED' ? cause.message : shortenMessage(cause.message)
   const hint = isDoubleQuotedString(message)
     ? 'Write strings in single quotes. If the migration cannot be changed, set `doubleQuotedStrings` (--double-quoted-strings).'
-    : cause.hint
+    : cause.hint && adviseFor(migration, cause.hint)
   const { statementIndex: _index, ...details } = cause.details
-  return new QuorumliteError(code, `${what}: ${message}`, { cause, hint, retryable, details })
+  return new QuorumliteError(code, `migration ${migration.name} ${what}: ${message}`, {
+    cause,
+    hint,
+    retryable,
+    details,
+  })
 }
 
 function locate(script: string, { first, last }: ScriptPart): string {

@@ -6,7 +6,7 @@ import {
   MIGRATION_TIMEOUT_MS,
   OPERATION_RULES,
 } from '@quorumlite/client/internal'
-import { type OptionRules, QuorumliteError, rule } from '@quorumlite/wire'
+import { isNodeOverride, type OptionRules, QuorumliteError, rule } from '@quorumlite/wire'
 import { withoutLeftovers } from './ambiguous-files.ts'
 import { applicationTablesSql, findApplicationTable, needsBaseline } from './application-tables.ts'
 import { applyMigration, applyTogether, type PendingMigration } from './apply-migration.ts'
@@ -156,7 +156,9 @@ export async function applyMissing(
     const ofOrm = orm?.insert([migration], hasBaseline ? 'ignore' : 'abort')
     const inserts = ofOrm ? [insert, ofOrm] : [insert]
     const overtakenBy = migration.overrides.includes('allow-drop') ? undefined : late.get(migration)
-    return { name, sql: upSection(migration), inserts, doubleQuotedStrings, overtakenBy }
+    const nodeOverrides = migration.overrides.filter(isNodeOverride)
+    const sql = upSection(migration)
+    return { name, sql, inserts, doubleQuotedStrings, overtakenBy, nodeOverrides }
   }
   let batches = pending.map(toBatch)
   let successes = 0

@@ -1,11 +1,13 @@
 // An applied migration cannot be edited, yet it must still run on new databases. So the caller can
 // override each refusal for one migration: docs/reference/migrations.md#overriding-a-refusal
 
-import { type OptionRule, rule } from '@quorumlite/wire'
+import { NODE_OVERRIDES, type OptionRule, overrideAdvice, rule } from '@quorumlite/wire'
 
-export const OVERRIDES = ['allow-drop', 'ignore-directives', 'run-all', 'skip-ambiguous'] as const
+const OWN_OVERRIDES = ['allow-drop', 'ignore-directives', 'run-all', 'skip-ambiguous'] as const
 
-export type Override = (typeof OVERRIDES)[number]
+export const OVERRIDES: readonly Override[] = [...OWN_OVERRIDES, ...NODE_OVERRIDES].toSorted()
+
+export type Override = (typeof OWN_OVERRIDES | typeof NODE_OVERRIDES)[number]
 
 /** Maps the name of a migration to the overrides that apply to it. */
 export type MigrationOverrides = Readonly<Record<string, readonly Override[]>>
@@ -26,4 +28,13 @@ export function passOverride({ name }: { readonly name: string }, override: Over
   const value = `${name}=${override}`
   const argument = /^[\w./=-]+$/.test(value) ? value : `'${value.replaceAll("'", "'\\''")}'`
   return `set \`overrides: { ${JSON.stringify(name)}: ["${override}"] }\` (--override ${argument})`
+}
+
+/** Makes the hint of a node's refusal show the override for a migration, instead of the pragma. */
+export function adviseFor(migration: { readonly name: string }, hint: string): string {
+  return NODE_OVERRIDES.reduce(
+    (text, override) =>
+      text.replace(overrideAdvice(override), () => passOverride(migration, override)),
+    hint,
+  )
 }

@@ -7,10 +7,15 @@ import {
 } from '@quorumlite/sqlite'
 import {
   createsTemporaryObject,
+  firstTokens,
   firstWord,
+  foldName,
+  type NodeOverride,
+  parseOverridesPragma,
   QuorumliteError,
   type Statement as StatementText,
   type StatementResult,
+  unquoteName,
   withoutOpenComment,
 } from '@quorumlite/wire'
 import { describeStatement } from './describe-statement.ts'
@@ -20,6 +25,8 @@ import { SETTING_HINT, TEMPORARY_HINT, TRANSACTION_HINT } from './refusal-hints.
 import type { RequestTimer } from './request-timer.ts'
 import { EMPTY_RESULT, type ResultBudget } from './result-encoding.ts'
 import { changesRows, prepareOrdinary, runPrepared } from './prepare-and-run.ts'
+import { RebuildGuard, type SeenTables } from './table-guard/rebuild-guard.ts'
+import { parseRebuildStep, rebuildStepOf } from './table-guard/rebuild-step.ts'
 import { parseSchemaChange } from './table-guard/schema-change.ts'
 import { type GuardSettings, TableGuard } from './table-guard/table-guard.ts'
 import { parseVectorIndex, withDimensions } from './vector-index.ts'
@@ -37,7 +44,7 @@ export interface StatementObserver {
 export interface RunnerOptions {
   /** True if the driver applies the settings in force at the end of the batch to its later requests. */
   readonly isRemembered?: boolean | undefined
-  readonly isMigration?: boolean | undefined
+  readonly seenTables?: SeenTables | undefined
   readonly observer?: StatementObserver
 }
 
@@ -48,7 +55,7 @@ export interface RunnerOptions {
 export function needsRunner(sql: string): boolean {
   return (
     parseVectorIndex(sql) !== undefined ||
-    parseSchemaChange(sql) !== undefined ||
+    (parseRebuildStep(sql)?.kind ?? 'otherSchemaChange') !== 'otherSchemaChange' ||
     parseCreateOrDrop(sql)?.kind === 'drop'
   )
 }
@@ -68,7 +75,7 @@ export class StatementRunner {
   readonly #connection: Connection
   readonly #isInteractive: boolean
   readonly #isRemembered: boolean
-  readonly #isMigration: boolean
+  readonly #seenTables: SeenTables | undefined
   readonly #observer: StatementObserver | undefined
   #isInBlock = false
   /** The text of the last ordinary statement. */
@@ -77,6 +84,11 @@ export class StatementRunner {
   #isSchemaWritable = false
   /** Created by the first statement that it has to follow. */
   #guard: TableGuard | undefined
+  #rebuilds: RebuildGuard | undefined
+  /** The number of statements that have written, or tried to. */
+  #writes = 0
+  #overrides: readonly NodeOverride[] = NO_OVERRIDES
+  #hasUnusedOverrides = false
   /** Created by the first schema change, if the database has table grants. */
   #catalog: CatalogUpdater | undefined
   /**
@@ -88,11 +100,11 @@ export class StatementRunner {
   constructor(
     connection: Connection,
     transaction: 'batch' | 'interactive',
-    { isRemembered = false, isMigration = false, observer }: RunnerOptions = {},
+    { isRemembered = false, seenTables, observer }: RunnerOptions = {},
   ) {
     this.#observer = observer
     this.#isRemembered = isRemembered
-    this.#isMigration = isMigration
+    this.#seenTables = seenTables
     this.#connection = connection
     this.#isInteractive = transaction === 'interactive'
   }
@@ -119,16 +131,22 @@ export class StatementRunner {
         'the TEMP object would have no effect: it is dropped at the end of the request, and no statement follows it'
       throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: TEMPORARY_HINT })
     }
-    const setting = this.#unusedSettings[0]
-    if (setting === undefined || this.#isRemembered) return
+    const unused = this.#isRemembered ? undefined : this.#unusedSettings[0]
+    const setting = this.#hasUnusedOverrides ? 'quorumlite_overrides' : unused
+    if (setting === undefined) return
     const message = `PRAGMA ${setting} would have no effect: it is reset at the end of the request, and no statement follows it`
     throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: SETTING_HINT })
   }
 
-  /** Refuses a transaction whose schema changes have destroyed more than they named. */
-  beforeCommit(): void {
+  /**
+   * Refuses a transaction whose schema changes have destroyed more than they named. Returns the
+   * `seenTables` for the transaction that follows its commit.
+   */
+  beforeCommit(): SeenTables | undefined {
     this.#guard?.beforeCommit()
+    const seenTables = this.#rebuilds?.beforeCommit(this.#writes === 1) ?? this.#seenTables
     this.#catalog?.beforeCommit()
+    return seenTables
   }
 
   /**
@@ -182,6 +200,9 @@ export class StatementRunner {
         },
       )
     }
+    const pragma = parseOverridesPragma(text.sql)
+    if (pragma)
+      return this.#override(pragma.overrides, { ...text, sql: pragma.rest }, budget, timer)
     const isFirst = !this.#isInteractive && !this.#lastSql
     if (isFirst && runCatalogStatement(this.#connection, text.sql)) return EMPTY_RESULT
     let last = EMPTY_RESULT
@@ -201,6 +222,28 @@ export class StatementRunner {
     return { ...last, changes }
   }
 
+  #override(
+    overrides: readonly NodeOverride[],
+    rest: StatementText,
+    budget: ResultBudget,
+    timer: Timer,
+  ): StatementResult {
+    const earlier = this.#overrides
+    if (firstTokens(rest.sql, 1).length === 0) {
+      this.#overrides = overrides
+      this.#hasUnusedOverrides = overrides.length > 0
+      return EMPTY_RESULT
+    }
+    if (parseOverridesPragma(rest.sql))
+      throw new QuorumliteError('STATEMENT_REFUSED', 'PRAGMA quorumlite_overrides is repeated')
+    this.#overrides = [...new Set([...earlier, ...overrides])]
+    try {
+      return this.#runScript(rest, budget, timer)
+    } finally {
+      this.#overrides = earlier
+    }
+  }
+
   #runOrdinary(statement: Statement, text: StatementText, budget: ResultBudget): StatementResult {
     const connection = this.#connection
     const sql = toStoredForm(connection, statement.sql)
@@ -211,17 +254,45 @@ export class StatementRunner {
     if (this.#lastSql !== undefined) connection.nextStatement()
     this.#lastSql = statement.sql
     this.#unusedSettings = NO_SETTINGS
+    this.#hasUnusedOverrides = false
     const mayChangeSchema = !changesRows(statement) && !statement.readonly
     if (mayChangeSchema) this.#catalog ??= CatalogUpdater.startingWith(connection, sql)
     const plain = (): StatementResult => runPrepared(connection, statement, text, budget)
     const catalog = this.#catalog
     const run = catalog ? (): StatementResult => catalog.around(sql, plain) : plain
-    const observed = (): StatementResult => this.#observer?.around(statement, run) ?? run()
+    const observed = this.#followed(
+      statement,
+      () => this.#observer?.around(statement, run) ?? run(),
+    )
     const change = changesRows(statement) ? undefined : parseSchemaChange(statement.sql)
     if (!change) return observed()
     const settings = { foreignKeys: this.#foreignKeys, isSchemaWritable: this.#isSchemaWritable }
-    this.#guard ??= new TableGuard(connection, this.#isMigration)
+    this.#guard ??= new TableGuard(connection)
     return this.#guard.around(change, settings, observed)
+  }
+
+  /** Lets the rebuild guard see a statement, if it may be a step of a rebuild. */
+  #followed(statement: Statement, run: () => StatementResult): () => StatementResult {
+    if (!statement.readonly) this.#writes++
+    const step = rebuildStepOf(statement)
+    if (!step) return run
+    const guard = (this.#rebuilds ??= new RebuildGuard(this.#connection, this.#seenTables, (sql) =>
+      this.#runOwn(sql),
+    ))
+    return () => guard.around(step, statement.sql, this.#overrides.includes('allow-loss'), run)
+  }
+
+  #runOwn(sql: string): void {
+    using statement = this.#connection.prepare(sql).statement!
+    if (this.#observer) this.#observer.around(statement, () => statement.run())
+    else statement.run()
+  }
+
+  #control(sql: string): void {
+    this.#connection.controlTransaction(sql)
+    if (!this.#rebuilds) return
+    const name = unquoteName(firstTokens(sql, Infinity).at(-1)!.text)
+    this.#rebuilds.onSavepoint(firstWord(sql), foldName(name))
   }
 
   #runPragma(change: SettingChange): void {
@@ -236,12 +307,12 @@ export class StatementRunner {
     if (!this.#isInteractive && !this.#isInBlock) {
       throw misplaced('SAVEPOINT can only be used inside a transaction')
     }
-    this.#connection.controlTransaction(sql)
+    this.#control(sql)
   }
 
   #openBlock(): void {
     if (this.#isInBlock) throw misplaced('cannot nest BEGIN inside another BEGIN')
-    this.#connection.controlTransaction(`SAVEPOINT ${BLOCK}`)
+    this.#control(`SAVEPOINT ${BLOCK}`)
     this.#isInBlock = true
     this.#unusedSettings = NO_SETTINGS
   }
@@ -250,8 +321,8 @@ export class StatementRunner {
     if (!this.#isInBlock)
       throw misplaced(`${how.toUpperCase()} has no matching BEGIN in the same request`)
     this.#isInBlock = false
-    if (how === 'rollback') this.#connection.controlTransaction(`ROLLBACK TO ${BLOCK}`)
-    this.#connection.controlTransaction(`RELEASE ${BLOCK}`)
+    if (how === 'rollback') this.#control(`ROLLBACK TO ${BLOCK}`)
+    this.#control(`RELEASE ${BLOCK}`)
   }
 
   #checkBlockClosed(): void {
@@ -261,6 +332,7 @@ export class StatementRunner {
 
 const COMMENT = /--|\/\*/
 const NO_SETTINGS: readonly Setting[] = []
+const NO_OVERRIDES: readonly NodeOverride[] = []
 
 /** Returns the text that has to run instead of `sql`, because SQLite stores it in the schema. */
 function toStoredForm(connection: Connection, sql: string): string {

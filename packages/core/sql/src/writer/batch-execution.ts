@@ -31,6 +31,7 @@ import { changesRows, prepareOrdinary, runWithoutRows } from '../execution/prepa
 import type { RequestTimer } from '../execution/request-timer.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import { needsRunner, StatementRunner } from '../execution/statement-runner.ts'
+import type { SeenTables } from '../execution/table-guard/rebuild-guard.ts'
 import { checkMigration } from './migration-foreign-keys.ts'
 
 const SQLITE_NOMEM = 7
@@ -57,6 +58,8 @@ export interface WriteOutcome {
   /** True if the write should start again in a write thread: see the function `needsThread`. */
   readonly needsThread?: boolean
   readonly hasCrashed?: boolean
+  /** Replaces the writer's `seenTables`, unless the write has failed. */
+  readonly seenTables?: SeenTables | undefined
   /**
    * Set if the write has changed too many pages for a commit in memory. They stay in its write
    * thread.
@@ -130,6 +133,7 @@ export interface WriteRules {
   readonly connectReader: () => Connection
   readonly running: RunningRequest
   readonly capacity: CapacityErrors
+  readonly seenTables: SeenTables | undefined
   /**
    * True in a write thread. The connection then writes to an overlay, whose transactions together
    * become one commit.
@@ -157,14 +161,14 @@ export function executeBatch(
     const capture = ChangeCapture.of(writer)
     const runner = new StatementRunner(writer, 'batch', {
       isRemembered: batch.remembersSettings,
-      isMigration: batch.migration,
+      seenTables: rules.seenTables,
       observer: capture,
     })
     if (batch.foreignKeysOff) runner.set({ setting: 'foreign_keys', on: false })
     const result = batch.migration
       ? runMigration(writer, runner, batch, rules, progress)
       : runAll(writer, runner, batch, rules, progress)
-    return { result, failed: false }
+    return { result, failed: false, seenTables: progress.seenTables }
   } catch (error) {
     rules.running.protect()
     const { statementIndex } = progress
@@ -180,9 +184,10 @@ export function executeBatch(
   }
 }
 
-/** The index of the running statement; undefined during the commit. */
 interface Progress {
+  /** The index of the running statement; undefined during the commit. */
   statementIndex: number | undefined
+  seenTables?: SeenTables | undefined
 }
 
 type Statements = StatementBatch['statements']
@@ -217,7 +222,7 @@ function runAll(
   if (settingsOn) runner.turnOn(settingsOn)
   const results = runEach(writer, runner, statements, rules, progress)
   progress.statementIndex = undefined
-  runner.beforeCommit()
+  progress.seenTables = runner.beforeCommit()
   const encoded = encodeOk(results, rules.budget)
   capture.commit()
   return encoded
@@ -258,7 +263,7 @@ function runMigration(
   writer.set('defer_foreign_keys', true)
   const results = runEach(writer, runner, statements, rules, progress)
   progress.statementIndex = undefined
-  runner.beforeCommit()
+  progress.seenTables = runner.beforeCommit()
   // Turning the setting off makes SQLite forget the violations that it has counted.
   writer.set('defer_foreign_keys', false)
   checkMigration(writer, rules.connectReader, rules.timer)

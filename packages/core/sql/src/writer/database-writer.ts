@@ -18,6 +18,7 @@ import {
 import { RequestTimer } from '../execution/request-timer.ts'
 import { transferable } from '../execution/result-encoding.ts'
 import { SpareKeys } from '../execution/spare-keys.ts'
+import type { SeenTables } from '../execution/table-guard/rebuild-guard.ts'
 import type { EncodeFragmentCommand } from '../protocol/replication-messages.ts'
 import type { BeginCommand, ExecuteCommand, ExecutedAnswer } from '../protocol/request-messages.ts'
 import { executeBatch, failedOutcome, type WriteOutcome } from './batch-execution.ts'
@@ -57,6 +58,8 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
   readonly #shared: SharedWrites
   readonly #speculation: SpeculativeCommits
   #epoch = 0
+  /** Is forgotten whenever the database changes in another way than by this writer's SQL. */
+  seenTables: SeenTables | undefined
   holder: WriteTransaction | undefined
   readonly #concurrent = new Set<WriteTransaction>()
   /**
@@ -233,6 +236,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     this.cacheUpdates.beforeApply(pages)
     this.services.memory.retryCommitted(() => this.store.apply(pages))
     this.#speculation.reset()
+    this.seenTables = undefined
   }
 
   /** Prepares a fragment of a commit of another node. Readers do not see it. */
@@ -256,6 +260,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     this.services.memory.retryCommitted(() => this.store.applyStaged(header))
     this.#isStaging = false
     this.#speculation.reset()
+    this.seenTables = undefined
   }
 
   encodeFragment({ requestId, speculation }: EncodeFragmentCommand): void {
@@ -288,6 +293,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     this.store.abort()
     this.cacheUpdates.onSpeculationAborted()
     this.#speculation.reset()
+    this.seenTables = undefined
     this.#held = false
     this.#runAtSliceEnd()
   }
@@ -383,6 +389,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     assert(!(written && outcome.failed), 'a failed request leaves nothing behind')
     if (outcome.refusal) return this.#refuse({ requestId }, outcome.refusal)
     if (!outcome.failed) this.keyOrder.onCommitted(outcome.written)
+    this.seenTables = outcome.seenTables ?? this.seenTables
     const { draft } = outcome
     const result = (written && outcome.resultIfChanged) ?? outcome.result
     const pages = written?.commit.bytes ?? NO_PAGES
@@ -473,6 +480,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
     if (running.signals.isCancelled(task.requestId))
       return this.#refuse(task, errorToFailure(cancelled()))
     if (task.kind === 'turn') return task.run(this.#writer.connection)
+    if (task.kind === 'putCommit' || task.kind === 'import') this.seenTables = undefined
     if (task.kind === 'putCommit') {
       this.keyOrder.reserved.clear()
       return this.reportExecuted(task.requestId, putCommit(this.store, this.services.memory, task))
@@ -501,6 +509,7 @@ export class DatabaseWriter implements LongWriteHost, UnlockedExecutorHost {
             connectReader: this.#connectReader,
             running,
             capacity: this.growth,
+            seenTables: this.seenTables,
             beforeSoleStatement: (statement) =>
               shortWrites.limitScan(() => estimateScan(connection, statement, this.store)),
           })

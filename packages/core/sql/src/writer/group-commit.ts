@@ -14,6 +14,8 @@ import { toStatementFailure, wasStopped } from '../execution/errors.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import { changesRows, prepareOrNot, runPrepared } from '../execution/prepare-and-run.ts'
 import { CHANGES, schemaMayShare } from '../execution/shared-transactions.ts'
+import { fillsNewTable, type SeenTables } from '../execution/table-guard/rebuild-guard.ts'
+import { rebuildStepOf } from '../execution/table-guard/rebuild-step.ts'
 import type { ExecutedAnswer } from '../protocol/request-messages.ts'
 import type { ExecuteTask } from './writer-queue.ts'
 
@@ -53,6 +55,7 @@ export interface SharedRules {
   readonly beginNext: () => boolean
   /** Called before the commit or the rollback, which no single request may interrupt. */
   readonly protect: () => void
+  readonly seenTables: SeenTables | undefined
 }
 
 /**
@@ -69,14 +72,14 @@ export interface SharedRules {
 export function executeShared(
   writer: Connection,
   requests: readonly (StatementText | undefined)[],
-  { isOver, beginNext, protect }: SharedRules,
+  { isOver, beginNext, protect, seenTables }: SharedRules,
 ): SharedOutcome {
   const results: Uint8Array[] = []
   let resultBytes = SHARED_RESULT_BYTES_MAX
   let parameterBytes = 0
   let isComplete = false
   const prepareNext = (): SharedStatement | undefined =>
-    beginNext() ? sharedStatement(writer, requests[results.length]) : undefined
+    beginNext() ? sharedStatement(writer, requests[results.length], seenTables) : undefined
   try {
     let next = schemaMayShare(writer) ? prepareNext() : undefined
     if (!next) return { results }
@@ -184,10 +187,12 @@ interface SharedStatement {
 function sharedStatement(
   writer: Connection,
   text: StatementText | undefined,
+  seenTables: SeenTables | undefined,
 ): SharedStatement | undefined {
   if (!text) return undefined
   const statement = prepareOrNot(writer, text.sql)
-  return statement && mayShare(statement) ? { statement, text } : undefined
+  if (!statement || !mayShare(statement)) return undefined
+  return fillsNewTable(rebuildStepOf(statement), seenTables) ? undefined : { statement, text }
 }
 
 /** Caches the result of `mayShare` for each prepared statement, so that its text is parsed once. */

@@ -1,4 +1,5 @@
 import type { Failure, Statement } from '@quorumlite/wire'
+import type { SeenTables } from '../execution/table-guard/rebuild-guard.ts'
 import type { ExecutedAnswer } from '../protocol/request-messages.ts'
 import { failedOutcome, type WriteOutcome } from './batch-execution.ts'
 import {
@@ -18,6 +19,7 @@ interface SharingHost {
   readonly services: WriterServices
   readonly database: number
   readonly keyOrder: KeyOrder
+  readonly seenTables: SeenTables | undefined
   reportExecuted(requestId: number, outcome: WriteOutcome, others: readonly ExecutedAnswer[]): void
   conclude(task: WriterTask, outcome: WriteOutcome): void
 }
@@ -51,6 +53,7 @@ export class SharedWrites {
         isOver: () => scheduler.isSliceOver,
         beginNext: beginInOrder(tasks, this.#host.database, running),
         protect: () => running.protect(),
+        seenTables: this.#host.seenTables,
       })
     const { results, failedAt, isLong, stopped } = this.#host.keyOrder.record(() =>
       shortWrites.limit(startedMs, run),

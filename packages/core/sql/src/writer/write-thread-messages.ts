@@ -1,6 +1,7 @@
 import type { OverlayChanges, StoreAddress } from '@quorumlite/sqlite'
 import type { Failure, Statement, StatementBatch, KeyRange } from '@quorumlite/wire'
 import type { TimeLimit } from '../execution/request-timer.ts'
+import type { SeenTables } from '../execution/table-guard/rebuild-guard.ts'
 import type { RequestOwner, SqlTimeReport, UploadedFile } from '../protocol/request-messages.ts'
 import type { WriteOutcome } from './batch-execution.ts'
 import type { StepOutcome } from './step-outcome.ts'
@@ -21,6 +22,7 @@ export interface LongWriteSetup {
   /** The lowest key that may be generated, for each table that has reserved keys. */
   readonly freeKeys: readonly KeyRange[]
   readonly timeLimit: TimeLimit
+  readonly seenTables: SeenTables | undefined
 }
 
 interface Request {

@@ -5,6 +5,7 @@ import {
   firstTokens,
   firstWord,
   foldName,
+  groupedTokens,
   type SqlToken,
   tokenize,
   unquoteName,
@@ -46,6 +47,8 @@ export function parseCopy(sql: string): CopyStatement | undefined {
   const isEnd = (_: SqlToken, i: number): boolean =>
     i > at &&
     ([';', 'returning'].includes(wordAt(i)) || (wordAt(i) === 'on' && wordAt(i + 1) === 'conflict'))
+  const end = tokens.findIndex(isEnd)
+  const last = tokens.at(end < 0 ? -1 : end - 1)!
   const insert = keyword - (wordAt(keyword - 2) === 'or' ? 3 : 1)
   const prefix = verb === 'with' ? sql.slice(tokens[0]!.start, tokens[insert]!.start) : ''
   return {
@@ -53,7 +56,7 @@ export function parseCopy(sql: string): CopyStatement | undefined {
     schema: isTemporary ? 'temp' : qualifier,
     table,
     columns: list === undefined ? undefined : namesIn(list),
-    query: `${sql.slice(tokens[at]!.start, tokens.find(isEnd)?.start)}\n`,
+    query: sql.slice(tokens[at]!.start, last.start + last.text.length),
     inContext: (query) => withQuotesOf(sql, `${prefix} SELECT * FROM (${query})`),
   }
 }
@@ -64,20 +67,12 @@ export function withQuotesOf(model: string, sql: string): string {
   return model.startsWith(LEGACY_QUOTES, start + text.length) ? allowingQuotedStrings(sql) : sql
 }
 
-/** The tokens without blanks. Everything within a pair of parentheses is one token. */
 function outerTokens(sql: string): SqlToken[] {
   const tokens: SqlToken[] = []
-  let depth = 0
-  let start = 0
-  for (const token of tokenize(sql)) {
-    if (token.text === '(' && depth++ === 0) start = token.start
-    else if (token.text === ')' && --depth === 0)
-      tokens.push({ kind: 'other', text: sql.slice(start, token.start + 1), start })
-    else if (depth > 0 || (token.text === ';' && tokens.length === 0)) continue
-    else if (token.unclosed) tokens.push({ ...token, text: ';' })
-    else if (token.kind !== 'blank') tokens.push(token)
+  for (const token of groupedTokens(sql, firstTokens(sql, 1)[0]!.start)) {
+    tokens.push(token)
     // The rest of a bulk insert is not read.
-    if (depth === 0 && is('values')(token) && !tokens.some(is('select'))) break
+    if (is('values')(token) && !tokens.some(is('select'))) break
   }
   return tokens
 }

@@ -1,8 +1,7 @@
 // Finds the stored columns that a query reads, in the program that SQLite compiles for it.
 
-import type { Connection } from '@quorumlite/sqlite'
+import { type Connection, SqliteError } from '@quorumlite/sqlite'
 import { quoteName } from '@quorumlite/wire'
-import { isOrdinarySqlError } from '../errors.ts'
 import { withQuotesOf } from './copy-statement.ts'
 
 /** Names are in lower case. */
@@ -68,6 +67,16 @@ export function rowidOf(connection: Connection, { schema, table }: StoredTable):
   return String(connection.cached(ROWID_ALIAS).get([table, schema])?.[0] ?? 'rowid')
 }
 
+/** Returns undefined if a query that `compile` prepares is invalid, as when a table is missing. */
+export function unlessInvalid<T>(compile: () => T): T | undefined {
+  try {
+    return compile()
+  } catch (error) {
+    if (error instanceof SqliteError && error.name.startsWith('SQLITE_ERROR')) return undefined
+    throw error
+  }
+}
+
 function storedCursor(
   connection: Connection,
   schema: StoredTable['schema'],
@@ -96,13 +105,9 @@ function virtualCursor(connection: Connection, address: unknown): Cursor | undef
   const all = "SELECT schema, lower(name) FROM temp.pragma_table_list WHERE type = 'virtual'"
   for (const [database, name] of connection.cached(all).all()) {
     const [schema, table] = [database === 'temp' ? 'temp' : 'main', String(name)] as const
-    try {
-      const program = explain(connection, `SELECT 1 FROM ${schema}.${quoteName(table)}`)
-      if (!program.some((it) => it[1] === 'VOpen' && it[5] === address)) continue
-    } catch (error) {
-      if (isOrdinarySqlError(error)) continue
-      throw error
-    }
+    const query = `SELECT 1 FROM ${schema}.${quoteName(table)}`
+    const program = unlessInvalid(() => explain(connection, query))
+    if (!program?.some((it) => it[1] === 'VOpen' && it[5] === address)) continue
     const columns = connection.cached(COLUMNS).all([table, schema])
     return { schema, table, fields: columns.map(([column]) => [String(column)]) }
   }

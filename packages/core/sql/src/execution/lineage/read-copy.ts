@@ -3,7 +3,6 @@
 
 import type { Connection } from '@quorumlite/sqlite'
 import { foldName } from '@quorumlite/wire'
-import { isOrdinarySqlError } from '../errors.ts'
 import { type CopyStatement, parseCopy } from './copy-statement.ts'
 import {
   isCompound,
@@ -11,6 +10,7 @@ import {
   rowidOf,
   type StoredColumn,
   type StoredTable,
+  unlessInvalid,
 } from './read-columns.ts'
 
 /** What one INSERT … SELECT or CREATE TABLE … AS SELECT does. All names are in lower case. */
@@ -43,13 +43,7 @@ const SCHEMAS_WITH = "SELECT schema FROM temp.pragma_table_list(?) WHERE type <>
  */
 export function readCopy(connection: Connection, sql: string): Copy | undefined {
   const statement = parseCopy(sql)
-  try {
-    return statement && analyze(connection, statement)
-  } catch (error) {
-    // The query does not compile if it is only valid as part of its statement.
-    if (isOrdinarySqlError(error)) return undefined
-    throw error
-  }
+  return statement && unlessInvalid(() => analyze(connection, statement))
 }
 
 function analyze(connection: Connection, statement: CopyStatement): Copy | undefined {
@@ -69,6 +63,7 @@ function analyze(connection: Connection, statement: CopyStatement): Copy | undef
     const [table, column] = [foldName(origins[i]?.table ?? ''), foldName(origins[i]?.column ?? '')]
     const [origin, namesake] = tables.filter((it) => it.table === table)
     if (origin && !namesake) return { name, isUnchanged: true, sources: [{ ...origin, column }] }
+    if (tables.length === 0) return { name, isUnchanged: false, sources: [] }
     const alone = statement.inContext(`${numbered} SELECT c${i} FROM quorumlite_copy`)
     return { name, isUnchanged: false, sources: readColumns(connection, alone).columns }
   })

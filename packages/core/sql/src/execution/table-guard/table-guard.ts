@@ -3,11 +3,7 @@
 // docs/reference/pragmas.md#dropping-and-rebuilding-tables
 
 import type { Connection } from '@quorumlite/sqlite'
-import { foldName } from '@quorumlite/wire'
 import { ChildRows } from './child-rows.ts'
-import { DecimalColumns } from './decimal-columns.ts'
-import { DroppedTriggers } from './dropped-triggers.ts'
-import { KeptCounters } from './kept-counters.ts'
 import { OwnTables } from './own-tables.ts'
 import { isTemporaryTable, hasTable } from './schema-queries.ts'
 import type { SchemaChange } from './schema-change.ts'
@@ -27,66 +23,26 @@ export interface GuardSettings {
 export class TableGuard {
   readonly #connection: Connection
   readonly #childRows: ChildRows
-  readonly #triggers: DroppedTriggers
   readonly #ownTables: OwnTables
-  readonly #decimals: DecimalColumns
-  /** Only a migration keeps counters. Other requests behave as in SQLite. */
-  readonly #counters: KeptCounters | undefined
-  /** The name that each renamed table had before, both in lower case. */
-  readonly #formerNames = new Map<string, string>()
 
-  constructor(connection: Connection, isMigration: boolean) {
+  constructor(connection: Connection) {
     this.#connection = connection
     this.#childRows = new ChildRows(connection)
-    this.#triggers = new DroppedTriggers(connection)
     this.#ownTables = new OwnTables(connection)
-    this.#decimals = new DecimalColumns(connection)
-    this.#counters = isMigration ? new KeptCounters(connection) : undefined
   }
 
   /** Calls `run`, which runs the statement that makes `change`, once. */
   around<T>(change: SchemaChange, settings: GuardSettings, run: () => T): T {
-    if (change.kind === 'dropTrigger') {
-      this.#triggers.noteExplicitDrop(change.name)
-      return run()
-    }
-    if (!this.#changesStoredTable(change)) return run()
+    if (change.kind === 'dropTrigger' || !this.#changesStoredTable(change)) return run()
     const { name } = change
     if (!settings.isSchemaWritable) this.#ownTables.note(name, change.kind !== 'alterColumns')
-    if (change.kind !== 'renameTable') this.#decimals.check(name)
-    if (change.kind === 'dropTable') {
-      this.#noteTableDrop(name)
-      return this.#dropTable(name, settings, run)
-    }
-    const result = run()
-    if (change.kind === 'renameTable') this.#noteRename(name, change.to)
-    return result
+    return change.kind === 'dropTable' ? this.#dropTable(name, settings, run) : run()
   }
 
   /** @throws QuorumliteError STATEMENT_REFUSED if the transaction must not be committed */
   beforeCommit(): void {
     this.#ownTables.check()
     this.#childRows.check()
-    this.#decimals.check()
-    this.#triggers.check()
-    this.#counters?.beforeCommit()
-  }
-
-  #noteTableDrop(name: string): void {
-    const formerName = this.#formerNames.get(foldName(name))
-    this.#formerNames.delete(foldName(name))
-    this.#triggers.noteTableDrop(name, formerName)
-    this.#decimals.noteTableDrop(name, formerName)
-    this.#counters?.noteTableDrop(name, formerName)
-  }
-
-  #noteRename(oldName: string, newName: string): void {
-    const from = foldName(oldName)
-    this.#formerNames.set(foldName(newName), this.#formerNames.get(from) ?? from)
-    this.#formerNames.delete(from)
-    this.#triggers.noteRename(oldName, newName)
-    this.#decimals.noteRename(oldName, newName)
-    this.#counters?.noteRename(newName)
   }
 
   #changesStoredTable({ schema, name }: SchemaChange): boolean {

@@ -76,6 +76,7 @@ export function setupOf(host: LongWriteHost, task: WriteTask): LongWriteSetup {
     pagesMax: sizeLimits.of(database),
     pageCount: store.pageCount,
     freeKeys: host.keyOrder.reserved.free,
+    seenTables: host.seenTables,
     timeLimit: timeLimitOf(task, limits.longWriteTimeLimitMs),
   }
 }

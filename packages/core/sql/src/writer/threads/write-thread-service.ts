@@ -173,6 +173,7 @@ export class WriteThreadService implements CapacityErrors {
           connectReader: () => this.#store!.connect({ profile: 'reader' }),
           running: this.#running,
           capacity: this,
+          seenTables: command.setup.seenTables,
           isInThread: true,
         }
         const { connection } = this.#overlay!
@@ -193,7 +194,8 @@ export class WriteThreadService implements CapacityErrors {
             hasJournal: true,
             cacheBytes: this.#cacheBytes,
           })
-          const rules = { temporaryBytesMax: TEMPORARY_BYTES_MAX, capacity: this }
+          const { seenTables } = command.setup
+          const rules = { temporaryBytesMax: TEMPORARY_BYTES_MAX, capacity: this, seenTables }
           this.#transaction = new TransactionStatements(connection, this.#running, rules)
         })
         return failure ? { failure } : {}

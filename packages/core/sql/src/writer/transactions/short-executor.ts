@@ -57,6 +57,7 @@ export class ShortExecutor implements TransactionExecutor {
     const rules = {
       temporaryBytesMax: limits.temporaryBytesMax,
       capacity: host.growth,
+      seenTables: host.seenTables,
     }
     const statements = new TransactionStatements(writer, running, rules)
     this.#target = { services: host.services, writer, statements, keyOrder: host.keyOrder }

@@ -18,6 +18,7 @@ import {
 import type { RunningRequest } from '../../execution/running-request.ts'
 import { prepareOrNot } from '../../execution/prepare-and-run.ts'
 import { StatementRunner } from '../../execution/statement-runner.ts'
+import type { SeenTables } from '../../execution/table-guard/rebuild-guard.ts'
 import type { WriteOutcome, WriteRules } from '../batch-execution.ts'
 import type { StepOutcome } from '../step-outcome.ts'
 
@@ -51,14 +52,14 @@ export class TransactionStatements {
   constructor(
     writer: Connection,
     running: RunningRequest,
-    rules: Pick<WriteRules, 'temporaryBytesMax' | 'capacity'>,
+    rules: Pick<WriteRules, 'temporaryBytesMax' | 'capacity' | 'seenTables'>,
   ) {
     const { temporaryBytesMax, capacity } = rules
     this.#writer = writer
     this.#running = running
     this.#capacity = capacity
     this.#capture = ChangeCapture.of(writer)
-    this.#runner = this.#createRunner()
+    this.#runner = this.#createRunner(rules.seenTables)
     writer.begin()
     writer.allowTemporaryObjects(temporaryBytesMax)
   }
@@ -69,8 +70,7 @@ export class TransactionStatements {
    */
   beginNext(): void {
     this.#beginCapture()
-    this.#runner.beforeCommit()
-    this.#runner = this.#createRunner()
+    this.#runner = this.#createRunner(this.#runner.beforeCommit())
   }
 
   /**
@@ -103,10 +103,10 @@ export class TransactionStatements {
 
   commit(): WriteOutcome {
     try {
-      this.#runner.beforeCommit()
+      const seenTables = this.#runner.beforeCommit()
       if (this.#isCapturing) this.#capture.commit()
       else this.#writer.commit()
-      return { result: encodeDone(), resultIfChanged: encodeDone(true), failed: false }
+      return { result: encodeDone(), resultIfChanged: encodeDone(true), failed: false, seenTables }
     } catch (error) {
       // A commit can fail, for example if a deferred constraint is violated.
       this.#writer.rollback()
@@ -124,8 +124,8 @@ export class TransactionStatements {
     this.#isCapturing = true
   }
 
-  #createRunner(): StatementRunner {
-    return new StatementRunner(this.#writer, 'interactive', { observer: this.#capture })
+  #createRunner(seenTables: SeenTables | undefined): StatementRunner {
+    return new StatementRunner(this.#writer, 'interactive', { observer: this.#capture, seenTables })
   }
 
   /**

@@ -8,6 +8,7 @@ import {
 import { failure } from '../../execution/errors.ts'
 import type { OpenTransaction } from '../../execution/open-transactions.ts'
 import { transferable } from '../../execution/result-encoding.ts'
+import type { SeenTables } from '../../execution/table-guard/rebuild-guard.ts'
 import { NO_REQUEST } from '../../execution/thread-signals.ts'
 import { type Contention, TransactionDeadline } from '../../execution/transaction-deadline.ts'
 import type { FromStream, GrantLogs, ReplayAheadCommand } from '../../protocol/request-messages.ts'
@@ -36,6 +37,7 @@ export interface TransactionHost {
   readonly growth: GrowthLimits
   readonly keyOrder: KeyOrder
   readonly contention: Contention
+  readonly seenTables: SeenTables | undefined
   /** The transaction that holds the write lock. */
   readonly holder: WriteTransaction | undefined
   /** Refuses a request that waits for the write lock. Returns false if there is no such request. */
