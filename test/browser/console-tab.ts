@@ -71,6 +71,17 @@ export class ConsoleTab implements AsyncDisposable {
     await this.dialog.waitFor({ state: 'detached' })
   }
 
+  /** Submits a grant or a revocation, and returns the rows of the effective access that follows. */
+  async changeAccess(name: string): Promise<string[][]> {
+    await this.submit(name)
+    const list = this.dialog.getByRole('group', { name: 'Effective access' })
+    await list.or(this.dialog.getByText('has no access')).waitFor()
+    const rows = await list.locator('tbody tr').all()
+    const texts = await Promise.all(rows.map((row) => row.locator('th, td').allTextContents()))
+    await this.confirm('Close')
+    return texts
+  }
+
   async press(...keys: string[]): Promise<void> {
     for (const key of keys) await this.page.keyboard.press(key)
   }

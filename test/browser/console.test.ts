@@ -412,7 +412,7 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
       await tab.click('New principal')
       await tab.dialog.getByLabel('Name').fill('reports')
       await tab.dialog.locator('[name=database]').selectOption('shop')
-      await tab.confirm('Create')
+      await tab.changeAccess('Create')
       await tab.click('New token for reports')
       await tab.click('Create token')
       const token = await tab.dialog.getByRole('textbox', { name: 'Token' }).inputValue()
@@ -441,7 +441,7 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
       await tab.dialog.getByLabel('Table or view').selectOption('big')
       await tab.dialog.getByLabel('score').uncheck()
       await tab.audit()
-      await tab.confirm('Create')
+      await tab.changeAccess('Create')
       await tab.click('Statement auditing for support: Off')
       await tab.confirm('Turn on')
       expect((await cluster.access.principals()).at(-1)).toMatchObject({
@@ -456,7 +456,7 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
       expect(await own.row(1)).toEqual(['1', 'row 1'])
       expect(await own.page.getByRole('link', { name: 'few' }).count()).toBe(0)
       await tab.click('Revoke the roles on shop.big from support')
-      await tab.confirm('Revoke roles')
+      await tab.changeAccess('Revoke')
       expect((await cluster.access.principals()).at(-1)).not.toHaveProperty('tableGrants')
     },
   )

@@ -1,6 +1,6 @@
 import { errorOfResponse, type GatewayError, noResponse } from './gateway-error.ts'
 import { Liveness } from './liveness.ts'
-import type { Resources } from './types.ts'
+import type { Principal, Resources } from './types.ts'
 
 /** The paths below `api/` that concern the members of one cluster. */
 const OF_CLUSTER = ['cluster', 'activity', 'statements', 'slow-statements']
@@ -49,6 +49,10 @@ export class Gateway {
     return readJson(
       await this.fetch('GET', ['api', ...path.split('/')], { query, signal, timeoutMs }),
     )
+  }
+
+  async principal(name: string, signal?: AbortSignal): Promise<Principal> {
+    return readJson(await this.fetch('GET', ['api', 'principals', name], { signal }))
   }
 
   /** Sends a change and parses its JSON response. `path` has the segments below `api/`. */

@@ -12,10 +12,21 @@ export interface TableGrant extends Grant {
   readonly table: string
   readonly columns: readonly string[]
   readonly wholeTable: boolean
+  readonly futureColumns?: boolean | undefined
 }
 
-/** The table grants of the user in one database. */
+/** `role` is the lowest role that is revoked. */
+export interface Revocation extends Grant {
+  readonly table: string
+  /** Undefined for the whole table. */
+  readonly columns?: readonly string[] | undefined
+  readonly inherited?: boolean | undefined
+}
+
+/** The access of the user to one database. */
 export interface OwnGrants {
+  readonly role: AccessRole | null
+  readonly revocations: readonly Omit<Revocation, 'database'>[]
   readonly tableGrants: readonly Omit<TableGrant, 'database'>[]
 }
 
@@ -23,6 +34,7 @@ export interface Principal {
   readonly name: string
   readonly grants: readonly Grant[]
   readonly tableGrants?: readonly TableGrant[] | undefined
+  readonly revocations?: readonly Revocation[] | undefined
   readonly audit?: boolean | undefined
 }
 

@@ -1,6 +1,6 @@
-import { Copy, KeyRound, Plus, Trash2, UserPlus, X } from 'lucide'
+import { Copy, KeyRound, Minus, Plus, Trash2, UserPlus, X } from 'lucide'
 import { useState } from 'preact/hooks'
-import type { Grant, Principal, TableGrant, Token } from '../api/types.ts'
+import type { Grant, Principal, Token } from '../api/types.ts'
 import { useSession } from '../session.ts'
 import { Badge, Button, Card, Field, Icon, ListTable, PageHeader } from '../ui/controls.tsx'
 import { Dialog, showDialog } from '../ui/dialogs.tsx'
@@ -8,7 +8,9 @@ import { formatAgo, formatTime } from '../ui/format.ts'
 import { useSearch } from '../ui/search.tsx'
 import { Loaded } from '../ui/states.tsx'
 import { useResource } from '../ui/use-resource.ts'
-import { type Change, GrantDialog, OwnAccessNotice, scopeOf } from './grant-dialog.tsx'
+import { type Change, labelOf, OwnAccessNotice, scopeOf, showResult } from './effective-access.tsx'
+import { GrantDialog } from './grant-dialog.tsx'
+import { REVOCATION_EFFECT, RevokeDialog } from './revoke-dialog.tsx'
 
 export function AccessPage() {
   const { gateway, me } = useSession()
@@ -67,39 +69,33 @@ export function AccessPage() {
   )
 }
 
-const REVOCATION_EFFECT =
-  "The principal's connections will be closed, and its open transactions will be rolled back."
-
 function askToDelete(
-  { gateway, reload, self }: Change,
+  change: Change,
   ask: {
     principal: string
     title: string
     action: string
     effect: string
     path: string[]
-    body?: object
+    /** Set if the principal's remaining access is shown afterwards. */
+    done?: string
   },
 ): void {
   const remove = async (): Promise<void> => {
-    await gateway.send(ask.body ? 'POST' : 'DELETE', ask.path, ask.body)
-    reload()
+    await change.gateway.send('DELETE', ask.path)
+    if (ask.done) showResult(change, ask.principal, ask.done)
+    else change.reload()
   }
   showDialog(
     <Dialog title={ask.title} action={ask.action} danger onSubmit={remove}>
       <p>{ask.effect}</p>
-      {ask.principal === self && <OwnAccessNotice />}
+      {ask.principal === change.self && <OwnAccessNotice />}
     </Dialog>,
   )
 }
 
-function PrincipalRow({
-  principal: { name, grants, tableGrants = [], audit = false },
-  change,
-}: {
-  principal: Principal
-  change: Change
-}) {
+function PrincipalRow({ principal, change }: { principal: Principal; change: Change }) {
+  const { name, grants, tableGrants = [], revocations = [], audit = false } = principal
   const revoke = ({ role, database }: Grant): void =>
     askToDelete(change, {
       principal: name,
@@ -109,15 +105,7 @@ function PrincipalRow({
         ? `Its roles on the tables of ${database} will be revoked too. ${REVOCATION_EFFECT}`
         : REVOCATION_EFFECT,
       path: ['principals', name, 'grants', database],
-    })
-  const revokeTable = ({ database, table }: TableGrant): void =>
-    askToDelete(change, {
-      principal: name,
-      title: `Revoke all roles on ${database}.${table} from ${name}?`,
-      action: 'Revoke roles',
-      effect: REVOCATION_EFFECT,
-      path: ['principals', name, 'revoke-table'],
-      body: { database, table },
+      done: `Revoked the ${role} role on ${scopeOf(database)} from ${name}.`,
     })
   const toggleAudit = (): void =>
     showDialog(
@@ -166,17 +154,29 @@ function PrincipalRow({
               <button
                 type="button"
                 aria-label={`Revoke the roles on ${grant.database}.${grant.table} from ${name}`}
-                onClick={() => revokeTable(grant)}
+                onClick={() => showDialog(<RevokeDialog principal={name} grant={grant} {...change} />)}
               >
                 <Icon of={X} size={12} />
               </button>
+            </span>
+          ))}
+          {revocations.map((it) => (
+            <span class="chip revoked">
+              <b>{labelOf(it)}</b> {it.database}.{it.table}
+              {it.columns && ` (${it.columns.join(', ')})`}
             </span>
           ))}
           <Button
             look="quiet"
             icon={Plus}
             label={`Grant a role to ${name}`}
-            onClick={() => showDialog(<GrantDialog principal={name} grants={grants} {...change} />)}
+            onClick={() => showDialog(<GrantDialog principal={principal} {...change} />)}
+          />
+          <Button
+            look="quiet"
+            icon={Minus}
+            label={`Revoke a table or columns from ${name}`}
+            onClick={() => showDialog(<RevokeDialog principal={name} {...change} />)}
           />
         </div>
       </td>

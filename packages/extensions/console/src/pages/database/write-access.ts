@@ -18,8 +18,8 @@ const ALL: WriteAccess = { mayInsert: true, mayDelete: true, maySet: (it) => !it
 
 export function useWriteAccess(database: string, table: Table): WriteAccess {
   const { gateway, me } = useSession()
-  const writesAll = hasRole(me, 'write', database)
-  const writesSome = hasAccess(me, 'write', database)
+  const writesAll = hasRole(me, 'write-data', database)
+  const writesSome = writesAll || hasAccess(me, 'write', database)
   const grants = useResource(
     async (signal) => {
       if (writesAll || !writesSome) return undefined
@@ -35,16 +35,26 @@ export function useWriteAccess(database: string, table: Table): WriteAccess {
   if (grants.error && !grants.data)
     return readOnly(`your grants could not be loaded. ${grants.error.message}`)
   if (!writesAll && !grants.data) return NONE
-  const grant = grants.data?.tableGrants.find(
-    ({ table: name, role }) => name === table.name && role === 'write',
-  )
-  if (!writesAll && !grant) return readOnly('you have no write role on this table')
+  const granted = grants.data ? grantedOn(table, grants.data) : ALL
+  const writable = table.columns.filter(granted.maySet).map(({ name }) => name)
+  if (writable.length === 0) return readOnly('you have no write role on this table')
   if (table.isKeyHidden) return readOnly('editing needs the read role on the primary key')
   if (table.key.length === 0) return readOnly('its columns hide the rowid, which identifies a row')
-  if (!grant) return ALL
-  const maySet = (column: Column): boolean =>
-    ALL.maySet(column) && grant.columns.includes(column.name)
-  const isPartial = table.columns.some((column) => ALL.maySet(column) && !maySet(column))
-  const note = isPartial ? `You can edit only ${grant.columns.join(', ')}` : undefined
-  return { mayInsert: true, mayDelete: grant.wholeTable, maySet, note }
+  const isPartial = writable.length < table.columns.filter(ALL.maySet).length
+  return { ...granted, note: isPartial ? `You can edit only ${writable.join(', ')}` : undefined }
+}
+
+/** A revocation limits the role on the database. A table grant lists the columns that remain. */
+function grantedOn({ name }: Table, { role, tableGrants, revocations }: OwnGrants): WriteAccess {
+  const grant = tableGrants.find((it) => it.table === name && it.role === 'write')
+  const revoked = revocations.filter(({ table }) => table === name)
+  const writesByRole = role !== null && role !== 'read'
+  const isGranted = (column: string): boolean =>
+    grant?.columns.includes(column) ||
+    (writesByRole && !revoked.some(({ columns }) => columns?.includes(column) ?? true))
+  return {
+    mayInsert: true,
+    mayDelete: grant?.wholeTable || (writesByRole && revoked.length === 0),
+    maySet: (column) => ALL.maySet(column) && isGranted(column.name),
+  }
 }
