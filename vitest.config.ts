@@ -56,7 +56,7 @@ const QUICK_OTHER_TESTS = [
  */
 const NIGHTLY_TESTS = [
   'test/installed.test.ts',
-  'test/browser/{fleet,site,sync/frameworks}.test.ts',
+  'test/browser/{console-access,fleet,site,sync/frameworks}.test.ts',
   'test/deploy/*.test.ts',
   'test/docs/{deployment,erase-data,grow-and-shrink,tutorial}.test.ts',
   'test/examples/{fastify-kysely,offline,tenants}.test.ts',

@@ -5,6 +5,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { type ServedNode, serveNode } from '../integration/console/served-node.ts'
 import { CHROMIUM, ConsoleTab, launchChromium } from './console-tab.ts'
 
+const NIGHTLY = { tags: ['nightly'] }
+
 describe.skipIf(!CHROMIUM)('the table view', () => {
   let node: ServedNode
   let browser: Browser
@@ -119,7 +121,7 @@ describe.skipIf(!CHROMIUM)('the table view', () => {
     await tab.see('total > 1000')
   })
 
-  test('Refresh follows altered columns, with filters and unsaved edits', async () => {
+  test('Refresh follows altered columns, with filters and unsaved edits', NIGHTLY, async () => {
     await open(
       'bill',
       `create table bill (id integer primary key, amount, note);
@@ -149,7 +151,7 @@ describe.skipIf(!CHROMIUM)('the table view', () => {
     expect(await rowsOf('select note from bill')).toEqual([['first, edited'], ['second']])
   })
 
-  test('the keyboard alone edits, deletes and saves, and the review shows the rows', async () => {
+  test('the keyboard alone edits, deletes and saves, and the review shows the rows', NIGHTLY, async () => {
     await open('back', "create table back (name, n); insert into back values ('z', 1), ('y', 2)")
     await tab.tabTo(tab.page.getByRole('grid'))
     await tab.press('ArrowUp', 'Enter')
@@ -169,7 +171,7 @@ describe.skipIf(!CHROMIUM)('the table view', () => {
     expect(await rowsOf('select * from back')).toEqual([['typo', 1]])
   })
 
-  test('a view says why it is read-only', async () => {
+  test('a view says why it is read-only', NIGHTLY, async () => {
     await open('numbers', "create view numbers as select 'one' as word")
     await tab.see('Read-only: use the query editor')
     await tab.page.getByRole('grid').focus()
@@ -178,7 +180,7 @@ describe.skipIf(!CHROMIUM)('the table view', () => {
     expect(await buttons('Review and save').or(buttons('Add row')).count()).toBe(0)
   })
 
-  test('the second click of a double click on Download opens no cell', async () => {
+  test('the second click of a double click on Download opens no cell', NIGHTLY, async () => {
     await tab.follow('Query')
     const wide = `'=${'x'.repeat(60)}'`
     await tab.page
@@ -196,7 +198,7 @@ describe.skipIf(!CHROMIUM)('the table view', () => {
     expect(await tab.dialog.count()).toBe(0)
   })
 
-  test("the Statements page lists the console's own queries only on request", async () => {
+  test("the Statements page lists the console's own queries only on request", NIGHTLY, async () => {
     await execute("create table seen (a); insert into seen values ('x')")
     await node.ql.cluster.resetStatements()
     await open('seen')
@@ -217,7 +219,7 @@ describe.skipIf(!CHROMIUM)('the table view', () => {
     await tab.see('octet_length')
   })
 
-  test('unsaved edits outlast an expired token, and are compared again', async () => {
+  test('unsaved edits outlast an expired token, and are compared again', NIGHTLY, async () => {
     await open('late', "create table late (a); insert into late values ('one'), ('two')")
     await tab.typeInto('one', 'my one')
     await tab.typeInto('two', 'my two')
@@ -235,7 +237,7 @@ describe.skipIf(!CHROMIUM)('the table view', () => {
     expect(await rowsOf('select a from late')).toEqual([['my one'], ['theirs']])
   })
 
-  test('a user with table grants sees and is offered only what is granted', async () => {
+  test('a user with table grants sees and is offered only what is granted', NIGHTLY, async () => {
     await execute(`create table staff (id integer primary key, name, city, pin default 'SECRET');
       create index by_pin on staff (pin) where pin <> 'SECRET';
       create table task (id integer primary key, title, state, owner references staff);
