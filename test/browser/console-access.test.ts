@@ -20,9 +20,9 @@ describe.skipIf(!CHROMIUM)('the Access page', () => {
     await tab.follow('Access')
   })
 
-  // The browser logs each refusal, and the lookup of a name that is free.
+  // The browser logs each refusal.
   afterEach(() => {
-    expect(tab.errors.splice(0).filter((it) => !/status of 40[04]/.test(it))).toEqual([])
+    expect(tab.errors.splice(0).filter((it) => !/status of 400/.test(it))).toEqual([])
   })
 
   afterAll(async () => {
@@ -33,7 +33,8 @@ describe.skipIf(!CHROMIUM)('the Access page', () => {
   async function choose(table: string, ...unticked: string[]): Promise<void> {
     await tab.dialog.locator('[name=database]').selectOption('main')
     await tab.dialog.getByLabel('Table or view').selectOption(table)
-    for (const name of unticked) await tab.dialog.getByRole('checkbox', { name, exact: true }).uncheck()
+    for (const name of unticked)
+      await tab.dialog.getByRole('checkbox', { name, exact: true }).uncheck()
   }
 
   async function create(name: string): Promise<void> {
@@ -70,7 +71,7 @@ describe.skipIf(!CHROMIUM)('the Access page', () => {
     await tab.click('Revoke a table or columns from ada')
     await choose('task')
     await tab.submit('Revoke')
-    await tab.dialog.getByRole('alert').getByText(/admin.*all databases/).first().waitFor()
+    await tab.see("'ada' would keep the access through its role 'admin' for '*'")
     await tab.audit()
     await tab.confirm('Cancel')
   })
@@ -93,7 +94,9 @@ describe.skipIf(!CHROMIUM)('the Access page', () => {
     await create('worker')
     await choose('The whole database')
     await tab.dialog.locator('[name=role]').selectOption('write-data')
-    expect(await tab.changeAccess('Create')).toEqual([['write-data', 'main', 'all present and future tables']])
+    expect(await tab.changeAccess('Create')).toEqual([
+      ['write-data', 'main', 'all present and future tables'],
+    ])
     const { token } = await node.ql.cluster.access.createToken('worker')
     await using own = await ConsoleTab.open(browser, `${node.url}/console/#token=${token}`)
     await own.openTable('main', 'task')
@@ -115,6 +118,8 @@ describe.skipIf(!CHROMIUM)('the Access page', () => {
     expect(await tab.page.getByRole('button', { name: 'Delete row' }).isDisabled()).toBe(true)
     await tab.typeInto('Oslo', 'Bergen')
     await tab.save()
-    expect(await node.ql.db.query('select city, title from staff, task')).toEqual([{ city: 'Bergen', title: 'write' }])
+    expect(await node.ql.db.query('select city, title from staff, task')).toEqual([
+      { city: 'Bergen', title: 'write' },
+    ])
   })
 })

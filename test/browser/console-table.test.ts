@@ -151,25 +151,29 @@ describe.skipIf(!CHROMIUM)('the table view', () => {
     expect(await rowsOf('select note from bill')).toEqual([['first, edited'], ['second']])
   })
 
-  test('the keyboard alone edits, deletes and saves, and the review shows the rows', NIGHTLY, async () => {
-    await open('back', "create table back (name, n); insert into back values ('z', 1), ('y', 2)")
-    await tab.tabTo(tab.page.getByRole('grid'))
-    await tab.press('ArrowUp', 'Enter')
-    await expect.poll(() => tab.row(1)).toEqual(['y', '2'])
-    await tab.press('ArrowDown', 'Delete', 'ArrowDown', 'Backspace')
-    await tab.page.keyboard.type('typoo')
-    await tab.press('Backspace', 'Enter')
-    await tab.tabTo(buttons('Review and save'))
-    await tab.press('Enter')
-    await tab.see('Save 2 rows?')
-    expect(await textsOf('Rows')).toEqual(['delete', 'y', '2', 'update', 'ztypo', '1'])
-    await tab.audit()
-    await tab.tabTo(buttons('Save'))
-    await tab.press('Enter')
-    await tab.see('Saved 2 rows')
-    await tab.page.locator('[role=grid]:focus').waitFor()
-    expect(await rowsOf('select * from back')).toEqual([['typo', 1]])
-  })
+  test(
+    'the keyboard alone edits, deletes and saves, and the review shows the rows',
+    NIGHTLY,
+    async () => {
+      await open('back', "create table back (name, n); insert into back values ('z', 1), ('y', 2)")
+      await tab.tabTo(tab.page.getByRole('grid'))
+      await tab.press('ArrowUp', 'Enter')
+      await expect.poll(() => tab.row(1)).toEqual(['y', '2'])
+      await tab.press('ArrowDown', 'Delete', 'ArrowDown', 'Backspace')
+      await tab.page.keyboard.type('typoo')
+      await tab.press('Backspace', 'Enter')
+      await tab.tabTo(buttons('Review and save'))
+      await tab.press('Enter')
+      await tab.see('Save 2 rows?')
+      expect(await textsOf('Rows')).toEqual(['delete', 'y', '2', 'update', 'ztypo', '1'])
+      await tab.audit()
+      await tab.tabTo(buttons('Save'))
+      await tab.press('Enter')
+      await tab.see('Saved 2 rows')
+      await tab.page.locator('[role=grid]:focus').waitFor()
+      expect(await rowsOf('select * from back')).toEqual([['typo', 1]])
+    },
+  )
 
   test('a view says why it is read-only', NIGHTLY, async () => {
     await open('numbers', "create view numbers as select 'one' as word")

@@ -112,11 +112,20 @@ test('a token lists its own table grants by their current names', async () => {
   await node.ql.db.execute('alter table granted rename a to renamed')
   const { token } = await access.createToken('own')
   expect(await call(token, 'GET /databases/main/grants')).toEqual({
+    role: null,
+    revocations: [],
     tableGrants: [{ table: 'granted', role: 'write', columns: ['renamed'], wholeTable: false }],
+  })
+  await access.grant('own', 'write-data', 'main')
+  await access.revokeGrant('own', 'main', { table: 'other', columns: ['c'] })
+  await node.ql.db.execute('create view derived as select c from other')
+  expect(await call(token, 'GET /databases/main/grants')).toMatchObject({
+    role: 'write-data',
+    revocations: [{ table: 'other', role: 'read', columns: ['c'] }, { table: 'derived' }],
   })
   expect(await call(token, 'GET /databases/first/grants')).toBe(DENIED)
   for (const name of ['own', 'else']) await access.removePrincipal(name)
-  await node.ql.db.execute('drop table granted; drop table other')
+  await node.ql.db.execute('drop table granted; drop view derived; drop table other')
 })
 
 test('a token is created, sees only its own, and gets 401 everywhere after its revocation', async () => {

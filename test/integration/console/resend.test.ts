@@ -4,6 +4,7 @@
 import { type GatewayServer, serveGateway } from '@quorumlite/http'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ServedFleet } from '../../support/served-fleet.ts'
+import { serveNode } from './served-node.ts'
 
 let world: ServedFleet
 let standalone: GatewayServer
@@ -86,4 +87,13 @@ test('the IDs of a reader, who can change nothing, are not kept in the cluster',
     post(`${urls[0]}/d/shop/v3/pipeline`, id, pipelineOf('select 1'), reader)
   const other = await post(`${urls[1]}/d/shop/v3/pipeline`, 'read', pipelineOf('select 1'), reader)
   expect([other, await read('read')]).toEqual(['200', '200'])
+})
+
+test('during an upgrade, a gateway runs a write and refuses its own repeat', async () => {
+  await using node = await serveNode({ limits: { clusterVersionMax: 7 } })
+  const bearer = await node.tokenOf('app', 'write', 'main')
+  const send = () =>
+    post(`${node.url}/v3/pipeline`, 'old', pipelineOf('create table t (a)'), bearer)
+  expect([await send(), await send()]).toEqual(['200', REFUSED])
+  expect(await node.ql.db.query('select * from t')).toEqual([])
 })

@@ -9,7 +9,9 @@ export interface ServedNode extends AsyncDisposable {
 }
 
 /** A cluster of one real node, with a gateway. */
-export async function serveNode(options: Pick<OpenOptions, 'archive'> = {}): Promise<ServedNode> {
+export async function serveNode(
+  options: Pick<OpenOptions, 'archive' | 'limits'> = {},
+): Promise<ServedNode> {
   const dataDir = makeDirectory('console')
   const ql = await open({ dataDir, bootstrap: true, http: { listen: '127.0.0.1:0' }, ...options })
   return {

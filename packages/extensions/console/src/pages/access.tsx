@@ -154,7 +154,9 @@ function PrincipalRow({ principal, change }: { principal: Principal; change: Cha
               <button
                 type="button"
                 aria-label={`Revoke the roles on ${grant.database}.${grant.table} from ${name}`}
-                onClick={() => showDialog(<RevokeDialog principal={name} grant={grant} {...change} />)}
+                onClick={() =>
+                  showDialog(<RevokeDialog principal={name} grant={grant} {...change} />)
+                }
               >
                 <Icon of={X} size={12} />
               </button>

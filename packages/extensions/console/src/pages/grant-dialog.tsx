@@ -45,10 +45,8 @@ export function GrantDialog(props: Change & { principal?: Principal }) {
         ? describeChoice(chosen, scope)
         : `${scope === 'all tables' ? 'all tables of ' : ''}${scopeOf(chosen)}`
     // A grant creates its principal if necessary, and replaces an existing role.
-    const existing = await gateway.principal(name).catch((error: unknown) => {
-      if (error instanceof GatewayError && error.code === 'NOT_FOUND') return undefined
-      throw error
-    })
+    const { principals } = await gateway.get('principals')
+    const existing = principals.find((each) => each.name === name)
     if (!principal && existing) throw alreadyExists(name)
     const current = roleOf(existing)?.role
     if (principal && (!existing || (current !== replaced?.role && current !== role))) {
@@ -56,8 +54,10 @@ export function GrantDialog(props: Change & { principal?: Principal }) {
       throw new Error(`Another client has changed ${name}. Close this dialog and try again.`)
     }
     const body = { database: chosen, role }
-    if (scope === 'database') await gateway.send('PUT', ['principals', name, 'grants', chosen], { role })
-    else if (scope === 'all tables') await gateway.send('POST', ['principals', name, 'grant-all-tables'], body)
+    if (scope === 'database')
+      await gateway.send('PUT', ['principals', name, 'grants', chosen], { role })
+    else if (scope === 'all tables')
+      await gateway.send('POST', ['principals', name, 'grant-all-tables'], body)
     else await gateway.send('POST', ['principals', name, 'grant-table'], { ...body, ...scope })
     showResult(props, name, `Granted ${name} the ${role} role on ${target}.`)
   }
@@ -122,7 +122,8 @@ export function GrantDialog(props: Change & { principal?: Principal }) {
       )}
       {kept.length > 0 && (
         <Notice tone="warning">
-          Grants add up, so {principal!.name} keeps access to {kept.join(', ')}. To take columns away, revoke them.
+          Grants add up, so {principal!.name} keeps access to {kept.join(', ')}. To take columns
+          away, revoke them.
         </Notice>
       )}
       {principal?.name === self && <OwnAccessNotice />}
@@ -131,8 +132,14 @@ export function GrantDialog(props: Change & { principal?: Principal }) {
 }
 
 /** Returns the columns that the principal has through table grants, and that the choice leaves out. */
-function keptColumns({ tableGrants = [] }: Principal, database: string, { table, columns }: TableChoice): string[] {
-  const held = tableGrants.flatMap((it) => (it.database === database && it.table === table ? it.columns : []))
+function keptColumns(
+  { tableGrants = [] }: Principal,
+  database: string,
+  { table, columns }: TableChoice,
+): string[] {
+  const held = tableGrants.flatMap((it) =>
+    it.database === database && it.table === table ? it.columns : [],
+  )
   return columns ? [...new Set(held)].filter((it) => !columns.includes(it)) : []
 }
 

@@ -22,7 +22,12 @@ export function RevokeDialog(props: Change & { principal: string; grant?: TableG
     showResult(props, principal, `Revoked ${scope} from ${principal}.`)
   }
   return (
-    <Dialog title={`Revoke a table or columns from ${principal}`} action="Revoke" danger onSubmit={revoke}>
+    <Dialog
+      title={`Revoke a table or columns from ${principal}`}
+      action="Revoke"
+      danger
+      onSubmit={revoke}
+    >
       <p>What you choose stays revoked until a grant names it again. {REVOCATION_EFFECT}</p>
       <Field label="Database">
         <select
@@ -34,11 +39,13 @@ export function RevokeDialog(props: Change & { principal: string; grant?: TableG
           }}
         >
           <option value="">Choose…</option>
-          {(list.data?.databases.map(({ name }) => name) ?? (grant ? [grant.database] : [])).map((name) => (
-            <option key={name} value={name} selected={name === database}>
-              {name}
-            </option>
-          ))}
+          {(list.data?.databases.map(({ name }) => name) ?? (grant ? [grant.database] : [])).map(
+            (name) => (
+              <option key={name} value={name} selected={name === database}>
+                {name}
+              </option>
+            ),
+          )}
         </select>
       </Field>
       {database !== '' && (

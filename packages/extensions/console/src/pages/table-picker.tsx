@@ -76,13 +76,21 @@ function ColumnPicker(props: {
       <div class="chips">
         {all.map((column) => (
           <label>
-            <input type="checkbox" checked={checked.includes(column)} onChange={() => toggle(column)} />
+            <input
+              type="checkbox"
+              checked={checked.includes(column)}
+              onChange={() => toggle(column)}
+            />
             {column}
           </label>
         ))}
       </div>
       <label class="check">
-        <input type="checkbox" checked={!chosen} onChange={() => onChange(chosen ? undefined : all)} />
+        <input
+          type="checkbox"
+          checked={!chosen}
+          onChange={() => onChange(chosen ? undefined : all)}
+        />
         The whole table, including future columns
       </label>
     </div>

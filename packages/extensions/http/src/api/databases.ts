@@ -1,6 +1,6 @@
 import type { Client, OperationOptions } from '@quorumlite/client'
 import { describePrincipals } from '@quorumlite/cluster'
-import { PAGE_BYTES, QuorumliteError, TABLE_ROLES } from '@quorumlite/wire'
+import { ACCESS_ROLES, PAGE_BYTES, QuorumliteError, TABLE_ROLES } from '@quorumlite/wire'
 import * as v from 'valibot'
 import { anyStatus } from '../any-status.ts'
 import { Count, described, Done, endpoint, FILE } from './define-endpoint.ts'
@@ -24,6 +24,17 @@ export const DatabaseList = v.object({
 })
 
 export const OwnGrants = v.object({
+  role: described(
+    v.nullable(v.picklist(ACCESS_ROLES)),
+    'The role that was granted on this database by its name.',
+  ),
+  revocations: v.array(
+    v.object({
+      table: v.string(),
+      role: described(v.picklist(TABLE_ROLES), 'The lowest role that is revoked.'),
+      columns: described(v.optional(v.array(v.string())), 'Omitted for the whole table.'),
+    }),
+  ),
   tableGrants: v.array(
     v.object({
       table: v.string(),
@@ -40,7 +51,7 @@ export const DATABASE_ENDPOINTS = [
       method: 'GET',
       path: '/databases/:database/grants',
       operationId: 'listOwnGrants',
-      summary: "List the token's own roles on the tables and views of a database",
+      summary: "List the token's own roles and revocations in a database",
       needs: 'a role on the database or on one of its tables',
       isForReaders: true,
       result: OwnGrants,
@@ -61,7 +72,12 @@ export const DATABASE_ENDPOINTS = [
         columns: [...columns],
         wholeTable,
       }))
-      return { tableGrants }
+      const revocations = (access!.revocations ?? []).map(({ table, role, columns }) => ({
+        table,
+        role,
+        columns: columns && [...columns],
+      }))
+      return { role: access!.grants.find(isHere)?.role ?? null, tableGrants, revocations }
     },
   ),
   endpoint(
