@@ -239,7 +239,7 @@ test.each([
     }
     await edits.findConflicts(client)
     const found = new Map(edits.conflicts.map((it) => [Number(it.edit.row!.cells[0]), it]))
-    expect([...found.keys()].toSorted()).toEqual(conflicting)
+    expect([...found.keys()].toSorted((a, b) => a - b)).toEqual(conflicting)
     for (const [i, conflict] of found) edits.resolve(conflict, steps[i]!.choice)
     if (edits.size > 0) await edits.save(client)
 

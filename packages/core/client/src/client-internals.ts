@@ -140,8 +140,10 @@ export async function claimRequest(
   options: OperationOptions,
 ): Promise<void> {
   const body = { kind: 'claimRequest', value: { id, nonce, database: database ?? '' } } as const
-  const send = (cluster: RemoteClient) => cluster.requestLeader(body, 'done', options)
-  if (database === undefined) return void (await send(await asRemote(client).homeClient(options)))
+  const send = async (cluster: RemoteClient): Promise<void> => {
+    await cluster.requestLeader(body, 'done', options)
+  }
+  if (database === undefined) return send(await asRemote(client).homeClient(options))
   const context = RemoteDatabase.contextOf(client)!
   const { clock, calls, timeoutMs } = context
   using deadline = new Deadline({ clock, timeoutMs, ...options, parent: calls.callParent(true) })

@@ -46,7 +46,7 @@ export function QueryPage({ database }: { database: string | undefined }) {
 }
 
 function QueryEditor({ database, names }: { database: string; names: readonly string[] }) {
-  const { gateway, me, work } = useSession()
+  const { me, work } = useSession()
   const client = useSqlClient(database)
   const schema = useResource((signal) => listColumns(client, signal), [])
   const host = useRef<HTMLDivElement>(null)
