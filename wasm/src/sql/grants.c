@@ -85,17 +85,29 @@ static int rights_revoked_by(char kind) { return kind == 'x' ? ALL_RIGHTS : kind
 
 /* Returns the table and columns of the next entry, and moves `id` to its start. Returns 0 at the end. */
 static const char *next_entry(const char **id) {
-  while ((*id = strchr(*id, '\n')) != 0) {
+  while (*(*id += strcspn(*id, "\n\t")) != 0) {
     const char *entry = next_item(++*id, ' ');
     if (entry && entry - *id > ID_LENGTH) return entry;
   }
   return 0;
 }
 
-/* Whether the catalog has the object at a position of the revocation's mask. */
-static int has_object(const char *catalog, const char *revocation, size_t position) {
+/* For an entry that lists the copies of one object, returns that object's position. Otherwise -1. */
+static int copied_position(const char *id) {
+  if (id[ID_LENGTH] != 'c') return -1;
+  int position = 0;
+  for (const char *at = id + ID_LENGTH + 1; *at >= '0' && *at <= '9' && position < 1000; at++) position = 10 * position + *at - '0';
+  return position;
+}
+
+/* Whether the catalog has the object at a position of the revocation's mask, or else a copy of it. */
+static int has_object(const char *catalog, const char *revocation, size_t position, int counts_copies) {
   for (const char *id = catalog, *entry; (entry = next_entry(&id)) != 0;) {
     if (strncmp(id, revocation, ID_LENGTH) != 0) continue;
+    if (copied_position(id) >= 0) {
+      if (counts_copies && (size_t)copied_position(id) == position) return 1;
+      continue;
+    }
     for (size_t i = 0; entry && i < position; i++) entry = next_item(entry, ' ');
     if (entry && *entry != '-') return 1;
   }
@@ -110,7 +122,7 @@ static int revoked_where(const char *first, const char *catalog, int exists) {
     if (!revoked) continue;
     const char *mask = item + ID_LENGTH + 1;
     for (size_t position = 0, end = 4 * strspn(mask, DIGITS); position < end && (revoked & ~rights); position++) {
-      if (has_position(mask, position) && has_object(catalog, item, position) == exists) rights |= revoked;
+      if (has_position(mask, position) && has_object(catalog, item, position, exists) == exists) rights |= revoked;
     }
   }
   return rights;
@@ -152,6 +164,17 @@ static int lists_column(const char *entry, const char *column) {
   return entry != 0;
 }
 
+/* Notes what a revocation means for the entry of a copy, which lists no columns if it is a whole table.
+** While the original exists, a limit on writing it does not concern its copies. */
+static void note_copy(findings *found, const char *item, const char *catalog, int position, const char *entry, int scope,
+                      const char *column) {
+  const int revoked = rights_revoked_by(kind_of(item));
+  if (!revoked || !has_position(item + ID_LENGTH + 1, (size_t)position)) return;
+  if (revoked == QL_MAY_WRITE && has_object(catalog, item, (size_t)position, 0)) return;
+  if (!next_item(entry, ' ')) found->inherited_table |= revoked;
+  else if (scope == QL_WHOLE_TABLE || (scope == QL_ONE_COLUMN && lists_column(entry, column))) found->inherited_column |= revoked;
+}
+
 ql_rights ql_granted(const char *restriction, const char *schema, const char *catalog, const char *table, int scope,
                      const char *column) {
   const char *first = grants_of(restriction, schema);
@@ -164,7 +187,9 @@ ql_rights ql_granted(const char *restriction, const char *schema, const char *ca
       if (scope == QL_ONE_COLUMN && lists_column(entry, column)) found.inherited_column |= revoked_where(first, catalog, 0);
     } else {
       for (const char *item = first; item; item = next_item(item, ',')) {
-        if (strncmp(item, id, ID_LENGTH) == 0) note_item(&found, item, entry, id[ID_LENGTH] != ' ', scope, column);
+        if (strncmp(item, id, ID_LENGTH) != 0) continue;
+        if (copied_position(id) >= 0) note_copy(&found, item, catalog, copied_position(id), entry, scope, column);
+        else note_item(&found, item, entry, id[ID_LENGTH] != ' ', scope, column);
       }
     }
   }

@@ -12,12 +12,12 @@ import {
   checkDatabaseName,
   checkPrincipalName,
   foldName,
-  inheritedId,
   isGrantable,
   OptionError,
   type PrincipalState,
   QuorumliteError,
   quoteName,
+  revocableObjects,
   type Revocation,
   type TableAccess,
   type TableGrant,
@@ -152,15 +152,11 @@ export async function findObsoleteRevocations(
   const obsolete: Revocation[] = []
   for (const [each, own] of Map.groupBy(revocations, (it) => it.database)) {
     if (database !== ALL_DATABASES && database !== each) continue
-    const entries = Map.groupBy(
-      (await readGrantCatalog(client, each, options)).entries,
-      (it) => it.id,
-    )
+    const { entries } = await readGrantCatalog(client, each, options)
+    const objects = Map.groupBy(entries.flatMap(revocableObjects), ({ id }) => id)
     for (const revocation of own) {
-      const { id } = revocation
       let bits = bitsOf(revocation)
-      for (const entry of [id, inheritedId(id)].flatMap((it) => entries.get(it) ?? []))
-        bits &= ~entry.columns.reduce((all, it, i) => (it === undefined ? all : all | bitAt(i)), 1n)
+      for (const { bit } of objects.get(revocation.id) ?? []) bits &= ~bit
       if (bits !== 0n) obsolete.push({ ...revocation, mask: bits.toString(16) })
     }
   }
@@ -236,24 +232,18 @@ function inheritedParts(
 ): TableAccess['parts'] {
   const names = new Set(tables.map((it) => it[0]!.table))
   const wanted = columns && new Set(columns.map(foldName))
-  const byOrigin = Map.groupBy(entries, ({ id }) => inheritedId(id))
-  return [...byOrigin].flatMap(([key, holders]) => {
-    const id = key.slice(0, -1)
-    if (!isGrantable({ id })) return []
-    let [named, others] = [0n, 0n]
-    for (const holder of holders) {
-      const isHeir = !isGrantable(holder) && names.has(holder.table)
-      if (isHeir && !wanted) named |= 1n
-      else others |= 1n
-      for (const [i, name] of holder.columns.entries()) {
-        if (name === undefined) continue
-        if (isHeir && wanted?.has(foldName(name))) named |= bitAt(i)
-        else others |= bitAt(i)
+  return [...Map.groupBy(entries.flatMap(revocableObjects), ({ id }) => id)].flatMap(
+    ([id, all]) => {
+      let [named, others] = [0n, 0n]
+      for (const { bit, table, column, isHeir } of all) {
+        const isWanted = column === undefined ? !wanted : wanted?.has(foldName(column))
+        if (isHeir && names.has(table) && isWanted) named |= bit
+        else others |= bit
       }
-    }
-    const bits = named & ~others
-    return bits === 0n ? [] : { id, mask: bits.toString(16) }
-  })
+      const bits = named & ~others
+      return bits === 0n ? [] : { id, mask: bits.toString(16) }
+    },
+  )
 }
 
 function checkColumns(entries: readonly CatalogEntry[], columns: readonly string[]): void {

@@ -19,7 +19,8 @@ import {
   withoutOpenComment,
 } from '@quorumlite/wire'
 import { describeStatement } from './describe-statement.ts'
-import { CatalogUpdater, parseCreateOrDrop } from './grant-catalog-updater.ts'
+import { isFirstCopy } from './first-copies.ts'
+import { CatalogUpdater } from './grant-catalog-updater.ts'
 import { runCatalogStatement } from './grant-catalog.ts'
 import { SETTING_HINT, TEMPORARY_HINT, TRANSACTION_HINT } from './refusal-hints.ts'
 import type { RequestTimer } from './request-timer.ts'
@@ -30,6 +31,7 @@ import { parseRebuildStep, rebuildStepOf } from './table-guard/rebuild-step.ts'
 import { parseSchemaChange } from './table-guard/schema-change.ts'
 import { type GuardSettings, TableGuard } from './table-guard/table-guard.ts'
 import { parseVectorIndex, withDimensions } from './vector-index.ts'
+import { parseObjectChange } from './watch-schema-events.ts'
 
 /** The savepoint that stands for BEGIN in the SQL of a client. */
 const BLOCK = 'quorumlite_block'
@@ -56,7 +58,7 @@ export function needsRunner(sql: string): boolean {
   return (
     parseVectorIndex(sql) !== undefined ||
     (parseRebuildStep(sql)?.kind ?? 'otherSchemaChange') !== 'otherSchemaChange' ||
-    parseCreateOrDrop(sql)?.kind === 'drop'
+    parseObjectChange(sql) !== undefined
   )
 }
 
@@ -89,7 +91,7 @@ export class StatementRunner {
   #writes = 0
   #overrides: readonly NodeOverride[] = NO_OVERRIDES
   #hasUnusedOverrides = false
-  /** Created by the first schema change, if the database has table grants. */
+  /** Created by a migration, a schema change or a first copy, if the database has table grants. */
   #catalog: CatalogUpdater | undefined
   /**
    * The settings that were changed from their default, and that no statement has followed yet.
@@ -177,6 +179,11 @@ export class StatementRunner {
     else if (this.#foreignKeys === 'off') this.#foreignKeys = 'on again'
   }
 
+  /** Makes revocations follow the data that the rest of the transaction copies. */
+  followCopies(): void {
+    this.#catalog ??= CatalogUpdater.start(this.#connection)
+  }
+
   /** Applies the settings that a driver sends along. */
   turnOn(names: readonly string[]): void {
     for (const name of new Set(names)) {
@@ -255,11 +262,8 @@ export class StatementRunner {
     this.#lastSql = statement.sql
     this.#unusedSettings = NO_SETTINGS
     this.#hasUnusedOverrides = false
-    const mayChangeSchema = !changesRows(statement) && !statement.readonly
-    if (mayChangeSchema) this.#catalog ??= CatalogUpdater.startingWith(connection, sql)
     const plain = (): StatementResult => runPrepared(connection, statement, text, budget)
-    const catalog = this.#catalog
-    const run = catalog ? (): StatementResult => catalog.around(sql, plain) : plain
+    const run = statement.readonly ? plain : () => this.#keepGrants(statement, plain)
     const observed = this.#followed(
       statement,
       () => this.#observer?.around(statement, run) ?? run(),
@@ -269,6 +273,19 @@ export class StatementRunner {
     const settings = { foreignKeys: this.#foreignKeys, isSchemaWritable: this.#isSchemaWritable }
     this.#guard ??= new TableGuard(connection)
     return this.#guard.around(change, settings, observed)
+  }
+
+  /** Runs a write, and lets grants and revocations follow what it does to the schema and the data. */
+  #keepGrants(statement: Statement, run: () => StatementResult): StatementResult {
+    const { sql } = statement
+    const isDefinition = !changesRows(statement)
+    if (isDefinition && parseObjectChange(sql)) this.followCopies()
+    if (this.#catalog) return this.#catalog.around(sql, run)
+    const result = run()
+    if (isDefinition || !isFirstCopy(this.#connection, statement)) return result
+    this.#catalog = CatalogUpdater.start(this.#connection)
+    this.#catalog?.noteCopies(sql)
+    return result
   }
 
   /** Lets the rebuild guard see a statement, if it may be a step of a rebuild. */

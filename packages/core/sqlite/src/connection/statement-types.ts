@@ -77,6 +77,8 @@ export interface Statement extends Disposable {
   /** True for `EXPLAIN` and `EXPLAIN QUERY PLAN`, which never change the database. */
   readonly isExplain: boolean
   readonly closed: boolean
+  /** How often SQLite has compiled it again, as it does in its first run after a schema change. */
+  readonly compilations: number
 
   /**
    * Resets the statement and binds encoded parameters. With `names`, cell i is the parameter

@@ -127,6 +127,11 @@ export class WasmStatement implements Statement {
     return this.#running
   }
 
+  get compilations(): number {
+    const pointer = this.usePointer()
+    return this.#runtime.exports.sqlite3_stmt_status(pointer, SQLITE_STMTSTATUS_REPREPARE, 0)
+  }
+
   get columns(): readonly string[] {
     const pointer = this.usePointer()
     const runtime = this.#runtime

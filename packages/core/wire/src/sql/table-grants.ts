@@ -25,7 +25,7 @@ export const ENTRY_COLUMNS_MAX = 127
 export interface CatalogEntry {
   /**
    * 12 hex digits, which no other entry of the database has had. Entries that pass on only revocations
-   * have an id from `inheritedId`, or one of the two for objects that a load could not identify.
+   * have an id from `inheritedId` or `copiedId`, or one of the constants below.
    */
   readonly id: string
   readonly table: string
@@ -42,6 +42,51 @@ export function inheritedId(id: string): string {
   return isGrantable({ id }) ? `${id}x` : id
 }
 
+/** The listed columns are new, and no statement has copied data into them yet. */
+export const AWAITING_DATA_ID = 'awaitingdata'
+
+const COPIED_ID = /^([0-9a-f]{12})c(\d{1,3})$/
+
+/**
+ * Returns the id of an entry whose columns have data of one position of entry `id`, and so its
+ * revocations. Position 0 is the whole table. Without columns, the entry stands for its whole table.
+ */
+export function copiedId(id: string, position: number): string {
+  return `${id.slice(0, 12)}c${position}`
+}
+
+/** Whether the columns of an entry are at the positions that masks refer to. */
+export function hasPositions({ id }: Pick<CatalogEntry, 'id'>): boolean {
+  return /^[0-9a-f]{12}x?$/.test(id)
+}
+
+/** A table or column to which one bit of a revocation's mask applies. */
+export interface RevocableObject {
+  readonly id: string
+  readonly bit: bigint
+  readonly table: string
+  readonly column: string | undefined
+  /** True unless a grant or revocation with that bit names the object itself. */
+  readonly isHeir: boolean
+}
+
+export function revocableObjects(entry: CatalogEntry): RevocableObject[] {
+  const { table, columns } = entry
+  const [id, isHeir] = [entry.id.slice(0, 12), !isGrantable(entry)]
+  const at = (position: number, column: string | undefined): RevocableObject => {
+    return { id, bit: 1n << BigInt(position), table, column, isHeir }
+  }
+  if (hasPositions(entry))
+    return [
+      at(0, undefined),
+      ...columns.flatMap((it, i) => (it === undefined ? [] : at(i + 1, it))),
+    ]
+  const position = COPIED_ID.exec(entry.id)?.[2]
+  if (position === undefined) return []
+  const names = columns.length === 0 ? [undefined] : columns.filter((it) => it !== undefined)
+  return names.map((it) => at(Number(position), it))
+}
+
 /** Whether grants and revocations can name this entry. */
 export function isGrantable({ id }: Pick<CatalogEntry, 'id'>): boolean {
   return GRANT_ID.test(id)
@@ -51,13 +96,15 @@ const DROPPED = '-'
 
 export function formatCatalog(entries: readonly CatalogEntry[]): string {
   const toWord = (name: string | undefined): string => (name === undefined ? DROPPED : escape(name))
-  return entries
-    .map((it) => `\n${it.id} ${[it.table, ...it.columns].map(toWord).join(' ')}`)
-    .join('')
+  const line = (it: CatalogEntry): string =>
+    `${it.id} ${[it.table, ...it.columns].map(toWord).join(' ')}`
+  // Release 0.8 skips everything before the first line feed, and knows only grantable entries.
+  const others = entries.flatMap((it) => (isGrantable(it) ? [] : `\t${line(it)}`))
+  return [others.join(''), ...entries.filter(isGrantable).map(line)].join('\n')
 }
 
 export function parseCatalog(text: string): CatalogEntry[] {
-  const lines = text.split('\n').slice(1)
+  const lines = text.split(/[\n\t]/).slice(1)
   return lines.map((line) => {
     const [id = '', table = '', ...words] = line.split(' ')
     const columns = words.map((word) => (word === DROPPED ? undefined : unescape(word)))

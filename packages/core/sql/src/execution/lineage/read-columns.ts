@@ -128,13 +128,15 @@ function explain(connection: Connection, query: string): unknown[][] {
   }
 }
 
-/** Whether the query or one of its views and subqueries uses UNION, INTERSECT or EXCEPT. */
+/** Whether the query or one of its views and subqueries uses UNION, INTERSECT, EXCEPT or several VALUES. */
 export function isCompound(connection: Connection, query: string): boolean {
   const plan = withQuotesOf(query, `EXPLAIN QUERY PLAN ${query}`)
   using statement = connection.prepare(plan).statement!
   const steps = statement.all(statement.parameterNames.map(() => null))
   return steps.some(([, , , step]) =>
-    /^(COMPOUND QUERY|MERGE \(|RECURSIVE STEP)/.test(String(step)),
+    /^(COMPOUND QUERY|MERGE \(|RECURSIVE STEP|SCAN \d+( CONSTANT ROWS|-ROW VALUES))/.test(
+      String(step),
+    ),
   )
 }
 
